@@ -53,8 +53,8 @@ RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/backup/index.js \
  && node dist/cli/main.js --help >/dev/null \
  && node dist/cli/main.js start --help >/dev/null \
- && node --input-type=module --eval "import { readPageFiles } from './dist/platform/http/page-files.js'; \
-    import { dataBrowser } from './dist/node/api/data-browser.js'; readPageFiles(dataBrowser)" \
+ && node --input-type=module --eval "import { loadStaticAssets } from './dist/platform/http/page-files.js'; \
+    import { dataBrowser } from './dist/node/api/data-browser.js'; loadStaticAssets(dataBrowser)" \
  && chmod +x dist/cli/main.js \
  && mkdir /data /programs && ln -s /app/dist/cli/main.js /programs/kvorum
 

@@ -2,10 +2,10 @@
  * The backup library's interface for the CLI and the launcher. It loads SQLite, so the CLI imports it
  * dynamically, and the standalone CLI package replaces it with an error message.
  */
-export { rangesText } from '../core/backup/choose-backup.js';
-export { BackupCatalog, RefusedSelection, timeText } from './read/backup-catalog.js';
-export { copyPoint } from './read/copy-recovery-point.js';
-export { DamagedBackup } from './read/downloaded-files.js';
+export { formatRecoveryWindows } from '../core/backup/choose-backup.js';
+export { BackupCatalog, BackupSelectionError, formatTimestamp } from './read/backup-catalog.js';
+export { copyRecoveryPoint } from './read/copy-recovery-point.js';
+export { CorruptBackupError } from './read/downloaded-files.js';
 export { archivedVersions } from './read/key-history.js';
 export { KeySource } from './read/key-source.js';
 export type { KeyReaderTask } from './read/key-source.js';
@@ -14,4 +14,4 @@ export type { BatchResult, KeyPart, KeyRestoreTotals } from './restore-keys.js';
 export { InvalidTarget, openSerializedTarget, openTarget, openTargetAt } from './targets/open-target.js';
 export { preflightRestore } from './verify/restore-preflight.js';
 export { verifyTarget } from './verify/verify-target.js';
-export type { Verified } from './verify/verify-target.js';
+export type { VerifiedBackup } from './verify/verify-target.js';

@@ -3,11 +3,11 @@
  * through its service layer. Workers import this module, so it must not load the code that reads backups.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { namedMax } from '../core/backup/key-restore-message.js';
-import type { RestoredKeys } from '../platform/restore-summary.js';
+import { maxSampleKeys } from '../core/backup/key-restore-message.js';
+import type { RestoredKeyCounts } from '../platform/restore-summary.js';
 
 /** A restored row, in the format that `/v1/import` accepts. */
-export interface ReturnedRow {
+export interface RestoredRow {
   key: string;
   value?: string;
   valueBase64?: string;
@@ -22,7 +22,7 @@ export interface ReturnedRow {
 
 /** One batch of restored rows. */
 export interface KeyPart {
-  rows: ReturnedRow[];
+  rows: RestoredRow[];
   /** Number of partitions that are complete after this batch. */
   done: number;
   /** Number of keys skipped since the previous batch because they have expired. */
@@ -48,20 +48,20 @@ type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
 
 /** The cumulative result of a key restore. */
 export interface KeyRestoreTotals {
-  counts: RestoredKeys;
+  counts: RestoredKeyCounts;
   samples: KeySamples;
 }
 
 /** The result of writing one batch. */
 export interface BatchResult {
-  counts: Omit<RestoredKeys, 'ended'>;
+  counts: Omit<RestoredKeyCounts, 'ended'>;
   samples: KeySamples;
 }
 
 /** The destination of a key restore. */
 export interface KeySink {
   /** Writes a non-empty batch. A source yields dependent keys after their owners. */
-  write(rows: readonly ReturnedRow[]): Promise<BatchResult>;
+  write(rows: readonly RestoredRow[]): Promise<BatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
   onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;
 }
@@ -91,6 +91,6 @@ function addBatch(totals: KeyRestoreTotals, batch: BatchResult): KeyRestoreTotal
     counts[outcome] += batch.counts[outcome];
   const samples = { ...totals.samples };
   for (const outcome of ['created', 'replaced', 'kept'] as const)
-    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, namedMax);
+    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, maxSampleKeys);
   return { counts, samples };
 }

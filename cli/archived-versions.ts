@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
 import type { Collection, ExpiryOptions, UndoResult } from '../client/index.js';
 import { runningClusterId } from './commands/backup.js';
-import type { StoreOptions } from './connection/connection-options.js';
-import { privateFolder } from '../platform/private-folder.js';
+import type { ConnectionOptions } from './connection/connection-options.js';
+import { createPrivateDirectory } from '../platform/private-folder.js';
 
 export interface ArchivedVersion {
   version: string;
@@ -19,7 +19,7 @@ export interface ArchivedVersion {
   expiring?: boolean;
 }
 
-export interface ArchiveOptions extends StoreOptions {
+export interface ArchiveOptions extends ConnectionOptions {
   /** The cluster or timeline. Defaults to the running cluster, if the target has backups of it. */
   sourceCluster?: string;
 }
@@ -36,7 +36,7 @@ export async function* archivedVersions(
   const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
     const catalog = await library.BackupCatalog.open(await library.openTargetAt(place));
-    const workFolder = privateFolder(tmpdir(), 'kvorum-history-');
+    const workFolder = createPrivateDirectory(tmpdir(), 'kvorum-history-');
     const versions = library.archivedVersions(catalog, { store, defaultStore }, Buffer.from(key), workFolder);
     for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {
       const version = `${epoch}-${seq}`;
@@ -54,14 +54,14 @@ export async function* archivedVersions(
 }
 
 /** Returns whether `version` precedes `other`, comparing epochs and then sequence numbers. */
-export function isOlder(version: string, other: string): boolean {
+export function isOlderVersion(version: string, other: string): boolean {
   const [epoch = 0, seq = 0] = version.split('-').map(Number);
   const [otherEpoch = 0, otherSeq = 0] = other.split('-').map(Number);
   return epoch < otherEpoch || (epoch === otherEpoch && seq < otherSeq);
 }
 
 /** Restores an archived version with a conditional write, which fails if the key is modified concurrently. */
-export async function putBack(
+export async function restoreArchivedVersion(
   storeFor: (contentType: string) => Collection<Uint8Array>,
   key: string,
   found: ArchivedVersion,

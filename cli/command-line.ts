@@ -1,11 +1,11 @@
 /** Runs the CLI command and maps every outcome to an exit code. */
 import { CommanderError } from 'commander';
 import { KvorumError } from '../client/index.js';
-import { endingOf, exitCodes } from './exit-codes.js';
-import type { Ending } from './exit-codes.js';
-import { say } from './output.js';
+import { toCommandOutcome, exitCodes } from './exit-codes.js';
+import type { CommandOutcome } from './exit-codes.js';
+import { printNotice } from './output.js';
 import { createProgram } from './root-command.js';
-import { isUsualStore } from './connection/connection-options.js';
+import { isDefaultCluster } from './connection/connection-options.js';
 
 const hint = 'kvorum start starts a store on this machine; --endpoint or KVORUM_URL names another';
 
@@ -19,7 +19,7 @@ export async function runCommandLine(): Promise<never> {
       end(await work());
     } catch (error) {
       const isSilent = error instanceof KvorumError && error.code === 'no-response';
-      fail(error, isWrite, isSilent && isUsualStore(program.opts()) ? hint : '');
+      fail(error, isWrite, isSilent && isDefaultCluster(program.opts()) ? hint : '');
     }
   });
   try {
@@ -33,11 +33,11 @@ export async function runCommandLine(): Promise<never> {
 }
 
 function fail(error: unknown, isWrite: boolean, advice = ''): never {
-  say(error instanceof Error ? error.message : String(error));
-  if (advice !== '') say(advice);
-  return end(endingOf(error, isWrite));
+  printNotice(error instanceof Error ? error.message : String(error));
+  if (advice !== '') printNotice(advice);
+  return end(toCommandOutcome(error, isWrite));
 }
 
-function end(ending: Ending | number): never {
+function end(ending: CommandOutcome | number): never {
   process.exit(typeof ending === 'number' ? ending : exitCodes[ending].code);
 }

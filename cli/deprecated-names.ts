@@ -1,7 +1,7 @@
 /** The command and option names of release 0.2.0. They work with a warning, and are hidden from help. */
 import { Help, Option } from 'commander';
 import type { Command } from 'commander';
-import { say } from './output.js';
+import { printNotice } from './output.js';
 
 interface DeprecatedName {
   /** The current names of the affected commands. */
@@ -37,12 +37,12 @@ export function addDeprecatedNames(program: Command): void {
     for (const command of program.commands.filter((one) => commands.includes(one.name()))) {
       if (option === undefined) {
         command.alias(old).hook('preAction', () => {
-          if (program.args[0] === old) say(`warning: ${old} is deprecated; use ${command.name()}`);
+          if (program.args[0] === old) printNotice(`warning: ${old} is deprecated; use ${command.name()}`);
         });
         continue;
       }
       command.addOption(new Option(`--${old} <VALUE>`).hideHelp()).on(`option:${old}`, (text: string) => {
-        say(`warning: --${old} is deprecated; use --${option}`);
+        printNotice(`warning: --${old} is deprecated; use --${option}`);
         // The event runs the parser of the current option and subjects the value to its conflict checks.
         (command as Command & NodeJS.EventEmitter).emit(`option:${option}`, values?.get(text) ?? text);
       });

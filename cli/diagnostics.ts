@@ -1,13 +1,13 @@
 /** Pure functions that derive diagnostics from a controller's or worker's status response. */
 
 /** A diagnosed problem: what is failing, what recovery is waiting for, and a suggested command. */
-export interface Finding {
+export interface Diagnostic {
   fails: string;
   awaits: string;
   next: string;
 }
 
-export interface WorkerView {
+export interface WorkerStatus {
   id: string;
   url: string;
   state: string;
@@ -17,11 +17,11 @@ export interface WorkerView {
 }
 
 /** A status response from the controller or a worker. Some optional fields come only from the controller. */
-export interface StatusView {
+export interface StatusResponse {
   phase: string;
   message?: string;
   waitingFor?: string | null;
-  workers: WorkerView[];
+  workers: WorkerStatus[];
   partitions: {
     total: number;
     underReplicated: number;
@@ -35,14 +35,14 @@ export interface StatusView {
 }
 
 /** The controller's report on which workers are safe to restart. */
-export interface RestartsView {
+export interface RestartSafetyResponse {
   summary: string;
   workers: { id: string; safe: boolean; withoutQuorum: number; reason: string }[];
   /** The state of the backups, if the controller reports it. */
   backup?: { state: 'good' | 'late' | 'failed' | 'none' | 'unknown'; message: string };
 }
 
-export interface ExplainView {
+export interface ExplainResponse {
   key: string;
   partition: number;
   primary: string;
@@ -56,17 +56,17 @@ export interface ExplainView {
 const awayStates = new Set(['suspected', 'unreachable']);
 
 /** Returns whether every partition has a quorum, so that all keys are available. */
-export function isUsable({ partitions }: StatusView): boolean {
+export function isClusterAvailable({ partitions }: StatusResponse): boolean {
   return partitions.total > 0 && partitions.withoutQuorum === 0;
 }
 
-export function statusFindings(status: StatusView): Finding[] {
+export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const { partitions, workers, phase } = status;
   const away = workers.filter(({ state }) => awayStates.has(state)).map(({ id }) => id);
   const awaits =
     status.waitingFor ?? (away.length > 0 ? `${away.join(', ')} to return` : 'what the controller knows');
   const next = away[0] === undefined ? 'kvorum status' : logCommand(away[0]);
-  const findings: Finding[] = [];
+  const findings: Diagnostic[] = [];
   if (partitions.total === 0) {
     findings.push({ fails: `no key can be used yet: the store is ${phase}`, awaits, next });
   } else if (partitions.withoutQuorum > 0) {
@@ -93,7 +93,7 @@ export function statusFindings(status: StatusView): Finding[] {
 }
 
 /** Returns one finding per kind of rejected configuration. */
-function rejectionFindings({ rejectedConfiguration: all = [] }: StatusView): Finding[] {
+function rejectionFindings({ rejectedConfiguration: all = [] }: StatusResponse): Diagnostic[] {
   const firstOfEachKind = all.filter((one) => one === all.find(({ kind }) => kind === one.kind));
   return firstOfEachKind.map(({ worker, kind, reason }) => {
     const workers = all.filter((other) => other.kind === kind).map((other) => other.worker);
@@ -107,13 +107,13 @@ function rejectionFindings({ rejectedConfiguration: all = [] }: StatusView): Fin
 }
 
 /** Reports overdue or failed backups. A cluster without backups is not reported as a problem. */
-export function backupFindings({ backup }: Pick<RestartsView, 'backup'>, { workers }: StatusView): Finding[] {
+export function diagnoseBackups({ backup }: Pick<RestartSafetyResponse, 'backup'>, { workers }: StatusResponse): Diagnostic[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
   const next = isLaunched(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
   return [{ fails: `backups: ${backup.message}`, awaits: 'another good backup', next }];
 }
 
-export function controllerAway(url: string): Finding {
+export function controllerUnreachableDiagnostic(url: string): Diagnostic {
   return {
     fails: `the controller does not answer at ${url}: keys are served, but after a loss nobody would act`,
     awaits: 'its return',
@@ -122,11 +122,11 @@ export function controllerAway(url: string): Finding {
 }
 
 /** Returns whether a quorum of the key's voters is reachable. */
-export function isWritable({ voters, quorum }: ExplainView): boolean {
+export function isWritable({ voters, quorum }: ExplainResponse): boolean {
   return voters.filter(({ reachable }) => reachable).length >= quorum;
 }
 
-export function explainFindings(view: ExplainView): Finding[] {
+export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   const away = view.voters.filter(({ reachable }) => !reachable).map(({ id }) => id);
   const [first] = away;
   if (first === undefined) {

@@ -11,7 +11,7 @@ import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, writeFile } from 'n
 import path from 'node:path';
 import type { Change } from '../client/index.js';
 import { UsageError } from './exit-codes.js';
-import { say } from './output.js';
+import { printNotice } from './output.js';
 
 /** Contains the prefix that the directory belongs to. */
 const markerName = '.kvorum-watch';
@@ -20,7 +20,7 @@ const nameBytesMax = 255;
 /** With any other prefix, such as `cfg`, the keys `cfg/a` and `cfga` would compete for one file. */
 const endsWithSeparator = /(^|[/:._=-])$/;
 
-export class KeptFolder {
+export class DirectoryMirror {
   /** The names in the listing that is in progress; null after `synced`. */
   private listed: Set<string> | null = new Set();
   /** The values of keys whose name is taken by a directory. */
@@ -32,7 +32,7 @@ export class KeptFolder {
   ) {}
 
   /** @throws {@link UsageError} if the prefix is unsuitable or the directory contains other files. */
-  static async open(folder: string, prefix: string): Promise<KeptFolder> {
+  static async open(folder: string, prefix: string): Promise<DirectoryMirror> {
     if (!endsWithSeparator.test(prefix))
       throw new UsageError(
         `--sync-dir requires a prefix that ends with one of / : . _ = -, such as ${prefix}/`,
@@ -50,7 +50,7 @@ export class KeptFolder {
       if (error instanceof UsageError) throw error;
       throw new UsageError(`${folder} cannot be used: ${(error as Error).message}`, { cause: error });
     }
-    return new KeptFolder(path.resolve(folder), prefix);
+    return new DirectoryMirror(path.resolve(folder), prefix);
   }
 
   /** Applies one event of a watch with `initial`. */
@@ -63,7 +63,7 @@ export class KeptFolder {
     if (change.type !== 'put' && change.type !== 'delete') return;
     const name = fileNameOf(change.key.slice(this.prefix.length));
     if (name === undefined) {
-      say(`skipping key ${JSON.stringify(change.key)}: it is not a valid file name`);
+      printNotice(`skipping key ${JSON.stringify(change.key)}: it is not a valid file name`);
     } else if (change.type === 'put') {
       this.listed?.add(name);
       await this.write(name, change.value);
@@ -91,7 +91,7 @@ export class KeptFolder {
 
   private shadow(name: string, value: Uint8Array): void {
     if (!this.shadowed.has(name))
-      say(`key ${JSON.stringify(this.prefix + name)} has no file while a directory has the same name`);
+      printNotice(`key ${JSON.stringify(this.prefix + name)} has no file while a directory has the same name`);
     this.shadowed.set(name, value);
   }
 

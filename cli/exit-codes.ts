@@ -31,7 +31,7 @@ export const exitCodes = {
 } as const;
 
 /** The outcome of a command, which determines its exit code. */
-export type Ending = keyof typeof exitCodes;
+export type CommandOutcome = keyof typeof exitCodes;
 
 /** An error in the command's arguments or inputs. */
 export class UsageError extends Error {
@@ -41,7 +41,7 @@ export class UsageError extends Error {
 const noes = [ConflictError, LockTimeoutError, OutOfBoundsError];
 
 /** Maps an error to an outcome. `isWrite` states whether the command may have changed data. */
-export function endingOf(error: unknown, isWrite: boolean): Ending {
+export function toCommandOutcome(error: unknown, isWrite: boolean): CommandOutcome {
   if (error instanceof UsageError) return 'usage';
   // After an unexpected error, a write may already have been sent.
   if (!(error instanceof KvorumError)) return isWrite ? 'unknown' : 'notApplied';

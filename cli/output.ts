@@ -42,14 +42,14 @@ export function writeJson(value: object): Promise<void> {
 }
 
 /** Prints a message for the user to stderr. */
-export function say(text: string): void {
+export function printNotice(text: string): void {
   process.stderr.write(`kvorum: ${text}\n`);
 }
 
 /** Runs `ask`, and prints a notice to a terminal if it has not finished after two seconds. */
-export async function patiently<Result>(ask: () => Promise<Result>): Promise<Result> {
+export async function withSlowNotice<Result>(ask: () => Promise<Result>): Promise<Result> {
   const tell = () => {
-    if (process.stderr.isTTY) say('no answer yet, still trying (--timeout)');
+    if (process.stderr.isTTY) printNotice('no answer yet, still trying (--timeout)');
   };
   const timer = setTimeout(tell, patienceMs);
   try {
@@ -60,7 +60,7 @@ export async function patiently<Result>(ask: () => Promise<Result>): Promise<Res
 }
 
 /** Formats rows as aligned columns. The first row is the header. */
-export function tableOf(rows: readonly (readonly string[])[]): string {
+export function formatTable(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const lineOf = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
   return rows.map((row) => `${lineOf(row).join('  ').trimEnd()}\n`).join('');

@@ -6,7 +6,7 @@ import { addBackupCommand } from './commands/backup.js';
 import { addBackupKeygenCommand } from './commands/backup-keygen.js';
 import { addCompletionCommands } from './commands/completion.js';
 import { parseDuration } from './commands/definition.js';
-import type { Run } from './commands/definition.js';
+import type { CommandRunner } from './commands/definition.js';
 import { addHistoryCommands } from './commands/history.js';
 import { addImportExportCommands } from './commands/import-export.js';
 import { addKeyCommands } from './commands/keys.js';
@@ -39,7 +39,7 @@ const commandGroups = {
 };
 
 /** Creates the root command with all subcommands, which are executed through `run`. */
-export function createProgram(run: Run): Command {
+export function createProgram(run: CommandRunner): Command {
   const program = new Command('kvorum')
     .description('Command-line client for Kvorum, a distributed key-value store.')
     .version(ownVersion(), '--version', 'show the version of the CLI')

@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import { lookEveryMs, safetyMarginMs } from '../client/holding.js';
+import { checkIntervalMs, safetyMarginMs } from '../client/holding.js';
 import { CommandProcesses } from './command-processes.js';
 import { UsageError } from './exit-codes.js';
-import { say } from './output.js';
-import { instructWatchdog, maxGraceMs, monotonicMs } from './watchdog.js';
+import { printNotice } from './output.js';
+import { sendToWatchdog, maxGraceMs, monotonicMs } from './watchdog.js';
 
 /** The lock or job claim under which a command runs. */
 interface Lease {
@@ -28,7 +28,7 @@ interface CommandOptions {
   input?: Uint8Array;
 }
 
-export interface CommandEnd {
+export interface CommandExit {
   /** The exit code, or 128 plus the signal number if a signal terminated the command. */
   code: number;
   /** The signal that the CLI received while the command was running, if any. */
@@ -50,13 +50,13 @@ const markerVariable = '_KVORUM_COMMAND_IDS';
 export async function runCommand(
   [program = '', ...words]: readonly string[],
   { environment, lease, input }: CommandOptions,
-): Promise<CommandEnd> {
+): Promise<CommandExit> {
   lease?.signal.throwIfAborted();
   const marker = isInteractive() ? randomUUID() : null;
   const markers =
     marker === null ? {} : { [markerVariable]: `${process.env[markerVariable] ?? ''}${marker},` };
   // Start the watchdog first, so that the command is never unsupervised while a process is being created.
-  instructWatchdog(null);
+  sendToWatchdog(null);
   let supervisor: Supervisor | undefined;
   let told: NodeJS.Signals | undefined;
   const forward = (name: NodeJS.Signals) => {
@@ -121,15 +121,15 @@ class Supervisor {
   async finish(): Promise<void> {
     if (this.processes.isRunning()) this.stop(leftoverGraceMs);
     const survivors = (await this.stopping) ?? [];
-    if (survivors.length > 0) say(`cannot stop these processes of the command: ${survivors.join(', ')}`);
+    if (survivors.length > 0) printNotice(`cannot stop these processes of the command: ${survivors.join(', ')}`);
     clearTimeout(this.timer);
     this.lease?.signal.removeEventListener('abort', this.onLeaseLost);
-    instructWatchdog(null);
+    sendToWatchdog(null);
   }
 
   private readonly onLeaseLost = (): void => {
     this.stop(this.graceMs);
-    say(`${(this.lease?.signal.reason as Error).message}: stopping the command`);
+    printNotice(`${(this.lease?.signal.reason as Error).message}: stopping the command`);
   };
 
   /** Sends SIGTERM now and SIGKILL after `graceMs`. A later call can only shorten the grace period. */
@@ -150,10 +150,10 @@ class Supervisor {
     const terminateAt = finiteOrNull(lostAt + graceMs / 4);
     const killAt = finiteOrNull(Math.min(this.killAt, lostAt + graceMs));
     const isTerminated = this.stopping !== undefined;
-    instructWatchdog({ command: this.processes.identity, terminateAt, killAt, isTerminated });
+    sendToWatchdog({ command: this.processes.identity, terminateAt, killAt, isTerminated });
     clearTimeout(this.timer);
     if (lease === undefined || remainingMs === Infinity) return;
-    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(lookEveryMs(lease.ttlMs), remainingMs));
+    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(checkIntervalMs(lease.ttlMs), remainingMs));
   }
 }
 

@@ -9,10 +9,10 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { BrowserGuard, visitOf } from '../platform/http/browser-guard.js';
+import { OriginGuard, getRequestOrigin } from '../platform/http/browser-guard.js';
 import type { AgentFetch } from './connection/http-agent-fetch.js';
 
-export interface PageProxyOptions {
+export interface UiProxyOptions {
   workers: readonly string[];
   /** Returns the controller URLs. Called per request, because the active controller can change. */
   controllers: () => Promise<readonly string[]>;
@@ -30,9 +30,9 @@ const passedOn = ['accept', 'content-type', 'if-match', 'if-none-match', 'idempo
 const ownFields = new Set(['connection', 'keep-alive', 'transfer-encoding', 'content-length']);
 const newSecret = () => randomBytes(18).toString('base64url');
 
-export class PageProxy {
+export class UiProxy {
   private readonly server: Server;
-  private readonly guard = new BrowserGuard({});
+  private readonly guard = new OriginGuard({});
   private readonly session = newSecret();
   private readonly link = newSecret();
   /** Secret for opening the browser. Single-use, because other processes can see command-line arguments. */
@@ -40,7 +40,7 @@ export class PageProxy {
   private worker = 0;
   private port = 0;
 
-  constructor(private readonly options: PageProxyOptions) {
+  constructor(private readonly options: UiProxyOptions) {
     this.server = createServer((request, response) => {
       this.answer(request, response).catch(() => response.destroy());
     });
@@ -76,7 +76,7 @@ export class PageProxy {
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { url: target = '/' } = request;
-    const refusal = this.guard.refusal(visitOf(request), true);
+    const refusal = this.guard.refusal(getRequestOrigin(request), true);
     if (refusal !== '') refuse(response, 403, refusal);
     else if (target.startsWith('/open/')) this.letIn(target.slice('/open/'.length), response);
     else if (this.isKnown(request)) await this.serve(target.replace(/[?#].*/, ''), request, response);

@@ -22,14 +22,14 @@ export async function readValue(source: string | undefined): Promise<Value> {
     const file = source.slice(1);
     return { bytes: await readAll(createReadStream(file), file), contentType: binaryType };
   }
-  return { bytes: Buffer.from(argumentText(source)), contentType: 'text/plain; charset=utf-8' };
+  return { bytes: Buffer.from(validateArgumentText(source)), contentType: 'text/plain; charset=utf-8' };
 }
 
 /**
  * Returns an argument, rejecting it if it contains U+FFFD. Node.js substitutes that character for invalid
  * UTF-8, so the command would otherwise act on a different key or value than the user typed.
  */
-export function argumentText(argument: string): string {
+export function validateArgumentText(argument: string): string {
   if (!argument.includes('\ufffd')) return argument;
   throw new UsageError(
     `${JSON.stringify(argument)} is not UTF-8: keys must be, and other values come by - or @FILE`,

@@ -2,12 +2,12 @@
 import { createInterface } from 'node:readline';
 import { CommandProcesses } from './command-processes.js';
 import { maxGraceMs, monotonicMs } from './watchdog.js';
-import type { WatchdogOrder } from './watchdog.js';
+import type { WatchdogCommand } from './watchdog.js';
 
-let order: WatchdogOrder | null = null;
+let order: WatchdogCommand | null = null;
 let timer: NodeJS.Timeout | undefined;
 
-async function stop({ command, killAt, isTerminated }: WatchdogOrder): Promise<void> {
+async function stop({ command, killAt, isTerminated }: WatchdogCommand): Promise<void> {
   order = null;
   const deadline = Math.min(killAt ?? Infinity, monotonicMs() + maxGraceMs);
   const processes = new CommandProcesses(command);
@@ -33,7 +33,7 @@ function scheduleCheck(waitMs: number): void {
 
 createInterface({ input: process.stdin })
   .on('line', (line) => {
-    order = JSON.parse(line) as WatchdogOrder | null;
+    order = JSON.parse(line) as WatchdogCommand | null;
     scheduleCheck(0);
   })
   .on('close', () => {

@@ -6,10 +6,10 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 import type { CommandIdentity } from './command-processes.js';
-import { say } from './output.js';
+import { printNotice } from './output.js';
 
 /** One line of the watchdog's input. It replaces the previous line; `null` means that no command is running. */
-export interface WatchdogOrder {
+export interface WatchdogCommand {
   command: CommandIdentity;
   /** When to send SIGTERM and SIGKILL, by {@link monotonicMs}; null if there is no deadline. */
   terminateAt: number | null;
@@ -29,7 +29,7 @@ export function monotonicMs(): number {
 }
 
 /** Sends an order to the watchdog. The first call starts it, and it exits when this process does. */
-export function instructWatchdog(order: WatchdogOrder | null): void {
+export function sendToWatchdog(order: WatchdogCommand | null): void {
   input ??= startWatchdog();
   input.write(`${JSON.stringify(order)}\n`);
 }
@@ -45,7 +45,7 @@ function startWatchdog(): Writable {
   const restartWithNextOrder = () => {
     if (input === child.stdin) input = undefined;
   };
-  child.once('error', (error) => say(`cannot start the watchdog process: ${error.message}`));
+  child.once('error', (error) => printNotice(`cannot start the watchdog process: ${error.message}`));
   child.once('exit', restartWithNextOrder);
   child.stdin.on('error', restartWithNextOrder);
   child.unref();

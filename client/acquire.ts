@@ -1,5 +1,5 @@
 /** Cancellable acquisition of a lock or a job claim. */
-import { pause } from './time-limit.js';
+import { sleep } from './time-limit.js';
 import type { CallOptions } from './transport.js';
 
 /** How long a cancelled acquisition waits for a response that may be in transit. */
@@ -21,7 +21,7 @@ export async function acquire<Result>(
   signal.throwIfAborted();
   const delayed = new AbortController();
   const abort = () => delayed.abort();
-  const abortLater = () => void pause(responseGraceMs, delayed.signal).then(abort, abort);
+  const abortLater = () => void sleep(responseGraceMs, delayed.signal).then(abort, abort);
   signal.addEventListener('abort', abortLater);
   try {
     const result = await request(delayed.signal);

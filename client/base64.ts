@@ -3,7 +3,7 @@
 /** Chunk size that stays within every runtime's limit on the number of function arguments. */
 const charactersMax = 8_192;
 
-export function base64Of(bytes: Uint8Array): string {
+export function encodeBase64(bytes: Uint8Array): string {
   const parts: string[] = [];
   for (let at = 0; at < bytes.length; at += charactersMax) {
     parts.push(String.fromCharCode(...bytes.subarray(at, at + charactersMax)));
@@ -11,7 +11,7 @@ export function base64Of(bytes: Uint8Array): string {
   return btoa(parts.join(''));
 }
 
-export function bytesOfBase64(base64: string): Uint8Array<ArrayBuffer> {
+export function decodeBase64(base64: string): Uint8Array<ArrayBuffer> {
   const text = atob(base64);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < bytes.length; at += 1) bytes[at] = text.charCodeAt(at);

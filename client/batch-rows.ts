@@ -1,9 +1,9 @@
 /** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from './collection.js';
 import { KvorumError, UnknownOutcomeError } from './errors.js';
-import { askToWrite } from './json-call.js';
+import { requestJsonWrite } from './json-call.js';
 import type { Row } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
+import type { HttpCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** A batch operation in wire format. `key` includes the collection's prefix. */
@@ -27,8 +27,8 @@ const operationsMax = 1_000;
 const lengthMax = 2 ** 20;
 
 /** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
-export async function* performRows(
-  store: StoreCollection<unknown>,
+export async function* executeBatchRows(
+  store: HttpCollection<unknown>,
   rows: readonly OperationRow[],
   limits: CallOptions,
 ): AsyncGenerator<ResultRow, void, undefined> {
@@ -40,7 +40,7 @@ export async function* performRows(
     const call = { ...limits, ...request };
     const versionsIn = ({ results }: Answer) => results.map(({ version }) => version);
     try {
-      yield* (await askToWrite<Answer>(store, keys, call, versionsIn)).results;
+      yield* (await requestJsonWrite<Answer>(store, keys, call, versionsIn)).results;
     } catch (error) {
       if (from === 0 || !(error instanceof KvorumError)) throw error;
       // Earlier requests succeeded, so the batch has been partly applied.

@@ -1,10 +1,10 @@
 /** `batch`: executes many independent operations with few requests. */
-import { performRows } from './batch-rows.js';
+import { executeBatchRows } from './batch-rows.js';
 import type { OperationRow } from './batch-rows.js';
 import type { Collection, WriteOptions } from './collection.js';
 import { InvalidValueError } from './errors.js';
-import { optionFieldsOf, rowOf, storeOf, valueIn } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
+import { writeOptionFields, encodeRowValue, unwrapCollection, decodeRowValue } from './json-call.js';
+import type { HttpCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** One operation of a {@link batch}. */
@@ -50,7 +50,7 @@ export async function batch<Value>(
   operations: readonly BatchOperation<Value>[],
   limits: CallOptions = {},
 ): Promise<BatchResult<Value>[]> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const rows: OperationRow[] = [];
   for (const operation of operations) rows.push(await rowFor(store, operation));
   try {
@@ -64,16 +64,16 @@ export async function batch<Value>(
 }
 
 async function resultsOf<Value>(
-  store: StoreCollection<Value>,
+  store: HttpCollection<Value>,
   operations: readonly BatchOperation<Value>[],
   rows: readonly OperationRow[],
   limits: CallOptions,
 ): Promise<BatchResult<Value>[]> {
   const results: BatchResult<Value>[] = [];
-  for await (const { status, version, ...row } of performRows(store, rows, limits)) {
+  for await (const { status, version, ...row } of executeBatchRows(store, rows, limits)) {
     const { op, key } = operations[results.length] ?? { op: 'get', key: '' };
     if (status < done) {
-      const value = op === 'get' ? { value: await valueIn(store, { ...row, key: store.prefix + key }) } : {};
+      const value = op === 'get' ? { value: await decodeRowValue(store, { ...row, key: store.prefix + key }) } : {};
       results.push({ type: 'done', key, ...value, version: version ?? '' });
     } else if (status === tooLarge) {
       // Earlier values filled the response, so read this key separately.
@@ -87,17 +87,17 @@ async function resultsOf<Value>(
 }
 
 async function rowFor<Value>(
-  store: StoreCollection<Value>,
+  store: HttpCollection<Value>,
   operation: BatchOperation<Value>,
 ): Promise<OperationRow> {
   // Throws if the key is invalid.
   store.targetOf(operation.key);
   const key = store.prefix + operation.key;
   if (operation.op === 'get') return { ...operation, key };
-  const options = optionFieldsOf(store, operation);
+  const options = writeOptionFields(store, operation);
   if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
   if (operation.op !== 'put') return { ...operation, key };
   // Unknown fields are sent, so that the server reports them.
   const { value, ifAbsent: _ifAbsent, ...rest } = operation;
-  return { ...rest, key, ...options, ...(await rowOf(store, value)) };
+  return { ...rest, key, ...options, ...(await encodeRowValue(store, value)) };
 }

@@ -4,7 +4,7 @@ import type { Collection } from './collection.js';
 import { InvalidRequestError } from './errors.js';
 import { runtimeFetch } from './fetch.js';
 import type { Fetch } from './fetch.js';
-import { StoreCollection } from './store-collection.js';
+import { HttpCollection } from './store-collection.js';
 import { Transport } from './transport.js';
 import type { Token } from './token-source.js';
 
@@ -48,7 +48,7 @@ export function connect(
 ): Collection<string> {
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(endpointOf);
   if (endpoints.length === 0) throw invalid('No address of a store');
-  return new StoreCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
+  return new HttpCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
 }
 
 function endpointOf(address: string): string {

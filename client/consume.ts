@@ -1,13 +1,13 @@
 /** `consume`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
 import type { Collection } from './collection.js';
 import { AccessError, ConflictError, InvalidRequestError, UnsupportedError } from './errors.js';
-import { ask, storeOf, targetOf, valueIn } from './json-call.js';
-import { whileHeld } from './keeping.js';
+import { requestJson, unwrapCollection, buildRequestTarget, decodeRowValue } from './json-call.js';
+import { runWithKeepalive } from './keeping.js';
 import type { Lock } from './lock.js';
-import { deadLetterSegment, isJobOf } from './queue-keys.js';
+import { deadLetterSegment, belongsToQueue } from './queue-keys.js';
 import { defaultClaimTtl, maxClaimWaitMs, release, requestDelivery } from './queue.js';
 import type { ClaimedJob, Delivery, RetryOptions } from './queue.js';
-import { pause } from './time-limit.js';
+import { sleep } from './time-limit.js';
 
 /** A job as a handler receives it. `signal` aborts before the claim can expire. */
 export interface Job<Value> extends ClaimedJob<Value>, Pick<Lock, 'signal' | 'remainingMs'> {}
@@ -123,7 +123,7 @@ class Consumer<Value> {
       isIdle = delivery === undefined;
       if (delivery !== undefined) await this.process(delivery);
       else if (performance.now() - startedAt < minPollMs)
-        await pause(minPollMs, signal).catch(() => undefined);
+        await sleep(minPollMs, signal).catch(() => undefined);
     }
   }
 
@@ -143,7 +143,7 @@ class Consumer<Value> {
     const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
     const handle = async (claim: Lock) => {
       attempt.claim = claim;
-      const value = await valueIn(storeOf(this.collection), delivery.row);
+      const value = await decodeRowValue(unwrapCollection(this.collection), delivery.row);
       attempt.value = value;
       await this.handler({
         ...delivery.job,
@@ -163,7 +163,7 @@ class Consumer<Value> {
       return error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0 ? error : undefined;
     };
     try {
-      await whileHeld({ ...kept, signal: undefined }, handle, () => Promise.resolve());
+      await runWithKeepalive({ ...kept, signal: undefined }, handle, () => Promise.resolve());
       await this.collection.delete(key, { ifMatch: version });
     } catch (error) {
       if (attempt.hasReturned !== true || earlyConflict(error) === undefined) {
@@ -206,15 +206,15 @@ class Consumer<Value> {
 
   /** Returns whether the queue contains any job that is not dead-lettered. */
   private async hasJobs(signal: AbortSignal): Promise<boolean> {
-    const store = storeOf(this.collection);
+    const store = unwrapCollection(this.collection);
     const prefix = store.prefix + this.queue;
     let after: string | undefined;
     do {
       // The delimiter collapses the dead-letter queue into one row without a key.
-      const target = targetOf('/v1/keys', { prefix, delimiter: deadLetterSegment, limit: '10', after });
+      const target = buildRequestTarget('/v1/keys', { prefix, delimiter: deadLetterSegment, limit: '10', after });
       const call = { method: 'GET', target, field: 'keys', signal } as const;
-      const page = await ask<{ keys: { key?: string }[]; nextAfter?: string }>(store, call);
-      if (page.keys.some(({ key }) => key !== undefined && isJobOf(prefix, key))) return true;
+      const page = await requestJson<{ keys: { key?: string }[]; nextAfter?: string }>(store, call);
+      if (page.keys.some(({ key }) => key !== undefined && belongsToQueue(prefix, key))) return true;
       after = page.nextAfter;
     } while (after !== undefined);
     return false;

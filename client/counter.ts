@@ -1,7 +1,7 @@
 /** `increment`: atomic counters. */
 import type { Collection } from './collection.js';
 import { KvorumError, OutOfBoundsError } from './errors.js';
-import { storeOf } from './json-call.js';
+import { unwrapCollection } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link increment}. */
@@ -40,7 +40,7 @@ export async function increment(
   by = 1,
   { min, max, ttl, ...limits }: IncrementOptions = {},
 ): Promise<number> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const parameters = Object.entries({ increment: by, min, max, ttl })
     .filter(([, number]) => number !== undefined)
     .map((pair) => `&${pair.join('=')}`);

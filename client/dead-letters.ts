@@ -1,7 +1,7 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
 import type { Collection, WriteResult } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
-import { storeOf, targetOf } from './json-call.js';
+import { unwrapCollection, buildRequestTarget } from './json-call.js';
 import { listKeys } from './list.js';
 import { deadLetterSegment, originalJobKey } from './queue-keys.js';
 import type { CallOptions } from './transport.js';
@@ -73,7 +73,7 @@ export async function redrive(
   queue: string,
   { key: onlyKey, ...limits }: RedriveOptions = {},
 ): Promise<Redriven> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
     const message = `${JSON.stringify(onlyKey)} is not in the dead-letter queue ${queue}${deadLetterSegment}`;
     throw new InvalidRequestError(message, { code: 'malformed-key', applied: 'nothing' });
@@ -82,7 +82,7 @@ export async function redrive(
   const skipped: string[] = [];
   const move = async (key: string) => {
     try {
-      const target = targetOf('/v1/redrive', { key: store.prefix + key });
+      const target = buildRequestTarget('/v1/redrive', { key: store.prefix + key });
       const { status } = await store.transport.send({ ...limits, method: 'POST', target });
       if (status !== 404) redriven += 1;
     } catch (error) {

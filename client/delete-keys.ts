@@ -1,6 +1,6 @@
 /** `deleteKeys`: deletes all keys with a prefix. */
 import type { Collection } from './collection.js';
-import { ask, storeOf, targetOf } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /**
@@ -34,12 +34,12 @@ export async function deleteKeys(
   collection: Collection<unknown>,
   { prefix = '', all = false, signal, timeoutMs }: DeleteKeysOptions = {},
 ): Promise<number> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const whole = store.prefix + prefix;
-  const target = targetOf('/v1/keys', { prefix: whole, all: all && whole === '' ? 'true' : undefined });
+  const target = buildRequestTarget('/v1/keys', { prefix: whole, all: all && whole === '' ? 'true' : undefined });
   for (let deleted = 0; ;) {
     const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
-    const answer = await ask<{ deleted: number; complete: boolean }>(store, call);
+    const answer = await requestJson<{ deleted: number; complete: boolean }>(store, call);
     deleted += answer.deleted;
     if (answer.complete) return deleted;
   }

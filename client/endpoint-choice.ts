@@ -8,6 +8,6 @@ export function firstEndpoint(count: number, chance: number): number {
   return Math.floor(chance * count) % count;
 }
 
-export function endpointAfter(current: number, failed: number, count: number): number {
+export function nextEndpoint(current: number, failed: number, count: number): number {
   return current === failed ? (failed + 1) % count : current;
 }

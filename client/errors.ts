@@ -7,7 +7,7 @@
 export type Applied = 'nothing' | 'unknown';
 
 /** Constructor options of {@link KvorumError}. */
-export interface ErrorFacts {
+export interface KvorumErrorOptions {
   /** Error code from the server, such as `no-quorum`, or from the client, such as `no-response`. */
   code: string;
   applied: Applied;
@@ -29,7 +29,7 @@ export class KvorumError extends Error {
   /** Number of attempts that the client made. */
   readonly attempts: number;
 
-  constructor(message: string, { code, applied, requestId, attempts = 0, cause }: ErrorFacts) {
+  constructor(message: string, { code, applied, requestId, attempts = 0, cause }: KvorumErrorOptions) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.applied = applied;
@@ -46,7 +46,7 @@ export class ConflictError extends KvorumError {
   override name = 'ConflictError';
   readonly version: string | undefined;
 
-  constructor(message: string, facts: ErrorFacts & { version: string | undefined }) {
+  constructor(message: string, facts: KvorumErrorOptions & { version: string | undefined }) {
     super(message, facts);
     this.version = facts.version;
   }
@@ -68,7 +68,7 @@ export class InvalidValueError extends KvorumError {
   /** The key, relative to its collection, if a stored value could not be decoded. */
   readonly key: string | undefined;
 
-  constructor(message: string, facts: ErrorFacts & { key?: string | undefined }) {
+  constructor(message: string, facts: KvorumErrorOptions & { key?: string | undefined }) {
     super(message, facts);
     this.key = facts.key;
   }

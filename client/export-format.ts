@@ -85,22 +85,22 @@ export async function* readExport(
   let isComplete = false;
   for await (const { number, text } of readLines(source)) {
     lastNumber = number;
-    if (isComplete) throw invalidLine(number, 'data follows the trailer');
+    if (isComplete) throw invalidLineError(number, 'data follows the trailer');
     const fields = parseObject(text);
-    if (fields === undefined) throw invalidLine(number, 'not a JSON object');
+    if (fields === undefined) throw invalidLineError(number, 'not a JSON object');
     isComplete = 'end' in fields;
     const problem = isComplete ? trailerProblem(fields, rows) : rowProblem(fields);
-    if (problem !== undefined) throw invalidLine(number, problem);
+    if (problem !== undefined) throw invalidLineError(number, problem);
     if (isComplete) continue;
     rows += 1;
     yield { number, text, row: fields as unknown as ExportRow };
   }
   if (isComplete || isPartial) return;
-  throw invalidLine(lastNumber + 1, `the file is truncated: it ends after ${rows} rows without a trailer`);
+  throw invalidLineError(lastNumber + 1, `the file is truncated: it ends after ${rows} rows without a trailer`);
 }
 
 /** Returns the error for an invalid line of an export file. */
-export function invalidLine(number: number, problem: string): InvalidRequestError {
+export function invalidLineError(number: number, problem: string): InvalidRequestError {
   const context = { code: 'invalid-export', applied: 'nothing' } as const;
   return new InvalidRequestError(`Invalid export at line ${number}: ${problem}.`, context);
 }
@@ -112,17 +112,17 @@ async function* readLines(source: ExportSource): AsyncGenerator<Omit<ExportLine,
   let [number, text, bytes] = [1, '', 0];
   const append = (part: Uint8Array, stream: boolean) => {
     bytes += part.length;
-    if (bytes > lineBytesMax) throw invalidLine(number, `the line exceeds ${lineBytesMax} bytes`);
+    if (bytes > lineBytesMax) throw invalidLineError(number, `the line exceeds ${lineBytesMax} bytes`);
     try {
       text += decoder.decode(part, { stream });
     } catch {
-      throw invalidLine(number, 'invalid UTF-8');
+      throw invalidLineError(number, 'invalid UTF-8');
     }
   };
   // A string is iterable, but by character.
   for await (const chunk of typeof source === 'string' ? [source] : source) {
     if (typeof chunk === 'string' && unpairedSurrogate.test(chunk))
-      throw invalidLine(number, 'a chunk of text contains an unpaired surrogate');
+      throw invalidLineError(number, 'a chunk of text contains an unpaired surrogate');
     const data = typeof chunk === 'string' ? encoder.encode(chunk) : chunk;
     let from = 0;
     for (let at = data.indexOf(newline); at >= 0; at = data.indexOf(newline, from)) {

@@ -3,7 +3,7 @@ import type { Collection } from './collection.js';
 import { KvorumError, UnsupportedError } from './errors.js';
 import { formatTrailer } from './export-format.js';
 import type { ExportRow } from './export-format.js';
-import { ask, storeOf, targetOf } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link exportKeys}. `timeoutMs` applies to each request. */
@@ -39,13 +39,13 @@ export async function* exportKeys(
   collection: Collection<unknown>,
   { prefix = '', omitExpiring = false, signal, timeoutMs }: ExportOptions = {},
 ): AsyncGenerator<string, void, undefined> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const query = { prefix: store.prefix + prefix, omitExpiring: String(omitExpiring), limit: '1000' };
   let [rows, omitted] = [0, 0];
   let after: string | undefined;
   do {
-    const target = targetOf('/v1/export', { ...query, after });
-    const page = await ask<ExportPage>(store, {
+    const target = buildRequestTarget('/v1/export', { ...query, after });
+    const page = await requestJson<ExportPage>(store, {
       method: 'GET',
       target,
       field: 'keys',

@@ -8,10 +8,10 @@ import {
   UnsupportedError,
 } from './errors.js';
 import type { Applied, KvorumError } from './errors.js';
-import type { Failed } from './next-step.js';
-import type { Reply } from './reply.js';
+import type { FailedAttempt } from './next-step.js';
+import type { ParsedResponse } from './reply.js';
 
-const failures: Record<Failed['type'], string> = {
+const failures: Record<FailedAttempt['type'], string> = {
   unsendable: 'It cannot be sent: a header is not ASCII, or `fetch` blocks the port.',
   untrusted: 'Its certificate is not trusted: the runtime has to know its CA, as by NODE_EXTRA_CA_CERTS.',
   refused: 'No connection came about.',
@@ -28,8 +28,8 @@ interface FailedCall {
   namesVersion?: boolean;
 }
 
-export function failureOf(
-  outcome: Reply | Failed,
+export function toClientError(
+  outcome: ParsedResponse | FailedAttempt,
   { applied, attempts, url, namesVersion = false }: FailedCall,
 ): KvorumError {
   const isAnswer = outcome.type === 'answer';
@@ -51,7 +51,7 @@ export function failureOf(
   return new (classOf(outcome))(message, facts);
 }
 
-function classOf({ status, code }: Reply): typeof KvorumError {
+function classOf({ status, code }: ParsedResponse): typeof KvorumError {
   if (status === 401 || status === 403) return AccessError;
   if (status === 501 || status === 505 || code === 'unknown-path') return UnsupportedError;
   return status >= 500 || status === 408 || status === 429 ? UnavailableError : InvalidRequestError;

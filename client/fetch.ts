@@ -10,7 +10,7 @@ export interface FetchInit {
   mode?: 'no-cors';
 }
 
-export interface FetchReply {
+export interface FetchResponse {
   readonly status: number;
   readonly headers: { get(name: string): string | null };
   arrayBuffer(): Promise<ArrayBuffer>;
@@ -20,7 +20,7 @@ export interface FetchReply {
  * A `fetch` implementation for {@link ConnectOptions.fetch}. The global `fetch` of any runtime is compatible,
  * as is the `undici` package's, for example with an agent for client certificates.
  */
-export type Fetch = (url: string, init: FetchInit) => Promise<FetchReply>;
+export type Fetch = (url: string, init: FetchInit) => Promise<FetchResponse>;
 
 /** Looks up the global `fetch` on each call, so that a later replacement takes effect. */
 export const runtimeFetch: Fetch = (url, init) => fetch(url, init as RequestInit);

@@ -1,10 +1,10 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
-import { bytesOfBase64 } from './base64.js';
+import { decodeBase64 } from './base64.js';
 import type { Collection, ExpiryOptions, WriteResult } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
-import { ask, storeOf, targetOf } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from './json-call.js';
 import type { Row } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
+import type { HttpCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** One version in a key's history, as listed by {@link history}. */
@@ -60,7 +60,7 @@ export async function* history(
   key: string,
   limits: CallOptions = {},
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  for await (const row of rowsOf(storeOf(collection), key, {}, limits)) {
+  for await (const row of rowsOf(unwrapCollection(collection), key, {}, limits)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -89,7 +89,7 @@ export async function undo(
   key: string,
   { to, ifMatch, ttl, owner, ...limits }: UndoOptions = {},
 ): Promise<UndoResult> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const [newest, before] = await firstOf(store, key, { limit: '2', ...details }, limits);
   if (newest === undefined) throw gone(key);
   if (ifMatch !== undefined && ifMatch !== newest.version) {
@@ -109,7 +109,7 @@ export async function undo(
 
 /** Writes an earlier value, provided that `newest` is still the state of the key. */
 async function putBack(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   key: string,
   newest: PastRow,
   { value, valueBase64 = '', contentType, expiring }: PastRow,
@@ -124,12 +124,12 @@ async function putBack(
   const kept = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
   const call = store.writeCall('PUT', key, { ...options, ...condition, ...kept });
   if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
-  call.body = value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
+  call.body = value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
   return (await store.send(call)).version ?? '';
 }
 
 async function versionOf(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   key: string,
   version: string,
   limits: CallOptions,
@@ -140,7 +140,7 @@ async function versionOf(
 }
 
 async function firstOf(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   key: string,
   parameters: Record<string, string>,
   limits: CallOptions,
@@ -155,7 +155,7 @@ async function firstOf(
 }
 
 async function* rowsOf(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   key: string,
   parameters: Record<string, string>,
   limits: CallOptions,
@@ -163,8 +163,8 @@ async function* rowsOf(
   let page: { versions: PastRow[]; nextAfter?: string } = { versions: [] };
   do {
     const after = page.nextAfter ?? parameters.after;
-    const target = targetOf('/v1/history', { ...parameters, key: store.prefix + key, after });
-    page = await ask(store, { ...limits, method: 'GET', target, field: 'versions' });
+    const target = buildRequestTarget('/v1/history', { ...parameters, key: store.prefix + key, after });
+    page = await requestJson(store, { ...limits, method: 'GET', target, field: 'versions' });
     yield* page.versions;
   } while (page.nextAfter !== undefined);
 }

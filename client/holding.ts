@@ -3,16 +3,16 @@
  */
 
 /** Readings of the monotonic and wall clocks. The former can stop during suspend, and the latter can jump. */
-export interface Clocks {
+export interface ClockReading {
   steadyMs: number;
   wallMs: number;
 }
 
 /** Keepalive timing of a held lock or claim. */
-export interface Holding {
+export interface KeepaliveTiming {
   ttlMs: number;
   /** Earliest time at which the current TTL can have started: when its request was sent. */
-  since: Clocks;
+  since: ClockReading;
   /** Time of the next renewal, on the monotonic clock. */
   renewAtMs: number;
 }
@@ -30,16 +30,16 @@ export function safetyMarginMs(ttlMs: number): number {
   return (1 - heldPart) * ttlMs;
 }
 
-export function heldSince(since: Clocks, ttlMs: number): Holding {
+export function startKeepaliveTiming(since: ClockReading, ttlMs: number): KeepaliveTiming {
   return { ttlMs, since, renewAtMs: since.steadyMs + ttlMs / renewalsPerTtl };
 }
 
-export function afterFailure(holding: Holding, { steadyMs }: Clocks): Holding {
+export function timingAfterFailure(holding: KeepaliveTiming, { steadyMs }: ClockReading): KeepaliveTiming {
   return { ...holding, renewAtMs: steadyMs + Math.min(againMs, holding.ttlMs / renewalsPerTtl) };
 }
 
 /** Returns how long the lock is still certainly held, by the more pessimistic clock. At 0 it may be lost. */
-export function leftMs({ ttlMs, since }: Holding, now: Clocks): number {
+export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
   const passedMs = Math.max(now.steadyMs - since.steadyMs, now.wallMs - since.wallMs);
   return Math.max(0, heldPart * ttlMs - passedMs);
 }
@@ -48,11 +48,11 @@ export function leftMs({ ttlMs, since }: Holding, now: Clocks): number {
  * Returns the interval for checking the remaining time. Polling is needed because timers do not detect a
  * suspend.
  */
-export function lookEveryMs(ttlMs: number): number {
+export function checkIntervalMs(ttlMs: number): number {
   return Math.min(lookMsMax, ttlMs / looksPerTtl);
 }
 
 /** Returns the delay until the next check, or 0 if the lock may be lost. */
-export function untilLookMs(holding: Holding, now: Clocks): number {
-  return Math.min(lookEveryMs(holding.ttlMs), leftMs(holding, now));
+export function nextCheckDelayMs(holding: KeepaliveTiming, now: ClockReading): number {
+  return Math.min(checkIntervalMs(holding.ttlMs), remainingHoldMs(holding, now));
 }

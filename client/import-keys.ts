@@ -1,11 +1,11 @@
 /** `importKeys`: stores the rows of an export file. */
 import type { Collection } from './collection.js';
 import { InvalidRequestError, KvorumError, UnknownOutcomeError } from './errors.js';
-import { invalidLine, readExport } from './export-format.js';
+import { invalidLineError, readExport } from './export-format.js';
 import type { ExportLine, ExportSource } from './export-format.js';
 import { rethrowUnsupported } from './export-keys.js';
-import { askToWrite, storeOf, targetOf } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
+import { requestJsonWrite, unwrapCollection, buildRequestTarget } from './json-call.js';
+import type { HttpCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link importKeys}. `timeoutMs` applies to each request. */
@@ -76,7 +76,7 @@ export async function importKeys(
   source: ExportSource,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  const run = new ImportRun(storeOf(collection), options);
+  const run = new ImportRun(unwrapCollection(collection), options);
   try {
     await run.sendAll(readExport(source, options.partial === true));
   } catch (error) {
@@ -111,7 +111,7 @@ export function requirePrefix(prefix: string, lines: readonly ExportLine[]): voi
     ({ row }) => !row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false,
   );
   if (outside !== undefined)
-    throw invalidLine(outside.number, `the row names a key outside the collection ${JSON.stringify(prefix)}`);
+    throw invalidLineError(outside.number, `the row names a key outside the collection ${JSON.stringify(prefix)}`);
 }
 
 class ImportRun {
@@ -139,7 +139,7 @@ class ImportRun {
   private inFlight: readonly ExportLine[] = [];
 
   constructor(
-    private readonly store: StoreCollection<unknown>,
+    private readonly store: HttpCollection<unknown>,
     private readonly options: ImportOptions,
   ) {}
 
@@ -170,7 +170,7 @@ class ImportRun {
     const { onConflict, dryRun, signal, timeoutMs } = this.options;
     // Workers that would ignore one of these fields reject `missingOwner`, so the import fails safely.
     const needsCurrentWorker = lines.some(({ row }) => strictFields.some((name) => name in row));
-    const target = targetOf('/v1/import', {
+    const target = buildRequestTarget('/v1/import', {
       ...{ partial: 'true', onConflict, dryRun: dryRun === true ? 'true' : undefined },
       missingOwner: needsCurrentWorker ? 'report' : undefined,
     });
@@ -178,7 +178,7 @@ class ImportRun {
     const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
-    const response = await askToWrite<ImportResponse>(this.store, keys, call, () => []).catch(
+    const response = await requestJsonWrite<ImportResponse>(this.store, keys, call, () => []).catch(
       rethrowUnsupported,
     );
     this.inFlight = [];

@@ -1,6 +1,6 @@
 /** Metadata for tools: a key's content type, TTL and placement, and the caller's permissions. */
 import type { Collection, Entry } from './collection.js';
-import { ask, storeOf, targetOf } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link inspect}. */
@@ -50,7 +50,7 @@ export async function inspect<Value>(
   key: string,
   { version: past, ...limits }: InspectOptions = {},
 ): Promise<InspectedEntry<Value> | undefined> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const which = past === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(past)}`;
   const call = { ...limits, method: 'GET', target: store.targetOf(key) + which } as const;
   // An earlier version must not lower the version that a session has seen.
@@ -76,9 +76,9 @@ export function explain(
   key: string,
   limits: CallOptions = {},
 ): Promise<Placement> {
-  const store = storeOf(collection);
-  const target = targetOf('/v1/explain', { key: store.prefix + key });
-  return ask(store, { ...limits, method: 'GET', target, field: 'partition' });
+  const store = unwrapCollection(collection);
+  const target = buildRequestTarget('/v1/explain', { key: store.prefix + key });
+  return requestJson(store, { ...limits, method: 'GET', target, field: 'partition' });
 }
 
 /**
@@ -92,5 +92,5 @@ export function explain(
  * const { subject, rules } = await whoami(kv);
  */
 export function whoami(collection: Collection<unknown>, limits: CallOptions = {}): Promise<Identity> {
-  return ask(storeOf(collection), { ...limits, method: 'GET', target: '/v1/whoami', field: 'subject' });
+  return requestJson(unwrapCollection(collection), { ...limits, method: 'GET', target: '/v1/whoami', field: 'subject' });
 }

@@ -1,10 +1,10 @@
 /** Helpers for requests with JSON responses, and for the JSON representation of values. */
-import { base64Of, bytesOfBase64 } from './base64.js';
+import { encodeBase64, decodeBase64 } from './base64.js';
 import type { Collection, WriteOptions } from './collection.js';
 import { InvalidRequestError } from './errors.js';
 import { upgradeResponse } from './legacy-names.js';
-import type { Reply } from './reply.js';
-import type { StoreCollection } from './store-collection.js';
+import type { ParsedResponse } from './reply.js';
+import type { HttpCollection } from './store-collection.js';
 import type { Call } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
@@ -16,7 +16,7 @@ export interface Row {
   version?: string;
 }
 
-export interface JsonCall extends Omit<Call, 'body' | 'headers' | 'read'> {
+export interface JsonRequest extends Omit<Call, 'body' | 'headers' | 'read'> {
   /** Request body, sent as JSON. */
   content?: object;
   /** Request body in NDJSON, sent instead of `content`. */
@@ -33,15 +33,15 @@ interface FailedResult {
 }
 
 /** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
-export function storeOf<Value>(collection: Collection<Value>): StoreCollection<Value> {
-  if ('transport' in collection) return collection as StoreCollection<Value>;
+export function unwrapCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
+  if ('transport' in collection) return collection as HttpCollection<Value>;
   throw new InvalidRequestError('This is no collection that connect() gave', notSent);
 }
 
 const notSent = { code: 'malformed-request', applied: 'nothing' } as const;
 
 /** Builds a request target from a path and query parameters, omitting undefined ones. */
-export function targetOf(path: string, parameters: Record<string, string | undefined>): string {
+export function buildRequestTarget(path: string, parameters: Record<string, string | undefined>): string {
   try {
     const given = Object.entries(parameters).flatMap(([name, text]) =>
       text === undefined ? [] : `${name}=${encodeURIComponent(text)}`,
@@ -53,12 +53,12 @@ export function targetOf(path: string, parameters: Record<string, string | undef
 }
 
 /** Sends a request and returns the parsed JSON response. Throws a `KvorumError` on failure. */
-export async function ask<Answer>(
-  { transport }: StoreCollection<unknown>,
-  { content, lines, field, ...call }: JsonCall,
+export async function requestJson<Answer>(
+  { transport }: HttpCollection<unknown>,
+  { content, lines, field, ...call }: JsonRequest,
 ): Promise<Answer> {
   let answer: Record<string, unknown> = {};
-  const read = (reply: Reply): Reply => {
+  const read = (reply: ParsedResponse): ParsedResponse => {
     answer = objectIn(reply.body);
     if (reply.status === 200) return answer[field] === undefined ? reply : { ...reply, code: 'done' };
     // Other operations in the batch may have succeeded, so the overall outcome is unknown.
@@ -76,20 +76,20 @@ export async function ask<Answer>(
 }
 
 /**
- * Like {@link ask}, for multi-key writes. Records the versions that `versionsIn` extracts in the session.
+ * Like {@link requestJson}, for multi-key writes. Records the versions that `versionsIn` extracts in the session.
  * Keys without a version, or all keys if the call fails, are next read from the primary.
  */
-export async function askToWrite<Answer>(
-  store: StoreCollection<unknown>,
+export async function requestJsonWrite<Answer>(
+  store: HttpCollection<unknown>,
   keys: readonly string[],
-  call: JsonCall,
+  call: JsonRequest,
   versionsIn: (answer: Answer) => readonly (string | undefined)[],
 ): Promise<Answer> {
   const { memory } = store;
   const begunAt = memory?.notes ?? 0;
   let versions: readonly (string | undefined)[] = [];
   try {
-    const answer = await ask<Answer>(store, call);
+    const answer = await requestJson<Answer>(store, call);
     versions = versionsIn(answer);
     return answer;
   } finally {
@@ -106,29 +106,29 @@ function objectIn(body: Uint8Array): Record<string, unknown> {
 }
 
 /** Encodes a value as the `value` or `valueBase64` and `contentType` fields of a JSON row. */
-export async function rowOf<Value>(
-  store: StoreCollection<Value>,
+export async function encodeRowValue<Value>(
+  store: HttpCollection<Value>,
   value: Value,
 ): Promise<Pick<Row, 'value' | 'valueBase64' | 'contentType'>> {
   const encoded = await store.encoded(value);
   const { contentType } = store.codec;
   return typeof encoded === 'string'
     ? { value: encoded, contentType }
-    : { valueBase64: base64Of(encoded), contentType };
+    : { valueBase64: encodeBase64(encoded), contentType };
 }
 
 /** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
-export function valueIn<Value>(store: StoreCollection<Value>, row: Partial<Row>): Promise<Value> {
-  return store.decoded(bytesIn(row), row.key?.slice(store.prefix.length));
+export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<Row>): Promise<Value> {
+  return store.decoded(rowBytes(row), row.key?.slice(store.prefix.length));
 }
 
 /** Returns the stored bytes of a row. */
-export function bytesIn({ value, valueBase64 = '' }: Partial<Row>): Uint8Array {
-  return value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
+export function rowBytes({ value, valueBase64 = '' }: Partial<Row>): Uint8Array {
+  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 /** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
-export function optionFieldsOf(store: StoreCollection<unknown>, options: WriteOptions): WriteOptions {
+export function writeOptionFields(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
   const { ifAbsent, ifMatch, ttl, owner } = options;
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.
   if ('ifMatch' in options && typeof ifMatch !== 'string') {

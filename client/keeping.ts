@@ -4,19 +4,19 @@
  */
 import type { Collection } from './collection.js';
 import { ConflictError, LockLostError } from './errors.js';
-import { afterFailure, heldSince, leftMs, untilLookMs } from './holding.js';
-import type { Clocks, Holding } from './holding.js';
+import { timingAfterFailure, startKeepaliveTiming, remainingHoldMs, nextCheckDelayMs } from './holding.js';
+import type { ClockReading, KeepaliveTiming } from './holding.js';
 import type { Lock } from './lock.js';
 import { renew } from './renewal.js';
-import { pause } from './time-limit.js';
+import { sleep } from './time-limit.js';
 
-export interface Held {
+export interface HeldResource {
   token: string;
   /** Earliest time at which the TTL can have started: when its request was sent. */
-  since: Clocks;
+  since: ClockReading;
 }
 
-interface Kept extends Held {
+interface Kept extends HeldResource {
   locks: Collection<unknown>;
   key: string;
   /** Description of the lock or claim, for error messages. */
@@ -30,10 +30,10 @@ interface Keeping extends Kept {
   ending: AbortController;
   isDone: AbortSignal;
   /** Replaced after each renewal. */
-  holding: Holding;
+  holding: KeepaliveTiming;
 }
 
-export function clocksNow(): Clocks {
+export function readClocks(): ClockReading {
   return { steadyMs: performance.now(), wallMs: Date.now() };
 }
 
@@ -41,7 +41,7 @@ export function clocksNow(): Clocks {
  * Runs `work` while renewing the TTL. Afterwards, even on failure, calls `giveBack` with the remaining
  * milliseconds if the lock is still held.
  */
-export async function whileHeld<Result>(
+export async function runWithKeepalive<Result>(
   kept: Kept,
   work: (lock: Lock) => Result | Promise<Result>,
   giveBack: (leftMs: number) => Promise<unknown>,
@@ -58,11 +58,11 @@ export async function whileHeld<Result>(
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.
     get signal() {
-      if (!isDone.signal.aborted && leftMs(state.holding, clocksNow()) === 0) lose(state);
+      if (!isDone.signal.aborted && remainingHoldMs(state.holding, readClocks()) === 0) lose(state);
       return ending.signal;
     },
     token,
-    remainingMs: () => leftMs(state.holding, clocksNow()),
+    remainingMs: () => remainingHoldMs(state.holding, readClocks()),
   };
   try {
     lock.signal.throwIfAborted();
@@ -80,11 +80,11 @@ export async function whileHeld<Result>(
  * Returns the holding with which the work starts. The TTL counts from the first attempt of the acquisition, so
  * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
  */
-async function initialHolding({ locks, key, token, since, ttlMs, signal }: Kept): Promise<Holding> {
-  const [holding, now] = [heldSince(since, ttlMs), clocksNow()];
-  if (leftMs(holding, now) > ttlMs / 3) return holding;
+async function initialHolding({ locks, key, token, since, ttlMs, signal }: Kept): Promise<KeepaliveTiming> {
+  const [holding, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
+  if (remainingHoldMs(holding, now) > ttlMs / 3) return holding;
   return renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
-    () => heldSince(now, ttlMs),
+    () => startKeepaliveTiming(now, ttlMs),
     () => holding,
   );
 }
@@ -96,22 +96,22 @@ function lose({ ending, what }: Keeping, cause?: unknown): void {
 /** Renews the TTL until the work is done, then calls `giveBack`. Never throws. */
 async function keep(state: Keeping, giveBack: (leftMs: number) => Promise<unknown>): Promise<void> {
   const { locks, key, ttlMs, ending, isDone, token } = state;
-  const left = () => leftMs(state.holding, clocksNow());
+  const left = () => remainingHoldMs(state.holding, readClocks());
   let timer: ReturnType<typeof setTimeout> | undefined;
   const look = () => {
-    const waitMs = untilLookMs(state.holding, clocksNow());
+    const waitMs = nextCheckDelayMs(state.holding, readClocks());
     if (waitMs > 0) timer = setTimeout(look, waitMs);
     else lose(state);
   };
   look();
   while (!ending.signal.aborted && (await lasts(state.holding.renewAtMs - performance.now(), isDone))) {
-    const sentAt = clocksNow();
+    const sentAt = readClocks();
     try {
       await renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal: isDone, timeoutMs: left() });
-      state.holding = heldSince(sentAt, ttlMs);
+      state.holding = startKeepaliveTiming(sentAt, ttlMs);
     } catch (error) {
       if (error instanceof ConflictError) lose(state, error);
-      state.holding = afterFailure(state.holding, clocksNow());
+      state.holding = timingAfterFailure(state.holding, readClocks());
     }
   }
   // The work may keep running for a while after its signal was aborted.
@@ -123,7 +123,7 @@ async function keep(state: Keeping, giveBack: (leftMs: number) => Promise<unknow
 
 /** Waits for `ms` and returns true, or returns false as soon as the work is done. */
 function lasts(ms: number, isDone: AbortSignal): Promise<boolean> {
-  return pause(ms, isDone).then(
+  return sleep(ms, isDone).then(
     () => true,
     () => false,
   );

@@ -1,7 +1,7 @@
 /** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
 import type { Collection, Entry } from './collection.js';
 import { InvalidValueError } from './errors.js';
-import { ask, storeOf, targetOf, valueIn } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget, decodeRowValue } from './json-call.js';
 import type { Row } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
@@ -67,12 +67,12 @@ export async function* list<Value>(
   collection: Collection<Value>,
   { onInvalid, ...options }: ListOptions = {},
 ): AsyncGenerator<Entry<Value>, void, undefined> {
-  const store = storeOf(collection);
-  for await (const row of rowsOf(collection, { ...options, values: 'true' })) {
+  const store = unwrapCollection(collection);
+  for await (const row of listRows(collection, { ...options, values: 'true' })) {
     const { version = '' } = row;
     let value: Value;
     try {
-      value = await valueIn(store, row);
+      value = await decodeRowValue(store, row);
     } catch (error) {
       if (onInvalid === undefined || !(error instanceof InvalidValueError)) throw error;
       onInvalid(error);
@@ -96,8 +96,8 @@ export async function* listKeys(
   collection: Collection<unknown>,
   options: ListKeysOptions = {},
 ): AsyncGenerator<ListedKey, void, undefined> {
-  const { prefix } = storeOf(collection);
-  for await (const row of rowsOf(collection, options)) {
+  const { prefix } = unwrapCollection(collection);
+  for await (const row of listRows(collection, options)) {
     yield { key: (row.prefix ?? row.key).slice(prefix.length), version: row.version };
   }
 }
@@ -116,14 +116,14 @@ export async function count(
   collection: Collection<unknown>,
   { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
 ): Promise<number> {
-  const store = storeOf(collection);
-  const target = targetOf('/v1/keys', { prefix: store.prefix + prefix, count: 'true' });
+  const store = unwrapCollection(collection);
+  const target = buildRequestTarget('/v1/keys', { prefix: store.prefix + prefix, count: 'true' });
   const call = { method: 'GET', target, field: 'count', signal, timeoutMs } as const;
-  return (await ask<{ count: number }>(store, call)).count;
+  return (await requestJson<{ count: number }>(store, call)).count;
 }
 
 /** Yields the raw rows of a listing, whose keys include the collection's prefix. */
-export async function* rowsOf(
+export async function* listRows(
   collection: Collection<unknown>,
   {
     prefix = '',
@@ -136,12 +136,12 @@ export async function* rowsOf(
     timeoutMs,
   }: ListKeysOptions & { values?: string },
 ): AsyncGenerator<ListedRow, void, undefined> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   let after = start === undefined ? undefined : store.prefix + start;
   do {
     const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
-    const target = targetOf('/v1/keys', { ...range, delimiter, values, after, limit: pageSize?.toString() });
-    const page = await ask<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
+    const target = buildRequestTarget('/v1/keys', { ...range, delimiter, values, after, limit: pageSize?.toString() });
+    const page = await requestJson<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
     yield* page.keys;
     after = page.nextAfter;
   } while (after !== undefined);

@@ -9,11 +9,11 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from './errors.js';
-import { storeOf } from './json-call.js';
-import { clocksNow, whileHeld } from './keeping.js';
-import type { Held } from './keeping.js';
-import { pause } from './time-limit.js';
-import { nextChanges } from './watch.js';
+import { unwrapCollection } from './json-call.js';
+import { readClocks, runWithKeepalive } from './keeping.js';
+import type { HeldResource } from './keeping.js';
+import { sleep } from './time-limit.js';
+import { pollChanges } from './watch.js';
 
 /** Options for {@link withLock}. */
 export interface LockOptions {
@@ -90,17 +90,17 @@ export async function withLock<Result>(
   const held = await take(locks, key, options);
   const what = `The lock ${JSON.stringify(key)}`;
   const giveBack = (timeoutMs: number) => locks.delete(key, { ifMatch: held.token, timeoutMs });
-  return whileHeld({ ...held, locks, key, what, ttlMs: ttl * 1_000, signal }, work, giveBack);
+  return runWithKeepalive({ ...held, locks, key, what, ttlMs: ttl * 1_000, signal }, work, giveBack);
 }
 
-async function take(locks: Collection<string>, key: string, options: LockOptions): Promise<Held> {
+async function take(locks: Collection<string>, key: string, options: LockOptions): Promise<HeldResource> {
   const { ttl = ttlUsual, signal, holder = '' } = options;
-  const store = storeOf(locks);
+  const store = unwrapCollection(locks);
   const { waitMs = store.transport.options.timeoutMs } = options;
   const giveUpAt = performance.now() + waitMs;
   let cursor: string | undefined;
   for (;;) {
-    const since = clocksNow();
+    const since = readClocks();
     try {
       const { version } = await acquire(
         signal,
@@ -138,18 +138,18 @@ async function gone(
     signal,
   }: { cursor: string | undefined; giveUpAt: number; signal: AbortSignal | undefined },
 ): Promise<string | undefined> {
-  const store = storeOf(locks);
+  const store = unwrapCollection(locks);
   const watched = { key: store.prefix + key, ...(cursor === undefined ? {} : { since: cursor }) };
   const leftMs = Math.max(0, giveUpAt - performance.now());
   const limits = { signal, timeoutMs: Math.min(store.transport.options.timeoutMs, leftMs) };
   try {
     const leftSeconds = Math.ceil(leftMs / 1_000);
     const seconds = cursor === undefined ? 0 : Math.min(waitSecondsMax, leftSeconds);
-    return (await nextChanges(store, watched, limits, seconds)).cursor;
+    return (await pollChanges(store, watched, limits, seconds)).cursor;
   } catch (error) {
     signal?.throwIfAborted();
     if (!(error instanceof KvorumError)) throw error;
-    await pause(againMs, signal);
+    await sleep(againMs, signal);
     return undefined;
   }
 }

@@ -1,20 +1,20 @@
 /** Export and import for the in-memory store. */
-import { bytesOfBase64 } from './base64.js';
+import { decodeBase64 } from './base64.js';
 import { KvorumError } from './errors.js';
 import { readExport } from './export-format.js';
 import type { ExportLine, ExportRow } from './export-format.js';
 import type { FetchInit } from './fetch.js';
-import { answerOf, bytesOf, keyProblem, problem, shown } from './memory-answer.js';
-import type { MemoryAnswer } from './memory-answer.js';
+import { okResponse, toBytes, validateKey, problemResponse, rowFields } from './memory-answer.js';
+import type { MemoryResponse } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';
-import { canOwn } from './memory-write.js';
+import { canOwnDependents } from './memory-write.js';
 
 type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
 
 const samplesMax = 10;
 
 /** Responds with all rows of a prefix as one page. */
-export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryAnswer {
+export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
   const all = table.keys(parameters.get('prefix') ?? '').flatMap((key) => {
     const row = table.get(key);
     if (row === undefined) return [];
@@ -24,11 +24,11 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
     const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
     const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
     const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
-    return [{ key, ...shown(row), ttl, expiresAt, notBefore, owner }];
+    return [{ key, ...rowFields(row), ttl, expiresAt, notBefore, owner }];
   });
   const omits = parameters.get('omitExpiring') === 'true';
   const keys = all.filter((row) => !omits || (row.ttl ?? row.owner) === undefined);
-  return answerOf({ keys, omitted: all.length - keys.length });
+  return okResponse({ keys, omitted: all.length - keys.length });
 }
 
 /** Stores the rows of one request of `importKeys`. */
@@ -36,18 +36,18 @@ export async function importRows(
   table: MemoryTable,
   parameters: URLSearchParams,
   { body = '' }: FetchInit,
-): Promise<MemoryAnswer> {
+): Promise<MemoryResponse> {
   const onConflict = parameters.get('onConflict');
   const isDryRun = parameters.get('dryRun') === 'true';
-  if (isDryRun && onConflict === null) return problem(400, 'malformed-query', 'dryRun requires onConflict.');
+  if (isDryRun && onConflict === null) return problemResponse(400, 'malformed-query', 'dryRun requires onConflict.');
   const lines: ExportLine[] = [];
   try {
     for await (const line of readExport([body], true)) lines.push(line);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return problem(400, 'invalid-import', error.message);
+    return problemResponse(400, 'invalid-import', error.message);
   }
-  const fault = lines.map(({ row }) => keyProblem(row.key)).find((found) => found !== undefined);
+  const fault = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
   if (fault !== undefined) return fault;
   const outcomes = new Map<ExportLine, Outcome>();
   for (const line of lines) outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
@@ -68,7 +68,7 @@ export async function importRows(
       skipped: skipped.slice(0, samplesMax),
     },
   };
-  return answerOf({
+  return okResponse({
     rows: isDryRun ? 0 : created.length + replaced.length,
     expired: having('expired').length,
     conflicts: having('conflict').length,
@@ -90,7 +90,7 @@ function importRow(
   if (leftMs <= 0) return 'expired';
   if (!isConditionMet(row, current?.version)) return 'conflict';
   const owner = ttl === 'keep' ? current?.owner : row.owner;
-  const value = bytesOf(text ?? bytesOfBase64(valueBase64));
+  const value = toBytes(text ?? decodeBase64(valueBase64));
   if (onConflict !== null && current !== undefined) {
     const isEqual = current.contentType === contentType && current.value.join() === value.join();
     if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';
@@ -99,7 +99,7 @@ function importRow(
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
-  if (owner !== undefined && !canOwn(table.get(owner))) return 'ownerMissing';
+  if (owner !== undefined && !canOwnDependents(table.get(owner))) return 'ownerMissing';
   const version = table.nextVersion();
   const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
   const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();

@@ -1,15 +1,15 @@
 /** Version history operations of the in-memory store. */
-import { answerOf, problem, shown, valueAnswer } from './memory-answer.js';
-import type { MemoryAnswer } from './memory-answer.js';
+import { okResponse, problemResponse, rowFields, valueResponse } from './memory-answer.js';
+import type { MemoryResponse } from './memory-answer.js';
 import type { MemoryTable } from './memory-table.js';
 
-export function pastValue(table: MemoryTable, key: string, version: string): MemoryAnswer {
+export function readPastVersion(table: MemoryTable, key: string, version: string): MemoryResponse {
   const row = table.changesOf(key).find((change) => change.version === version)?.row;
-  if (row !== undefined) return valueAnswer(row);
-  return problem(404, 'key-not-found', 'That version has no value, or never was one of this key.');
+  if (row !== undefined) return valueResponse(row);
+  return problemResponse(404, 'key-not-found', 'That version has no value, or never was one of this key.');
 }
 
-export function listVersions(table: MemoryTable, parameters: URLSearchParams): MemoryAnswer {
+export function listVersions(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
   const key = parameters.get('key') ?? '';
   const changes = table.changesOf(key);
   const from = Number(parameters.get('after') ?? 0);
@@ -21,12 +21,12 @@ export function listVersions(table: MemoryTable, parameters: URLSearchParams): M
     if (row === undefined) return { version, deleted: true };
     const before = changes[changes.indexOf(change) + 1];
     return {
-      ...shown(row),
+      ...rowFields(row),
       bytes: row.value.length,
       ...(row.endsAt < Infinity || row.owner !== undefined ? { expiring: true } : {}),
       ...(before?.row === undefined ? { created: true } : {}),
     };
   });
   const next = left[limit];
-  return answerOf({ key, versions, ...(next === undefined ? {} : { nextAfter: String(numberOf(next)) }) });
+  return okResponse({ key, versions, ...(next === undefined ? {} : { nextAfter: String(numberOf(next)) }) });
 }

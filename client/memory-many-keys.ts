@@ -1,22 +1,22 @@
 /** Multi-key operations of the in-memory store, by request path. */
-import { bytesOfBase64 } from './base64.js';
+import { decodeBase64 } from './base64.js';
 import type { FetchInit } from './fetch.js';
-import { answerOf, bytesOf, keyProblem, numberIn, problem, shown } from './memory-answer.js';
-import type { Addition, MemoryAnswer } from './memory-answer.js';
+import { okResponse, toBytes, validateKey, computeIncrement, problemResponse, rowFields } from './memory-answer.js';
+import type { IncrementArguments, MemoryResponse } from './memory-answer.js';
 import { exportRows, importRows } from './memory-export.js';
 import { listVersions } from './memory-history.js';
 import { claimJob, isValidDelay, redriveJob, storeJob } from './memory-queue.js';
 import type { MemoryChange, MemoryRow, MemoryTable } from './memory-table.js';
-import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
+import { canOwnDependents, expiryAfterWrite, validateExpiry, extendTtl, unmetCondition } from './memory-write.js';
 import type { MemoryWrite } from './memory-write.js';
 
 type Answering = (
   table: MemoryTable,
   parameters: URLSearchParams,
   init: FetchInit,
-) => MemoryAnswer | Promise<MemoryAnswer>;
+) => MemoryResponse | Promise<MemoryResponse>;
 
-interface Operation extends Partial<Addition>, MemoryWrite {
+interface Operation extends Partial<IncrementArguments>, MemoryWrite {
   value?: string;
   valueBase64?: string;
   contentType?: string;
@@ -35,7 +35,7 @@ interface Transaction {
   read?: string[];
 }
 
-export const manyKeys: Record<string, Answering | undefined> = {
+export const multiKeyHandlers: Record<string, Answering | undefined> = {
   '/v1/batch': performBatch,
   '/v1/claim': claimJob,
   '/v1/export': exportRows,
@@ -53,16 +53,16 @@ function performBatch(
   table: MemoryTable,
   _parameters: URLSearchParams,
   { body = '' }: FetchInit,
-): MemoryAnswer {
+): MemoryResponse {
   const operations = JSON.parse(String(body)) as Operation[];
   const fault = problemIn(operations);
   if (fault !== undefined) return fault;
-  return answerOf({ results: operations.map((operation) => resultOf(table, operation)) });
+  return okResponse({ results: operations.map((operation) => resultOf(table, operation)) });
 }
 
-function problemIn(operations: readonly Operation[]): MemoryAnswer | undefined {
+function problemIn(operations: readonly Operation[]): MemoryResponse | undefined {
   return operations
-    .map((operation) => keyProblem(operation.key) ?? expiryProblem(operation, 'malformed-body'))
+    .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
     .find((found) => found !== undefined);
 }
 
@@ -73,17 +73,17 @@ function isWritable(table: MemoryTable, write: Operation, transaction: readonly 
   const stored = table.get(write.owner);
   const written = transaction.find(({ key }) => key === write.owner);
   return written === undefined
-    ? canOwn(stored)
-    : written.op !== 'delete' && canOwn(expiryAfter(written, stored));
+    ? canOwnDependents(stored)
+    : written.op !== 'delete' && canOwnDependents(expiryAfterWrite(written, stored));
 }
 
 function resultOf(table: MemoryTable, operation: Operation): object {
   const { op, key, ttl } = operation;
   const row = table.get(key);
-  if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...shown(row) };
+  if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowFields(row) };
   if (!isWritable(table, operation)) return { status: 412, version: row?.version };
   if (op === 'renew' && row !== undefined)
-    return { status: 200, version: row.version, ...extend(row, Number(ttl)) };
+    return { status: 200, version: row.version, ...extendTtl(row, Number(ttl)) };
   if (op === 'delete' && row === undefined) return { status: 404 };
   const version = table.nextVersion();
   if (op === 'delete') table.delete(key, version);
@@ -91,21 +91,21 @@ function resultOf(table: MemoryTable, operation: Operation): object {
   return { status: row === undefined ? 201 : 200, version };
 }
 
-function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryAnswer {
+function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryResponse {
   if ((prefix === '') !== isAll) {
-    return problem(400, 'malformed-query', 'This would delete every key: say all=true if it should.');
+    return problemResponse(400, 'malformed-query', 'This would delete every key: say all=true if it should.');
   }
   const keys = table.keys(prefix);
   for (const key of keys) table.delete(key, table.nextVersion());
-  return answerOf({ deleted: keys.length, complete: true });
+  return okResponse({ deleted: keys.length, complete: true });
 }
 
-function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: FetchInit): MemoryAnswer {
+function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: FetchInit): MemoryResponse {
   const text = (name: string) => parameters.get(name) ?? '';
   const [prefix, delimiter, after] = ['prefix', 'delimiter', 'after'].map(text) as [string, string, string];
   if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');
   const keys = table.keys(prefix);
-  if (text('count') === 'true') return answerOf({ count: keys.length });
+  if (text('count') === 'true') return okResponse({ count: keys.length });
   const levelOf = (key: string) => {
     const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
     return at < 0 ? key : key.slice(0, at + delimiter.length);
@@ -119,34 +119,34 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
     if (isLevel) return [{ prefix: key }];
     const row = table.get(key);
     if (row === undefined) return [];
-    return [{ key, ...(text('values') === 'true' ? shown(row) : { version: row.version }) }];
+    return [{ key, ...(text('values') === 'true' ? rowFields(row) : { version: row.version }) }];
   });
-  return answerOf({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
+  return okResponse({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
 }
 
-function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' }: FetchInit): MemoryAnswer {
+function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' }: FetchInit): MemoryResponse {
   const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
   const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
-  const fault = keys.map(keyProblem).find((found) => found !== undefined) ?? problemIn(operations);
+  const fault = keys.map(validateKey).find((found) => found !== undefined) ?? problemIn(operations);
   if (fault !== undefined) return fault;
   const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
-    return problem(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
+    return problemResponse(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
   }
   if (!operations.every(({ delay = 0 }) => isValidDelay(delay)))
-    return problem(400, 'malformed-body', 'Invalid delay.');
+    return problemResponse(400, 'malformed-body', 'Invalid delay.');
   const isMet = conditions.every(({ key, version }) => table.get(key)?.version === version);
   if (!isMet || !operations.every((operation) => isWritable(table, operation, operations))) {
-    return problem(412, 'precondition-failed', 'A condition is not met.');
+    return problemResponse(412, 'precondition-failed', 'A condition is not met.');
   }
   const rows = read.map((key) => {
     const row = table.get(key);
-    return row === undefined ? { key, absent: true } : { key, ...shown(row) };
+    return row === undefined ? { key, absent: true } : { key, ...rowFields(row) };
   });
   const numbers: number[] = [];
   for (const { op, key, by = 0, min = null, max = null } of operations) {
     if (op !== 'increment') continue;
-    const number = numberIn(table.get(key), { by, min, max });
+    const number = computeIncrement(table.get(key), { by, min, max });
     if (typeof number !== 'number') return number;
     numbers.push(number);
   }
@@ -156,12 +156,12 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
   );
   const owners = [...conditions, ...updates, ...rows].map(({ key }) => table.get(key)?.owner);
   if (operations.some(({ op, key }) => op === 'delete' && owners.includes(key)))
-    return problem(
+    return problemResponse(
       400,
       'malformed-body',
       'A transaction that deletes an owner cannot read its dependent keys.',
     );
-  if (operations.length === 0) return answerOf({ rows });
+  if (operations.length === 0) return okResponse({ rows });
   const version = table.nextVersion();
   const sums = numbers.values();
   for (const operation of operations) {
@@ -171,14 +171,14 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, { body = '' 
     else if (op === 'enqueue') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
     else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
   }
-  return answerOf({ version, incrementResults: numbers, rows });
+  return okResponse({ version, incrementResults: numbers, rows });
 }
 
 async function waitForChanges(
   table: MemoryTable,
   parameters: URLSearchParams,
   { signal }: FetchInit,
-): Promise<MemoryAnswer> {
+): Promise<MemoryResponse> {
   const giveUpAt = performance.now() + 1_000 * Number(parameters.get('wait'));
   const since = Number(parameters.get('since') ?? table.position);
   const [key, prefix] = [parameters.get('key'), parameters.get('prefix')];
@@ -187,26 +187,26 @@ async function waitForChanges(
   for (;;) {
     const changes = table.since(since)?.filter(isWatched);
     if (changes === undefined)
-      return problem(410, 'history-compacted', 'The requested changes have been compacted.');
+      return problemResponse(410, 'history-compacted', 'The requested changes have been compacted.');
     const leftMs = giveUpAt - performance.now();
     if (changes.length > 0 || leftMs <= 0 || signal.aborted) {
-      return answerOf({ changes: changes.map(told), cursor: String(table.position) });
+      return okResponse({ changes: changes.map(told), cursor: String(table.position) });
     }
     await table.changed(leftMs, signal);
   }
 }
 
 function told({ row, ...change }: MemoryChange): object {
-  return row === undefined ? { ...change, deleted: true } : { ...change, ...shown(row) };
+  return row === undefined ? { ...change, deleted: true } : { ...change, ...rowFields(row) };
 }
 
 function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
   return {
-    value: bytesOf(value ?? bytesOfBase64(valueBase64)),
+    value: toBytes(value ?? decodeBase64(valueBase64)),
     contentType,
     version,
-    ...expiryAfter(operation, before),
+    ...expiryAfterWrite(operation, before),
   };
 }

@@ -2,14 +2,14 @@
  * In-memory implementation of the HTTP API. Handles single-key requests, and delegates the others to
  * `memory-many-keys.ts`.
  */
-import type { FetchInit, FetchReply } from './fetch.js';
-import { pastValue } from './memory-history.js';
-import { manyKeys } from './memory-many-keys.js';
-import { answerOf, bytesOf, keyProblem, numberIn, problem, valueAnswer } from './memory-answer.js';
-import type { MemoryAnswer } from './memory-answer.js';
+import type { FetchInit, FetchResponse } from './fetch.js';
+import { readPastVersion } from './memory-history.js';
+import { multiKeyHandlers } from './memory-many-keys.js';
+import { okResponse, toBytes, validateKey, computeIncrement, problemResponse, valueResponse } from './memory-answer.js';
+import type { MemoryResponse } from './memory-answer.js';
 import { enqueueJob, releaseJob } from './memory-queue.js';
 import { MemoryTable } from './memory-table.js';
-import { canOwn, expiryAfter, expiryProblem, extend, unmetCondition } from './memory-write.js';
+import { canOwnDependents, expiryAfterWrite, validateExpiry, extendTtl, unmetCondition } from './memory-write.js';
 import type { MemoryWrite } from './memory-write.js';
 
 const valueBytesMax = 2 ** 20;
@@ -22,7 +22,7 @@ const answersMax = 10_000;
 export class MemoryStore {
   private readonly table = new MemoryTable();
   /** Idempotency records: responses by idempotency key. */
-  private readonly answers = new Map<string, MemoryAnswer>();
+  private readonly answers = new Map<string, MemoryResponse>();
 
   /**
    * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
@@ -35,7 +35,7 @@ export class MemoryStore {
    * const store = new MemoryStore();
    * const kv = connect('http://memory', { fetch: store.fetch });
    */
-  readonly fetch = async (address: string, init: FetchInit): Promise<FetchReply> => {
+  readonly fetch = async (address: string, init: FetchInit): Promise<FetchResponse> => {
     const url = new URL(address);
     const { status, headers = {}, body = new Uint8Array() } = await this.answer(url, init);
     return {
@@ -45,13 +45,13 @@ export class MemoryStore {
     };
   };
 
-  private answer(url: URL, init: FetchInit): MemoryAnswer | Promise<MemoryAnswer> {
+  private answer(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
     if (init.method === 'GET') return this.perform(url, init);
     const name = init.headers['Idempotency-Key'] ?? '';
     const earlier = this.answers.get(name);
     if (earlier !== undefined) return earlier;
     const answer = this.perform(url, init);
-    const remembered = (done: MemoryAnswer) => {
+    const remembered = (done: MemoryResponse) => {
       // A claim that found no job has applied nothing.
       const isEmptyClaim = answer instanceof Promise && done.status === 204;
       if (done.status < 300 && !isEmptyClaim) this.remember(name, done);
@@ -60,88 +60,88 @@ export class MemoryStore {
     return answer instanceof Promise ? answer.then(remembered) : remembered(answer);
   }
 
-  private perform(url: URL, init: FetchInit): MemoryAnswer | Promise<MemoryAnswer> {
-    const path = manyKeys[url.pathname];
+  private perform(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+    const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
-    if (url.pathname !== '/v1/kv') return problem(404, 'unknown-path', 'Path not found.');
+    if (url.pathname !== '/v1/kv') return problemResponse(404, 'unknown-path', 'Path not found.');
     const key = url.searchParams.get('key') ?? '';
-    const fault = keyProblem(key);
+    const fault = validateKey(key);
     if (fault !== undefined) return fault;
     const version = url.searchParams.get('version');
-    if (version !== null) return pastValue(this.table, key, version);
+    if (version !== null) return readPastVersion(this.table, key, version);
     return init.method === 'GET' ? this.read(key, url.searchParams) : this.write(key, url.searchParams, init);
   }
 
-  private read(key: string, parameters: URLSearchParams): MemoryAnswer {
+  private read(key: string, parameters: URLSearchParams): MemoryResponse {
     const row = this.table.get(key);
-    if (row === undefined) return problem(404, 'key-not-found', 'There is no value under this key.');
-    const answer = valueAnswer(row);
+    if (row === undefined) return problemResponse(404, 'key-not-found', 'There is no value under this key.');
+    const answer = valueResponse(row);
     if (parameters.get('includeTtl') !== 'true' || row.endsAt === Infinity) return answer;
     const seconds = ((row.endsAt - performance.now()) / 1_000).toFixed(3);
     return { ...answer, headers: { ...answer.headers, 'kvorum-expires-in': seconds } };
   }
 
-  private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
+  private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
     const { method, headers, body = '' } = init;
     const row = this.table.get(key);
     const write = writeOf(key, parameters, init);
-    const fault = expiryProblem(write, 'malformed-query');
+    const fault = validateExpiry(write, 'malformed-query');
     if (fault !== undefined) return fault;
     const unmet = unmetCondition(write, row);
     if (unmet !== undefined) {
       const tag: Record<string, string> = row === undefined ? {} : { etag: `"${row.version}"` };
-      return problem(412, 'precondition-failed', unmet, tag);
+      return problemResponse(412, 'precondition-failed', unmet, tag);
     }
     if (method === 'POST') return this.change(write, parameters, init);
     if (method === 'DELETE' && row === undefined) {
-      return problem(404, 'key-not-found', 'There was nothing to delete.');
+      return problemResponse(404, 'key-not-found', 'There was nothing to delete.');
     }
-    const value = bytesOf(body);
+    const value = toBytes(body);
     if (value.length > valueBytesMax) {
-      return problem(413, 'value-too-large', `A value is at most ${valueBytesMax} bytes.`);
+      return problemResponse(413, 'value-too-large', `A value is at most ${valueBytesMax} bytes.`);
     }
     const version = this.table.nextVersion();
     if (method === 'DELETE') {
       this.table.delete(key, version);
       return { status: 204, headers: { 'kvorum-version': version } };
     }
-    if (write.owner !== undefined && !canOwn(this.table.get(write.owner))) {
-      return problem(412, 'precondition-failed', 'The key that `owner` names does not exist.');
+    if (write.owner !== undefined && !canOwnDependents(this.table.get(write.owner))) {
+      return problemResponse(412, 'precondition-failed', 'The key that `owner` names does not exist.');
     }
     this.table.put(key, {
       value,
       contentType: headers['Content-Type'] ?? '',
       version,
-      ...expiryAfter(write, row),
+      ...expiryAfterWrite(write, row),
     });
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 
   /** Performs a POST: an enqueue, a release, a renewal or an increment. */
-  private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryAnswer {
+  private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
     const { key } = write;
     const row = this.table.get(key);
     if (parameters.has('enqueue')) return enqueueJob(this.table, key, parameters, init);
     if (parameters.has('release')) return releaseJob(this.table, key, parameters);
     if (write.op === 'renew' && row !== undefined) {
-      return answerOf({ key, version: row.version, ...extend(row, Number(write.ttl)) }, row.version);
+      return okResponse({ key, version: row.version, ...extendTtl(row, Number(write.ttl)) }, row.version);
     }
     const [by = 0, min = null, max = null] = ['increment', 'min', 'max'].map((name) => {
       const text = parameters.get(name);
       return text === null ? null : Number(text);
     });
     if (![by, min ?? 0, max ?? 0].every(Number.isSafeInteger)) {
-      return problem(400, 'malformed-query', 'increment, min and max are whole numbers.');
+      return problemResponse(400, 'malformed-query', 'increment, min and max are whole numbers.');
     }
-    const number = numberIn(row, { by: by ?? 0, min, max });
+    const number = computeIncrement(row, { by: by ?? 0, min, max });
     if (typeof number !== 'number') return number;
     const version = this.table.nextVersion();
     const contentType = row?.contentType ?? '';
-    this.table.put(key, { value: bytesOf(String(number)), contentType, version, ...expiryAfter(write, row) });
-    return answerOf({ key, value: number, version }, version);
+    this.table.put(key, { value: toBytes(String(number)), contentType, version, ...expiryAfterWrite(write, row) });
+    return okResponse({ key, value: number, version }, version);
   }
 
-  private remember(name: string, answer: MemoryAnswer): void {
+  private remember(name: string, answer: MemoryResponse): void {
     if (name !== '') this.answers.set(name, answer);
     const [oldest = ''] = this.answers.keys();
     if (this.answers.size > answersMax) this.answers.delete(oldest);

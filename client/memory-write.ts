@@ -1,6 +1,6 @@
 /** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
-import { problem } from './memory-answer.js';
-import type { MemoryAnswer } from './memory-answer.js';
+import { problemResponse } from './memory-answer.js';
+import type { MemoryResponse } from './memory-answer.js';
 import type { MemoryRow } from './memory-table.js';
 
 /** A write, in the form of a batch operation. */
@@ -24,24 +24,24 @@ const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
  *
  * @param code - The error code, which depends on whether the options are in the query or in the body.
  */
-export function expiryProblem(write: MemoryWrite, code: string): MemoryAnswer | undefined {
+export function validateExpiry(write: MemoryWrite, code: string): MemoryResponse | undefined {
   const { op, key, ttl, owner, ifAbsent } = write;
   if (ttl !== undefined && owner !== undefined)
-    return problem(400, code, 'ttl and owner exclude each other.');
-  if (owner === key) return problem(400, code, 'owner must be another key.');
+    return problemResponse(400, code, 'ttl and owner exclude each other.');
+  if (owner === key) return problemResponse(400, code, 'owner must be another key.');
   if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
     const isQuery = code === 'malformed-query';
-    return problem(
+    return problemResponse(
       isQuery ? 409 : 400,
       isQuery ? 'hash-tag-mismatch' : code,
       'Both keys need the same {tag}.',
     );
   }
   if (ttl === 'keep' && op === 'put') {
-    return ifAbsent === true ? problem(400, code, 'ttl=keep requires an existing key.') : undefined;
+    return ifAbsent === true ? problemResponse(400, code, 'ttl=keep requires an existing key.') : undefined;
   }
   if (ttl === undefined || (typeof ttl === 'number' && ttl > 0 && ttl <= ttlSecondsMax)) return undefined;
-  return problem(400, code, `ttl must be a number of seconds above 0, up to ${ttlSecondsMax}.`);
+  return problemResponse(400, code, `ttl must be a number of seconds above 0, up to ${ttlSecondsMax}.`);
 }
 
 /** Returns why a write fails its preconditions, or undefined if it meets them. */
@@ -58,19 +58,19 @@ export function unmetCondition(
 }
 
 /** Returns whether a key can own dependent keys. */
-export function canOwn(owner: Expiry | undefined): boolean {
+export function canOwnDependents(owner: Expiry | undefined): boolean {
   return owner !== undefined && owner.owner === undefined;
 }
 
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
-export function expiryAfter({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
+export function expiryAfterWrite({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
   if (row !== undefined && (ttl === 'keep' || op === 'increment'))
     return { endsAt: row.endsAt, owner: row.owner };
   return { endsAt: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
 }
 
 /** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
-export function extend(row: MemoryRow, seconds: number): { expiresIn: number } | { claimExpiresIn: number } {
+export function extendTtl(row: MemoryRow, seconds: number): { expiresIn: number } | { claimExpiresIn: number } {
   const now = performance.now();
   const field = row.delivery === undefined ? 'endsAt' : 'heldUntil';
   const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);

@@ -1,7 +1,7 @@
 /** `mirror`: an in-memory copy of a collection that is kept up to date by a watch. */
 import type { Collection } from './collection.js';
 import type { InvalidValueError } from './errors.js';
-import { pause } from './time-limit.js';
+import { sleep } from './time-limit.js';
 import { watch } from './watch.js';
 
 /** Options for {@link mirror}. */
@@ -56,7 +56,7 @@ export function mirror<Value>(
       for (;;) {
         await follow(map, collection, options, loaded).catch((error: unknown) => (map.failure = error));
         if (!map.isLoaded) throw map.failure;
-        await pause(restartDelayMs, options.signal);
+        await sleep(restartDelayMs, options.signal);
       }
     };
     // After the first load this has no effect, and `failure` holds the error.

@@ -8,10 +8,10 @@
  * which can never hold again. A deletion is the exception: an earlier attempt may have deleted dependent keys.
  */
 import type { Applied } from './errors.js';
-import type { Reply } from './reply.js';
+import type { ParsedResponse } from './reply.js';
 
 /** An attempt that received no complete response. */
-export interface Failed {
+export interface FailedAttempt {
   type:
     /** `fetch` cannot send this request, so retrying is pointless. */
     | 'unsendable'
@@ -28,7 +28,7 @@ export interface Failed {
   cause?: unknown;
 }
 
-export type Outcome = Pick<Reply, 'type' | 'status' | 'code' | 'applied' | 'retryAfterMs'> | Failed;
+export type AttemptOutcome = Pick<ParsedResponse, 'type' | 'status' | 'code' | 'applied' | 'retryAfterMs'> | FailedAttempt;
 
 export interface CallState {
   isWrite: boolean;
@@ -41,7 +41,7 @@ export interface CallState {
   uncertain: boolean;
 }
 
-export interface Facts {
+export interface RetryInput {
   /** Time until the call's deadline. */
   remainingMs: number;
   /** Remaining retry budget; see `retry-budget.ts`. */
@@ -52,7 +52,7 @@ export interface Facts {
   mayRenewToken: boolean;
 }
 
-export type Next =
+export type RetryDecision =
   | { type: 'return' }
   | { type: 'repeat'; pauseMs: number; elsewhere: boolean; cost: number }
   /** The retry budget is exhausted: pause, then decide again. */
@@ -68,7 +68,7 @@ const firstPauseMs = 50;
 const pauseMsMax = 1_000;
 
 /** Returns the call state updated with the outcome of an attempt. */
-export function afterAttempt(call: CallState, outcome: Outcome): CallState {
+export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallState {
   const settled =
     outcome.type === 'answer'
       ? outcome.applied === 'nothing'
@@ -80,8 +80,8 @@ export function afterAttempt(call: CallState, outcome: Outcome): CallState {
   };
 }
 
-/** Decides the next step. `call` must already include the attempt; see {@link afterAttempt}. */
-export function nextStep(call: CallState, outcome: Outcome, facts: Facts): Next {
+/** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */
+export function decideRetry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision {
   if (outcome.type === 'answer') {
     const { status, code } = outcome;
     if (code === 'done') return { type: 'return' };
@@ -98,7 +98,7 @@ export function nextStep(call: CallState, outcome: Outcome, facts: Facts): Next 
  * Plans a retry, or returns undefined to fail. Retries that cannot amplify an overload cost no budget: those
  * of unsent requests, and the first after a worker failure, which all of its pending calls need at once.
  */
-function retry(call: CallState, outcome: Outcome, facts: Facts): Next | undefined {
+function retry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision | undefined {
   const answered = outcome.type === 'answer';
   const isFinal = answered
     ? !passingStatuses.has(outcome.status)

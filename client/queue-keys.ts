@@ -6,7 +6,7 @@ export const deadLetterSegment = '~dead/';
 const maxJobKeyBytes = 1_000;
 
 /** Returns whether a key that starts with `queue` is a job that a claim on that queue can deliver. */
-export function isJobOf(queue: string, key: string): boolean {
+export function belongsToQueue(queue: string, key: string): boolean {
   return (
     !key.includes(deadLetterSegment, queue.length) && new TextEncoder().encode(key).length <= maxJobKeyBytes
   );

@@ -5,11 +5,11 @@
 import { acquire } from './acquire.js';
 import type { Collection, Entry, WriteResult } from './collection.js';
 import { InvalidRequestError } from './errors.js';
-import type { Clocks } from './holding.js';
-import { storeOf, targetOf, valueIn } from './json-call.js';
+import type { ClockReading } from './holding.js';
+import { unwrapCollection, buildRequestTarget, decodeRowValue } from './json-call.js';
 import type { Row } from './json-call.js';
-import { clocksNow } from './keeping.js';
-import type { Reply } from './reply.js';
+import { readClocks } from './keeping.js';
+import type { ParsedResponse } from './reply.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link enqueue}. */
@@ -66,7 +66,7 @@ export interface Delivery {
   job: Omit<ClaimedJob<unknown>, 'value'>;
   row: Row;
   /** The earliest time at which the claim's TTL can have started. */
-  since: Clocks;
+  since: ClockReading;
 }
 
 export const defaultClaimTtl = 30;
@@ -91,7 +91,7 @@ export async function enqueue<Value>(
   value: Value,
   { delay = 0, ...limits }: EnqueueOptions = {},
 ): Promise<WriteResult> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const target = `${store.targetOf(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
   const body = await store.encoded(value);
@@ -125,7 +125,7 @@ export async function claim<Value>(
   const delivery = await requestDelivery(collection, queue, options);
   if (delivery === undefined) return undefined;
   try {
-    return { ...delivery.job, value: await valueIn(storeOf(collection), delivery.row) };
+    return { ...delivery.job, value: await decodeRowValue(unwrapCollection(collection), delivery.row) };
   } catch (error) {
     await release(collection, delivery.job, { timeoutMs: options.timeoutMs }).catch(() => undefined);
     throw error;
@@ -155,7 +155,7 @@ export async function release(
     const facts = { code: 'malformed-request', applied: 'nothing' } as const;
     throw new InvalidRequestError('Specify either cancel or delay, not both', facts);
   }
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
   const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
   const target = `${store.targetOf(job.key)}&release=${mode}${count}`;
@@ -171,9 +171,9 @@ export function requestDelivery(
   queue: string,
   { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
 ): Promise<Delivery | undefined> {
-  const { prefix, transport } = storeOf(collection);
+  const { prefix, transport } = unwrapCollection(collection);
   const seconds = Math.ceil(Math.min(waitMs, maxClaimWaitMs) / 1_000);
-  const target = targetOf('/v1/claim', {
+  const target = buildRequestTarget('/v1/claim', {
     prefix: prefix + queue,
     ttl: String(options.ttl ?? defaultClaimTtl),
     wait: seconds > 0 ? String(seconds) : undefined,
@@ -186,7 +186,7 @@ export function requestDelivery(
     waitMs: 1_000 * seconds,
   };
   const send = async (signal: AbortSignal | undefined): Promise<Delivery | undefined> => {
-    const { steadyMs, wallMs } = clocksNow();
+    const { steadyMs, wallMs } = readClocks();
     const reply = await transport.send({ ...limits, method: 'POST', target, signal, read });
     if (reply.status === 204) return undefined;
     const { attempt = 1, ...row } = jobIn(reply);
@@ -199,12 +199,12 @@ export function requestDelivery(
 }
 
 /** A 204 response has no version, and is a success nevertheless. */
-function read(reply: Reply): Reply {
+function read(reply: ParsedResponse): ParsedResponse {
   return reply.status === 204 ? { ...reply, code: 'done' } : reply;
 }
 
 type JobBody = Row & { version: string; attempt?: number; deadLettered?: true };
 
-function jobIn({ body }: Reply): JobBody {
+function jobIn({ body }: ParsedResponse): JobBody {
   return JSON.parse(new TextDecoder().decode(body)) as JobBody;
 }

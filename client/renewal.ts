@@ -1,6 +1,6 @@
 /** `renew`: TTL renewal for keys and job claims. */
 import type { Collection, WriteResult } from './collection.js';
-import { storeOf } from './json-call.js';
+import { unwrapCollection } from './json-call.js';
 import type { CallOptions } from './transport.js';
 
 /** Options for {@link renew}. */
@@ -29,7 +29,7 @@ export async function renew(
   seconds: number,
   { ifMatch, ...limits }: RenewOptions = {},
 ): Promise<WriteResult> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const { version = '' } = await store.send({
     ...limits,
     method: 'POST',

@@ -3,9 +3,9 @@
  * gets the code `unexpected-response`.
  */
 import type { Applied } from './errors.js';
-import type { FetchReply } from './fetch.js';
+import type { FetchResponse } from './fetch.js';
 
-export interface Reply {
+export interface ParsedResponse {
   type: 'answer';
   status: number;
   /** `done` for success, the server's error code, or `unexpected-response`. */
@@ -33,7 +33,7 @@ interface Problem {
 
 const tag = /^(?:W\/)?"(\d+-\d+)"$/;
 
-export function replyOf({ status, headers }: FetchReply, body: Uint8Array): Reply {
+export function parseResponse({ status, headers }: FetchResponse, body: Uint8Array): ParsedResponse {
   const version = tag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
   const succeeded = status >= 200 && status < 300;
   const problem = succeeded ? undefined : problemIn(body);

@@ -12,7 +12,7 @@ interface Known {
   number: number;
 }
 
-export class SessionMemory {
+export class SessionVersions {
   private readonly keys = new Map<string, Known>();
   private forgotten: Known | undefined;
   /** Logical clock that counts recorded versions. Callers pass its value at the start of a call to `note`. */
@@ -27,7 +27,7 @@ export class SessionMemory {
   note(key: string, version: string, begunAt: number): void {
     const known = this.known(key);
     if (known !== undefined && version !== '') {
-      if (known.version === '' ? known.number > begunAt : isNewer(known.version, version)) return;
+      if (known.version === '' ? known.number > begunAt : isNewerVersion(known.version, version)) return;
     }
     this.keys.delete(key);
     this.keys.set(key, { version, number: (this.notes += 1) });
@@ -42,7 +42,7 @@ export class SessionMemory {
   }
 }
 
-export function isNewer(version: string, than: string): boolean {
+export function isNewerVersion(version: string, than: string): boolean {
   const [epoch = 0, seq = 0] = numbersIn(version);
   const [thanEpoch = 0, thanSeq = 0] = numbersIn(than);
   return epoch > thanEpoch || (epoch === thanEpoch && seq > thanSeq);

@@ -11,20 +11,20 @@ import type {
   UpdateOptions,
 } from './collection.js';
 import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
-import type { Reply } from './reply.js';
-import { isNewer, SessionMemory } from './session-memory.js';
-import { pause } from './time-limit.js';
-import { timeLeft } from './transport.js';
+import type { ParsedResponse } from './reply.js';
+import { isNewerVersion, SessionVersions } from './session-memory.js';
+import { sleep } from './time-limit.js';
+import { createCountdown } from './transport.js';
 import type { Call, Transport } from './transport.js';
 
 const conflictPauseMs = 20;
 
-export class StoreCollection<Value> implements Collection<Value> {
+export class HttpCollection<Value> implements Collection<Value> {
   constructor(
     readonly transport: Transport,
     readonly prefix: string,
     readonly codec: Codec<Value>,
-    readonly memory?: SessionMemory,
+    readonly memory?: SessionVersions,
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
@@ -61,7 +61,7 @@ export class StoreCollection<Value> implements Collection<Value> {
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
     { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner }: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
-    const remainingMs = timeLeft(timeoutMs, false);
+    const remainingMs = createCountdown(timeoutMs, false);
     for (;;) {
       const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
       const found = await this.get(key, { ...limits(), consistency: 'linearizable' });
@@ -80,7 +80,7 @@ export class StoreCollection<Value> implements Collection<Value> {
         const isOwnerMissing =
           owner !== undefined && (await this.collection('', bytes).get(owner, limits())) === undefined;
         if (isOwnerMissing) throw error;
-        await pause(pauseMs, signal);
+        await sleep(pauseMs, signal);
       }
     }
   }
@@ -88,18 +88,18 @@ export class StoreCollection<Value> implements Collection<Value> {
   collection(prefix: string): Collection<Value>;
   collection<Other>(prefix: string, codec: Codec<Other>): Collection<Other>;
   collection(prefix: string, codec: Codec<unknown> = this.codec): Collection<unknown> {
-    return new StoreCollection(this.transport, this.prefix + prefix, codec, this.memory);
+    return new HttpCollection(this.transport, this.prefix + prefix, codec, this.memory);
   }
 
   session(): Collection<Value> {
-    return new StoreCollection(this.transport, this.prefix, this.codec, new SessionMemory());
+    return new HttpCollection(this.transport, this.prefix, this.codec, new SessionVersions());
   }
 
   /**
    * Sends a single-key request and records its version in the session. After a failed write, the session
    * reads the key from the primary, because the write may have been applied.
    */
-  async send(call: Call): Promise<Reply> {
+  async send(call: Call): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
     const key = call.target.replace(/&.*/, '');
     const begunAt = this.memory?.notes ?? 0;
@@ -117,7 +117,7 @@ export class StoreCollection<Value> implements Collection<Value> {
   private freshnessOf(key: string, { consistency, minVersion }: GetOptions): string {
     const known = this.memory?.versionOf(key);
     if (consistency === 'linearizable' || known === '') return '';
-    const isAhead = known === undefined || (minVersion !== undefined && isNewer(minVersion, known));
+    const isAhead = known === undefined || (minVersion !== undefined && isNewerVersion(minVersion, known));
     const version = isAhead ? minVersion : known;
     const isEventual = consistency === 'eventual' || (this.memory !== undefined && version === undefined);
     return (

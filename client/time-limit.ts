@@ -7,7 +7,7 @@ const timerMsMax = 2 ** 31 - 1;
  * Resolves to the result of `work`, or to `otherwise` after `limitMs`. Rejects with the reason of `outer` if
  * it aborts. In every case, the signal passed to `work` is aborted afterwards.
  */
-export function within<Result>(
+export function withTimeout<Result>(
   limitMs: number,
   outer: AbortSignal | undefined,
   otherwise: Result,
@@ -41,11 +41,11 @@ export function within<Result>(
 }
 
 /** Resolves after `ms` milliseconds. Rejects if `signal` aborts first. */
-export function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return within(ms, signal, undefined, forever);
+export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return withTimeout(ms, signal, undefined, neverSettles);
 }
 
 /** Returns a promise that never settles. */
-export function forever(): Promise<never> {
+export function neverSettles(): Promise<never> {
   return new Promise(() => undefined);
 }

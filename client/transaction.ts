@@ -4,11 +4,11 @@
 import { bytes } from './codecs.js';
 import type { Collection, Entry, WriteOptions } from './collection.js';
 import { ConflictError, InvalidRequestError } from './errors.js';
-import { ask, askToWrite, bytesIn, optionFieldsOf, rowOf, storeOf } from './json-call.js';
+import { requestJson, requestJsonWrite, rowBytes, writeOptionFields, encodeRowValue, unwrapCollection } from './json-call.js';
 import type { Row } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
-import { pause } from './time-limit.js';
-import { timeLeft } from './transport.js';
+import type { HttpCollection } from './store-collection.js';
+import { sleep } from './time-limit.js';
+import { createCountdown } from './transport.js';
 import type { CallOptions } from './transport.js';
 
 /**
@@ -124,8 +124,8 @@ export async function transaction<Value, Result>(
   work: (t: Transaction<Value>) => Result | Promise<Result>,
   { signal, timeoutMs }: CallOptions = {},
 ): Promise<Result> {
-  const store = storeOf(collection);
-  const remainingMs = timeLeft(timeoutMs ?? store.transport.options.timeoutMs, false);
+  const store = unwrapCollection(collection);
+  const remainingMs = createCountdown(timeoutMs ?? store.transport.options.timeoutMs, false);
   const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
@@ -143,7 +143,7 @@ export async function transaction<Value, Result>(
       const pauseMs = Math.random() * conflictPauseMs;
       if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
       if (attempt.reads.size === 0) throw error;
-      await pause(pauseMs, signal);
+      await sleep(pauseMs, signal);
       // Reread all keys atomically, so that the next run starts from a consistent snapshot.
       known = await readAll(store, attempt.reads, limits());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
@@ -168,7 +168,7 @@ class Attempt<Value> implements Transaction<Value> {
   private readonly appends: Write<Value>[] = [];
 
   constructor(
-    private readonly store: StoreCollection<Value>,
+    private readonly store: HttpCollection<Value>,
     private readonly known: Reads,
     private readonly limits: () => CallOptions,
   ) {}
@@ -190,7 +190,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   put(key: string, value: Value, options: WriteOptions = {}): void {
-    const fields = optionFieldsOf(this.store, options);
+    const fields = writeOptionFields(this.store, options);
     this.write({ op: 'put', key, value, ...fields });
     const { ttl, ...conditions } = fields;
     this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
@@ -220,7 +220,7 @@ class Attempt<Value> implements Transaction<Value> {
     const results = await Promise.allSettled(this.conditions());
     const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (conditions.length < 2) return;
-    await ask(this.store, { ...this.limits(), ...readCall, content: { if: conditions } });
+    await requestJson(this.store, { ...this.limits(), ...readCall, content: { if: conditions } });
   }
 
   private conditions(): Promise<{ key: string; version?: string; absent?: boolean }>[] {
@@ -238,7 +238,7 @@ class Attempt<Value> implements Transaction<Value> {
     const operations = [];
     for (const { value, ...write } of [...writes.values(), ...appends]) {
       const hasValue = write.op === 'put' || write.op === 'enqueue';
-      const row = hasValue ? await rowOf(store, value as Value) : {};
+      const row = hasValue ? await encodeRowValue(store, value as Value) : {};
       operations.push({ ...write, key: store.prefix + write.key, ...row });
     }
     const content = { if: conditions, do: operations };
@@ -247,18 +247,18 @@ class Attempt<Value> implements Transaction<Value> {
     const namesVersion = !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
     const call = { ...this.limits(), method: 'POST', target, content, namesVersion, field: 'rows' } as const;
     const keys = [...writes.keys()];
-    await askToWrite<Answer>(store, keys, call, ({ version }) => keys.map(() => version));
+    await requestJsonWrite<Answer>(store, keys, call, ({ version }) => keys.map(() => version));
   }
 }
 
-async function readAll(store: StoreCollection<unknown>, reads: Reads, limits: CallOptions): Promise<Reads> {
+async function readAll(store: HttpCollection<unknown>, reads: Reads, limits: CallOptions): Promise<Reads> {
   const keys = [...reads.keys()];
   const content = { read: keys.map((key) => store.prefix + key) };
-  const { rows } = await ask<Answer>(store, { ...limits, ...readCall, content });
+  const { rows } = await requestJson<Answer>(store, { ...limits, ...readCall, content });
   const known: Reads = new Map();
   for (const [at, key] of keys.entries()) {
     const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
-    known.set(key, Promise.resolve(absent ? undefined : { key, value: bytesIn(row), version }));
+    known.set(key, Promise.resolve(absent ? undefined : { key, value: rowBytes(row), version }));
   }
   return known;
 }

@@ -2,16 +2,16 @@
  * Sends requests with retries and endpoint failover until they succeed or time out. All network I/O happens
  * here. The retry decisions are made in `next-step.ts`.
  */
-import { endpointAfter, firstEndpoint } from './endpoint-choice.js';
+import { nextEndpoint, firstEndpoint } from './endpoint-choice.js';
 import { InvalidRequestError } from './errors.js';
-import { failureOf } from './failure.js';
+import { toClientError } from './failure.js';
 import type { Fetch, FetchInit } from './fetch.js';
-import { afterAttempt, nextStep } from './next-step.js';
-import type { CallState, Failed } from './next-step.js';
-import { replyOf } from './reply.js';
-import type { Reply } from './reply.js';
+import { recordAttempt, decideRetry } from './next-step.js';
+import type { CallState, FailedAttempt } from './next-step.js';
+import { parseResponse } from './reply.js';
+import type { ParsedResponse } from './reply.js';
 import { RetryBudget } from './retry-budget.js';
-import { pause, within } from './time-limit.js';
+import { sleep, withTimeout } from './time-limit.js';
 import { TokenSource } from './token-source.js';
 import type { Token } from './token-source.js';
 
@@ -41,7 +41,7 @@ export interface Call extends CallOptions {
   /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
   retry?: { target: string; timeoutMs: number };
   /** Post-processes a response, to recognize a success that has no version header. */
-  read?: (reply: Reply) => Reply;
+  read?: (reply: ParsedResponse) => ParsedResponse;
 }
 
 export interface TransportOptions {
@@ -73,11 +73,11 @@ const refusal = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
 /** Matches certificate validation errors, which occur before the request is sent. */
 const distrust = /CERT|certificate|LEAF_SIGNATURE/;
 
-const asItIs = (reply: Reply) => reply;
-const silent: Failed = { type: 'silent' };
+const asItIs = (reply: ParsedResponse) => reply;
+const silent: FailedAttempt = { type: 'silent' };
 // These count as `refused` because no request was sent.
-const noToken: Failed = { type: 'refused', cause: new Error('No token came') };
-const tooLate: Failed = { type: 'refused', cause: new Error('No time was left') };
+const noToken: FailedAttempt = { type: 'refused', cause: new Error('No token came') };
+const tooLate: FailedAttempt = { type: 'refused', cause: new Error('No time was left') };
 
 export class Transport {
   private endpoint: number;
@@ -98,7 +98,7 @@ export class Transport {
 
   /** Delays writes until `start` has settled, so that they cannot overtake the start of a watch. */
   delayWritesUntil(start: Promise<unknown>): void {
-    const settled = within<unknown>(writeDelayMsMax, undefined, undefined, () =>
+    const settled = withTimeout<unknown>(writeDelayMsMax, undefined, undefined, () =>
       start.catch(() => undefined),
     );
     this.startingWatches.add(settled);
@@ -106,12 +106,12 @@ export class Transport {
   }
 
   /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
-  async send(call: Call): Promise<Reply> {
+  async send(call: Call): Promise<ParsedResponse> {
     const { endpoints, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
-    let remainingMs = timeLeft(call.timeoutMs ?? timeoutMs, isWrite);
+    let remainingMs = createCountdown(call.timeoutMs ?? timeoutMs, isWrite);
     if (isWrite && this.startingWatches.size > 0)
-      await within(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
+      await withTimeout(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
     const headers = { ...call.headers };
     const request = { ...call, headers };
     if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
@@ -126,26 +126,26 @@ export class Transport {
       const url = endpoints[at] ?? '';
       const token = this.tokens.current();
       const outcome = await this.attempt(url, request, token, remainingMs);
-      state = afterAttempt(state, outcome);
+      state = recordAttempt(state, outcome);
       if (call.retry !== undefined && state.attempts === 1) {
         Object.assign(request, call.retry, { waitMs: 0 });
-        remainingMs = timeLeft(call.retry.timeoutMs, false);
+        remainingMs = createCountdown(call.retry.timeoutMs, false);
       }
       const decide = () =>
-        nextStep(state, outcome, {
+        decideRetry(state, outcome, {
           remainingMs: remainingMs(),
           credit: this.budget.available(performance.now()),
           chance: Math.random(),
           mayRenewToken,
         });
       let next = decide();
-      for (; next.type === 'wait'; next = decide()) await pause(next.pauseMs, call.signal);
+      for (; next.type === 'wait'; next = decide()) await sleep(next.pauseMs, call.signal);
       if (next.type === 'return') {
         this.budget.refund(spent);
-        return outcome as Reply;
+        return outcome as ParsedResponse;
       }
       if (next.type === 'fail') {
-        throw failureOf(outcome, { applied: next.applied, attempts: state.attempts, url, namesVersion });
+        throw toClientError(outcome, { applied: next.applied, attempts: state.attempts, url, namesVersion });
       }
       if (outcome.type === 'answer' && outcome.status === 401) {
         this.tokens.drop(token);
@@ -153,19 +153,19 @@ export class Transport {
       }
       this.budget.spend(next.cost);
       spent += next.cost;
-      if (next.elsewhere) this.endpoint = endpointAfter(this.endpoint, at, endpoints.length);
-      if (next.pauseMs > 0) await pause(next.pauseMs, call.signal);
+      if (next.elsewhere) this.endpoint = nextEndpoint(this.endpoint, at, endpoints.length);
+      if (next.pauseMs > 0) await sleep(next.pauseMs, call.signal);
     }
   }
 
   private async attempt(
     url: string,
     call: Call,
-    asked: Promise<string | Failed>,
+    asked: Promise<string | FailedAttempt>,
     remainingMs: () => number,
-  ): Promise<Reply | Failed> {
+  ): Promise<ParsedResponse | FailedAttempt> {
     const { signal } = call;
-    const token = await within<string | Failed>(remainingMs(), signal, noToken, () => asked);
+    const token = await withTimeout<string | FailedAttempt>(remainingMs(), signal, noToken, () => asked);
     if (typeof token === 'object') {
       this.tokens.drop(asked);
       return token;
@@ -178,7 +178,7 @@ export class Transport {
     const answerMs = answerMsMax + waitMs + sendMsPerByte * bytesIn(call.body);
     // Downloading a value may use the call's entire remaining time.
     const limitMs = call.method === 'GET' ? leftMs : Math.min(answerMs, leftMs);
-    return within<Reply | Failed>(limitMs, signal, silent, (inner) =>
+    return withTimeout<ParsedResponse | FailedAttempt>(limitMs, signal, silent, (inner) =>
       Promise.race([
         this.exchange(url, { ...call, headers }, answerMs, inner),
         this.death(url, silenceMs + waitMs / 4, inner),
@@ -192,17 +192,17 @@ export class Transport {
     call: Call,
     answerMs: number,
     signal: AbortSignal,
-  ): Promise<Reply | Failed> {
+  ): Promise<ParsedResponse | FailedAttempt> {
     const { method, target, headers = {}, body, read = asItIs } = call;
     const init: FetchInit = { method, headers, signal, redirect: 'manual', cache: 'no-store' };
     if (body !== undefined) init.body = body;
     if (!Object.values(headers).every((text) => headerText.test(text))) return { type: 'unsendable' };
     try {
-      const reply = await within(answerMs, signal, undefined, async () =>
+      const reply = await withTimeout(answerMs, signal, undefined, async () =>
         this.options.fetch(url + target, init),
       );
       if (reply === undefined) return silent;
-      return read(replyOf(reply, new Uint8Array(await reply.arrayBuffer())));
+      return read(parseResponse(reply, new Uint8Array(await reply.arrayBuffer())));
     } catch (cause) {
       const { message, code, cause: inner } = cause as Error & { code?: string };
       const { message: reason, code: innerCode } = (inner ?? {}) as { message?: string; code?: string };
@@ -214,8 +214,8 @@ export class Transport {
   }
 
   /** Resolves when an endpoint fails a liveness probe, which distinguishes a dead one from a slow request. */
-  private async death(url: string, askAfterMs: number, signal: AbortSignal): Promise<Failed> {
-    do await pause(askAfterMs, signal);
+  private async death(url: string, askAfterMs: number, signal: AbortSignal): Promise<FailedAttempt> {
+    do await sleep(askAfterMs, signal);
     while (await this.lives(url));
     return { type: 'dead' };
   }
@@ -224,7 +224,7 @@ export class Transport {
   private lives(url: string): Promise<boolean> {
     let question = this.questions.get(url);
     if (question === undefined) {
-      question = within(silenceMs, undefined, false, async (signal) => {
+      question = withTimeout(silenceMs, undefined, false, async (signal) => {
         const init = { method: 'GET', headers: {}, signal, redirect: 'manual', cache: 'no-store' } as const;
         await this.options.fetch(`${url}/livez`, { ...init, mode: 'no-cors' });
         return true;
@@ -241,7 +241,7 @@ export class Transport {
  * because the monotonic clock can stop during suspend, and a retry after the idempotency record has expired
  * would be applied twice.
  */
-export function timeLeft(limitMs: number, isWrite: boolean): () => number {
+export function createCountdown(limitMs: number, isWrite: boolean): () => number {
   // NaN, for example from a missing setting, would disable the limit.
   if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
     throw new InvalidRequestError('timeoutMs is no time', { code: 'malformed-timeout', applied: 'nothing' });

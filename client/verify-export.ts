@@ -1,13 +1,13 @@
 /** `verifyExport`: validates an export file, and optionally compares it with a cluster. */
-import { bytesOfBase64 } from './base64.js';
-import { performRows } from './batch-rows.js';
+import { decodeBase64 } from './base64.js';
+import { executeBatchRows } from './batch-rows.js';
 import type { ResultRow } from './batch-rows.js';
 import type { Collection } from './collection.js';
 import { readExport } from './export-format.js';
 import type { ExportRow, ExportSource } from './export-format.js';
 import { groupLines, requirePrefix } from './import-keys.js';
-import { ask, storeOf, targetOf } from './json-call.js';
-import type { StoreCollection } from './store-collection.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from './json-call.js';
+import type { HttpCollection } from './store-collection.js';
 import type { CallOptions } from './transport.js';
 
 /**
@@ -64,7 +64,7 @@ export async function verifyExport(source: ExportSource, options: VerifyOptions 
     result.rows += lines.length;
     result.expired += lines.length - rows.length;
     if (against === undefined) continue;
-    const store = storeOf(against);
+    const store = unwrapCollection(against);
     requirePrefix(store.prefix, lines);
     for await (const [row, difference] of findDifferences(store, rows, { signal, timeoutMs })) {
       // The row may have expired while it was compared.
@@ -84,7 +84,7 @@ function isExpired({ expiresAt }: ExportRow): boolean {
 }
 
 async function* findDifferences(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   rows: readonly ExportRow[],
   limits: CallOptions,
 ): AsyncGenerator<[ExportRow, Difference], void, undefined> {
@@ -94,7 +94,7 @@ async function* findDifferences(
     const again: ExportRow[] = [];
     const reads = left.map(({ key }) => ({ op: 'get', key }));
     let index = 0;
-    for await (const found of performRows(store, reads, limits)) {
+    for await (const found of executeBatchRows(store, reads, limits)) {
       const row = left[index];
       index += 1;
       if (row === undefined) continue;
@@ -120,18 +120,18 @@ function isEqual(row: ExportRow, found: ResultRow): boolean {
 }
 
 function bytesOf({ value, valueBase64 = '' }: Pick<ExportRow, 'value' | 'valueBase64'>): Uint8Array {
-  return value === undefined ? bytesOfBase64(valueBase64) : new TextEncoder().encode(value);
+  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 async function isPermanent(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   { key, owner }: ExportRow,
   limits: CallOptions,
 ): Promise<boolean> {
   if (owner !== undefined) {
     // Only an export reveals the owner of a key.
-    const target = targetOf('/v1/export', { prefix: key, limit: '1' });
-    const { keys } = await ask<{ keys: ExportRow[] }>(store, {
+    const target = buildRequestTarget('/v1/export', { prefix: key, limit: '1' });
+    const { keys } = await requestJson<{ keys: ExportRow[] }>(store, {
       ...limits,
       method: 'GET',
       target,
@@ -139,7 +139,7 @@ async function isPermanent(
     });
     return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
   }
-  const target = targetOf('/v1/kv', { key, includeTtl: 'true' });
+  const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });
   const reply = await store.transport.send({ ...limits, method: 'GET', target });
   return reply.status !== absent && reply.expiresIn === undefined;
 }

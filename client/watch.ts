@@ -4,11 +4,11 @@
  */
 import type { Collection, Entry } from './collection.js';
 import { InvalidValueError, KvorumError } from './errors.js';
-import { ask, storeOf, targetOf, valueIn } from './json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget, decodeRowValue } from './json-call.js';
 import type { Row } from './json-call.js';
-import { rowsOf } from './list.js';
-import { isNewer } from './session-memory.js';
-import type { StoreCollection } from './store-collection.js';
+import { listRows } from './list.js';
+import { isNewerVersion } from './session-memory.js';
+import type { HttpCollection } from './store-collection.js';
 
 /** A deletion. `expired` is true if the key's TTL ran out. */
 interface Deletion {
@@ -102,7 +102,7 @@ export function watch<Value>(
   collection: Collection<Value>,
   { prefix = '', initial = false, ...options }: WatchOptions = {},
 ): Watch<Change<Value>> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const query = { prefix: store.prefix + prefix, values: 'true' };
   const limits = limitsOf(options);
   const start = currentCursor(store, query, limits);
@@ -113,7 +113,7 @@ export function watch<Value>(
       // The listing is newer than the cursor, so the changes that it already shows are skipped.
       const listed = new Map<string, string>();
       if (initial) {
-        for await (const row of rowsOf(collection, { ...limits, prefix, values: 'true' })) {
+        for await (const row of listRows(collection, { ...limits, prefix, values: 'true' })) {
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
@@ -122,7 +122,7 @@ export function watch<Value>(
       try {
         for await (const row of changesSince(store, query, cursor, limits)) {
           const shown = listed.get(row.key);
-          if (shown !== undefined && !isNewer(row.version ?? '', shown)) continue;
+          if (shown !== undefined && !isNewerVersion(row.version ?? '', shown)) continue;
           listed.delete(row.key);
           yield await decodedChange(store, row);
         }
@@ -150,7 +150,7 @@ export function watchKeys(
   collection: Collection<unknown>,
   { key, prefix = key === undefined ? '' : undefined, ...options }: WatchKeysOptions = {},
 ): Watch<KeyChange> {
-  const store = storeOf(collection);
+  const store = unwrapCollection(collection);
   const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
   const query = { key: absolute(key), prefix: absolute(prefix) };
   const limits = limitsOf(options);
@@ -179,35 +179,35 @@ function limitsOf({ signal, timeoutMs = defaultTimeoutMs }: WatchLimits) {
 
 type Limits = ReturnType<typeof limitsOf>;
 
-async function currentCursor(store: StoreCollection<unknown>, query: Query, limits: Limits): Promise<string> {
-  return (await nextChanges(store, query, limits)).cursor;
+async function currentCursor(store: HttpCollection<unknown>, query: Query, limits: Limits): Promise<string> {
+  return (await pollChanges(store, query, limits)).cursor;
 }
 
 async function* changesSince(
-  store: StoreCollection<unknown>,
+  store: HttpCollection<unknown>,
   query: Query,
   cursor: string,
   limits: Limits,
 ): AsyncGenerator<ChangeRow, never, undefined> {
   for (let since = cursor; ;) {
-    const result = await nextChanges(store, { ...query, since }, limits, waitSeconds);
+    const result = await pollChanges(store, { ...query, since }, limits, waitSeconds);
     since = result.cursor;
     yield* result.changes;
   }
 }
 
-function keyChange({ prefix }: StoreCollection<unknown>, row: ChangeRow): KeyChange {
+function keyChange({ prefix }: HttpCollection<unknown>, row: ChangeRow): KeyChange {
   const { version = '', deleted = false, expired = false } = row;
   const key = row.key.slice(prefix.length);
   return deleted ? { type: 'delete', key, version, expired } : { type: 'put', key, version };
 }
 
-async function decodedChange<Value>(store: StoreCollection<Value>, row: ChangeRow): Promise<Change<Value>> {
+async function decodedChange<Value>(store: HttpCollection<Value>, row: ChangeRow): Promise<Change<Value>> {
   const change = keyChange(store, row);
   if (change.type === 'delete') return change;
   const { key, version } = change;
   try {
-    return { type: 'put', key, value: await valueIn(store, row), version };
+    return { type: 'put', key, value: await decodeRowValue(store, row), version };
   } catch (error) {
     if (!(error instanceof InvalidValueError)) throw error;
     return { type: 'invalid', key, version, error };
@@ -215,15 +215,15 @@ async function decodedChange<Value>(store: StoreCollection<Value>, row: ChangeRo
 }
 
 /** Polls once, waiting up to `seconds` for changes. Without `since` in the query, returns the current cursor. */
-export function nextChanges(
-  store: StoreCollection<unknown>,
+export function pollChanges(
+  store: HttpCollection<unknown>,
   query: Query,
   { timeoutMs, signal }: { timeoutMs: number; signal?: AbortSignal | undefined },
   seconds = 0,
 ): Promise<PollResult> {
-  const targetFor = (wait: number) => targetOf('/v1/watch', { ...query, wait: String(wait) });
+  const targetFor = (wait: number) => buildRequestTarget('/v1/watch', { ...query, wait: String(wait) });
   const waitMs = 1_000 * seconds;
-  return ask<PollResult>(store, {
+  return requestJson<PollResult>(store, {
     ...{ method: 'GET', target: targetFor(seconds), field: 'cursor' },
     ...{ signal, waitMs, timeoutMs: waitMs + timeoutMs },
     // Retries do not wait, so that `timeoutMs` measures the outage alone.

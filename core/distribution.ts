@@ -18,15 +18,15 @@ export const durationBuckets: readonly number[] = [
 /** Bucket bounds for batch sizes. */
 export const batchBuckets: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096];
 
-export class Distribution {
+export class BucketHistogram {
   /** One count per bucket, then the count above the last bound, then the sum of all values. */
   private readonly cells: Float64Array;
   private readonly above: number;
 
-  /** @param memory - Zero-initialized storage with {@link Distribution.bytesFor} bytes at `offset`. */
+  /** @param memory - Zero-initialized storage with {@link BucketHistogram.bytesFor} bytes at `offset`. */
   constructor(
     readonly bounds: readonly number[],
-    memory: ArrayBufferLike = new ArrayBuffer(Distribution.bytesFor(bounds)),
+    memory: ArrayBufferLike = new ArrayBuffer(BucketHistogram.bytesFor(bounds)),
     offset = 0,
   ) {
     this.above = bounds.length;

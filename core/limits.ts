@@ -93,13 +93,13 @@ export interface Limits {
  * Size from which a value counts as large, in bytes. Large values have lower priority than replication and
  * small requests.
  */
-export const largeBytesMin = 16 * 1024;
+export const largeValueThresholdBytes = 16 * 1024;
 
 /** Upper bound of `maxKeyBytes`. Stored keys can be this long regardless of the current setting. */
-export const keyBytesMost = 1_024;
+export const keyBytesUpperBound = 1_024;
 
 /** Upper bound of `maxValueBytes`. Stored values can be this large regardless of the current setting. */
-export const valueBytesMost = 16 * 1024 * 1024;
+export const valueBytesUpperBound = 16 * 1024 * 1024;
 
 export const defaultLimits: Limits = {
   readLeaseDurationMs: 800,
@@ -143,7 +143,7 @@ export const defaultLimits: Limits = {
 };
 
 /** Validates a set of limits. Returns one message per problem, or an empty list if they are valid. */
-export function limitProblems(limits: Limits): string[] {
+export function validateLimits(limits: Limits): string[] {
   const problems: string[] = [];
   const require = (fine: boolean, problem: string) => {
     if (!fine) problems.push(problem);
@@ -171,8 +171,8 @@ export function limitProblems(limits: Limits): string[] {
   require(limits.replacementDelayMs >
     limits.heartbeatTimeoutMs, 'replacementDelayMs must be above heartbeatTimeoutMs');
   // Keys and values must fit in a peer message.
-  require(limits.maxKeyBytes <= keyBytesMost, 'maxKeyBytes must be at most 1024');
-  require(limits.maxValueBytes <= valueBytesMost, 'maxValueBytes must be at most 16 MiB');
+  require(limits.maxKeyBytes <= keyBytesUpperBound, 'maxKeyBytes must be at most 1024');
+  require(limits.maxValueBytes <= valueBytesUpperBound, 'maxValueBytes must be at most 16 MiB');
   require(limits.maxUncommittedBytes > 2 * limits.maxValueBytes, 'maxUncommittedBytes must hold two values');
   require(limits.maxSyncBytes > 2 * limits.maxValueBytes, 'maxSyncBytes must hold two values');
   require(limits.maxPeerQueueBytes > 2 * limits.maxValueBytes, 'maxPeerQueueBytes must hold two values');

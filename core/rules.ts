@@ -1,14 +1,14 @@
 /**
  * The named safety rules of the replication protocol.
  *
- * Production code calls `holds('rule')` wherever it enforces a rule, and the call always returns true.
- * Mutation tests disable a rule at one call site at a time with `breakRule`, and the simulation must detect
+ * Production code calls `isRuleEnabled('rule')` wherever it enforces a rule, and the call always returns true.
+ * Mutation tests disable a rule at one call site at a time with `disableRule`, and the simulation must detect
  * each mutation. A rule that cannot be disabled, or whose violation goes undetected, is not tested.
  * `docs/architecture.md` gives the reason for each rule.
  */
 
 /** The description of each safety rule, by name. */
-export const ruleTexts = {
+export const safetyRules = {
   // Reconfiguration
   'epoch-allocation-confirmed':
     'A controller uses an epoch only if the compare-and-swap that allocated it reported success.',
@@ -206,25 +206,25 @@ export const ruleTexts = {
   'expired-keys-not-restored': 'An expired key is not restored into a running cluster.',
 } as const;
 
-export type RuleName = keyof typeof ruleTexts;
+export type SafetyRuleName = keyof typeof safetyRules;
 
 /** The disabled rules. Each predicate returns whether its rule is disabled at the current call site. */
-const broken = new Map<RuleName, () => boolean>();
+const broken = new Map<SafetyRuleName, () => boolean>();
 
 /** Returns true unless a test has disabled the rule. */
-export function holds(rule: RuleName): boolean {
+export function isRuleEnabled(rule: SafetyRuleName): boolean {
   return broken.size === 0 || broken.get(rule)?.() !== true;
 }
 
 /**
- * Disables a rule until `mendRules` is called, at all call sites or at those that `isHere` selects. For tests
+ * Disables a rule until `enableAllRules` is called, at all call sites or at those that `isHere` selects. For tests
  * only.
  */
-export function breakRule(rule: RuleName, isHere: () => boolean = () => true): void {
+export function disableRule(rule: SafetyRuleName, isHere: () => boolean = () => true): void {
   broken.set(rule, isHere);
 }
 
 /** Enables all rules again. For tests only. */
-export function mendRules(): void {
+export function enableAllRules(): void {
   broken.clear();
 }

@@ -4,13 +4,13 @@
  */
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { newKeyLine } from '../platform/stream/cluster-keys.js';
+import { generateClusterKey } from '../platform/stream/cluster-keys.js';
 
 /** Returns the path of the key file, creating it if needed. The data directory must exist and be locked. */
-export function keyFileOf(folder: string): string {
+export function ensureClusterKeyFile(folder: string): string {
   const file = path.join(path.resolve(folder), 'cluster.key');
   if (existsSync(file)) return file;
-  writeFileSync(`${file}.new`, newKeyLine(), { mode: 0o600, flush: true });
+  writeFileSync(`${file}.new`, generateClusterKey(), { mode: 0o600, flush: true });
   renameSync(`${file}.new`, file);
   return file;
 }

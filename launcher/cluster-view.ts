@@ -1,14 +1,14 @@
 /** Fetches the cluster status from the controller's public HTTP API. */
 import type { RestoreFailure } from '../core/backup/restore-message.js';
 
-export interface WorkerView {
+export interface WorkerStatus {
   id: string;
   state: string;
   primaries: number;
   replicas: number;
 }
 
-export interface ClusterView {
+export interface ClusterStatus {
   message: string;
   waitingFor: string | null;
   /** Whether every partition can be read and written. */
@@ -19,7 +19,7 @@ export interface ClusterView {
    * Whether there are fewer than three replicas because of the replication factor or the number of workers.
    */
   keepsFewCopies: boolean;
-  workers: WorkerView[];
+  workers: WorkerStatus[];
   /** The kinds of configuration that at least one worker rejects. */
   rejected?: string[];
   restoreFailure?: RestoreFailure;
@@ -28,7 +28,7 @@ export interface ClusterView {
 const timeoutMs = 1_000;
 
 /** Returns the cluster status, or null if the controller does not return a valid one. */
-export async function readClusterView(controllerUrl: string): Promise<ClusterView | null> {
+export async function fetchClusterStatus(controllerUrl: string): Promise<ClusterStatus | null> {
   try {
     const response = await fetch(`${controllerUrl}/v1/status`, { signal: AbortSignal.timeout(timeoutMs) });
     if (!response.ok) return null;
@@ -38,7 +38,7 @@ export async function readClusterView(controllerUrl: string): Promise<ClusterVie
   }
 }
 
-function viewOf(status: unknown): ClusterView | null {
+function viewOf(status: unknown): ClusterStatus | null {
   if (typeof status !== 'object' || status === null) return null;
   const {
     message,
@@ -60,7 +60,7 @@ function viewOf(status: unknown): ClusterView | null {
     isUsable: exists && withoutQuorum === 0,
     isSafe: exists && fullyReplicated === total && lowReplicationFactor === 0,
     keepsFewCopies: exists && lowReplicationFactor !== 0,
-    workers: workers as WorkerView[],
+    workers: workers as WorkerStatus[],
     rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
     restoreFailure: restoreFailure as RestoreFailure | undefined,
   };

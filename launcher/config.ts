@@ -3,65 +3,65 @@
  * processes.
  */
 import { readFileSync } from 'node:fs';
-import { accessFileProblem } from '../platform/access/access-file.js';
+import { validatePolicyFile } from '../platform/access/access-file.js';
 import { accessSettings } from '../platform/configuration/access-settings.js';
-import { backupIdentitySetting, identityProblem } from '../platform/configuration/backup-identity-setting.js';
+import { backupIdentitySetting, checkNoInlinePrivateKey } from '../platform/configuration/backup-identity-setting.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
-import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
-import { doorSettings } from '../platform/configuration/door-settings.js';
-import { duration, flag, integer, text } from '../platform/configuration/setting.js';
+import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
+import { originSettings } from '../platform/configuration/door-settings.js';
+import { durationSetting, booleanSetting, integerSetting, stringSetting } from '../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
-import { acceptLossSetting } from '../platform/configuration/accept-loss-setting.js';
-import { tlsProblems, tlsSettings } from '../platform/configuration/tls-settings.js';
-import { certificateProblem } from '../platform/tls/server-certificate.js';
-import { readsSetting } from '../platform/configuration/reads-setting.js';
+import { acceptDataLossSetting } from '../platform/configuration/accept-loss-setting.js';
+import { validateTlsSettings, tlsSettings } from '../platform/configuration/tls-settings.js';
+import { validateCertificateFiles } from '../platform/tls/server-certificate.js';
+import { readModeSetting } from '../platform/configuration/reads-setting.js';
 import { readSettings } from '../platform/program.js';
-import type { StartedWith } from '../platform/program.js';
-import type { Values } from '../platform/configuration/setting.js';
+import type { StartupSettings } from '../platform/program.js';
+import type { SettingValues } from '../platform/configuration/setting.js';
 
 /** Default offset of the peer ports from the client ports. */
-export const peerPortDistance = 100;
+export const peerPortOffset = 100;
 const workersMax = 64;
 
 export const launcherSettings = {
-  workers: integer({
+  workers: integerSetting({
     description: 'number of workers; if omitted, at least as many as the data directory contains',
     default: 4,
     range: { min: 1, max: workersMax },
   }),
-  replicationFactor: integer({
+  replicationFactor: integerSetting({
     description: 'number of replicas per partition, saved for later starts; 0 means one per worker, up to 3',
     default: 0,
     range: { min: 0, max: 15 },
   }),
-  partitions: integer({
+  partitions: integerSetting({
     description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
     default: 256,
     range: { min: 1, max: 65_536 },
   }),
-  dataDir: text({
+  dataDir: stringSetting({
     description: 'data directory, with one subdirectory per process',
     default: './kvorum-data',
     placeholder: 'DIR',
   }),
-  ...doorSettings,
+  ...originSettings,
   ...accessSettings,
   ...tlsSettings,
-  host: text({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
-  port: integer({
+  host: stringSetting({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
+  port: integerSetting({
     description: 'HTTP port of the controller; worker N uses this port plus N',
     default: 7_400,
     range: { min: 1, max: 65_535 },
   }),
-  peerPort: integer({
+  peerPort: integerSetting({
     description: 'base port for peer connections; worker N uses this port plus N; 0 means --port plus 100',
     default: 0,
     range: { min: 0, max: 65_535 },
   }),
-  readMode: readsSetting,
-  acceptDataLoss: acceptLossSetting,
-  restart: flag({ description: 'do not restart processes that exit', default: true }),
-  restartDelayMs: duration({
+  readMode: readModeSetting,
+  acceptDataLoss: acceptDataLossSetting,
+  restart: booleanSetting({ description: 'do not restart processes that exit', default: true }),
+  restartDelayMs: durationSetting({
     description: 'delay before a process that has exited is restarted',
     defaultMs: 5_000,
   }),
@@ -72,7 +72,7 @@ export const launcherSettings = {
   ...limitSettings,
 };
 
-export type LauncherValues = Values<typeof launcherSettings>;
+export type LauncherSettingValues = SettingValues<typeof launcherSettings>;
 
 const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
 
@@ -100,14 +100,14 @@ Examples:
 };
 
 /** Returns the base of the peer ports. Worker N listens on this port plus N. */
-export function peerPortBase(values: Pick<LauncherValues, 'port' | 'peerPort'>): number {
-  return values.peerPort === 0 ? values.port + peerPortDistance : values.peerPort;
+export function peerPortBase(values: Pick<LauncherSettingValues, 'port' | 'peerPort'>): number {
+  return values.peerPort === 0 ? values.port + peerPortOffset : values.peerPort;
 }
 
 /** Validates the settings and returns one message per problem. */
-export function launcherProblems(values: LauncherValues): string[] {
+export function validateLauncherSettings(values: LauncherSettingValues): string[] {
   const { port, workers, partitions } = values;
-  const problems = limitsOf(values).problems;
+  const problems = limitsFromSettings(values).problems;
   if (!Number.isInteger(Math.log2(partitions))) problems.push('--partitions must be a power of two');
   const base = peerPortBase(values);
   if (Math.max(port, base) + workers > 65_535) problems.push('--port leaves too few ports for the workers');
@@ -117,16 +117,16 @@ export function launcherProblems(values: LauncherValues): string[] {
 }
 
 /** Reads the launcher's configuration. Exits the process if it is invalid. */
-export function readLauncherConfiguration(): StartedWith<typeof launcherSettings> {
+export function readLauncherConfiguration(): StartupSettings<typeof launcherSettings> {
   return readSettings(program, launcherSettings, (values) => {
-    const access = values.accessPolicyFile === '' ? '' : accessFileProblem(values.accessPolicyFile);
-    const certificate = values.tlsCert === '' || values.tlsKey === '' ? '' : certificateProblem(values);
+    const access = values.accessPolicyFile === '' ? '' : validatePolicyFile(values.accessPolicyFile);
+    const certificate = values.tlsCert === '' || values.tlsKey === '' ? '' : validateCertificateFiles(values);
     return [
-      ...launcherProblems(values),
-      ...tlsProblems(values, true),
+      ...validateLauncherSettings(values),
+      ...validateTlsSettings(values, true),
       ...(access === '' ? [] : [`--access-policy-file: ${access}`]),
       ...(certificate === '' ? [] : [`--tls-cert: ${certificate}`]),
-      ...[identityProblem()].filter((problem) => problem !== ''),
+      ...[checkNoInlinePrivateKey()].filter((problem) => problem !== ''),
     ];
   });
 }

@@ -7,58 +7,58 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { keyFileOf } from './cluster-key.js';
-import { homeOfFolder } from './home.js';
-import { folderRefusal, prepareFolder } from '../platform/data-folder.js';
+import { ensureClusterKeyFile } from './cluster-key.js';
+import { ensureDeploymentId } from './home.js';
+import { toDataDirectoryError, prepareDataDirectory } from '../platform/data-folder.js';
 import { ProcessLock } from '../platform/process-lock.js';
 import { randomId } from '../platform/random.js';
-import { StartRefusal } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/start-refusal.js';
 import { obsoleteFormatMessage } from '../core/ring/data-format.js';
 import { safeReplicationFactor } from '../core/ring/replication-factor.js';
-import { ObsoleteRingError, ringOf } from '../core/ring/ring-json.js';
+import { ObsoleteRingError, parseRingJson } from '../core/ring/ring-json.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
-import { agreeOn } from './cluster-note.js';
-import type { ClusterNote, WantedCluster } from './cluster-note.js';
-import { leftBehind } from './fewer-workers.js';
+import { resolveTopology } from './cluster-note.js';
+import type { ClusterMetadata, RequestedTopology } from './cluster-note.js';
+import { checkScaleDown } from './fewer-workers.js';
 
 /** Matches the files that the launcher itself writes. */
 const ownFiles = /^(cluster\.json|home\.json|launcher\.(lock|pid))$/;
 
-export interface FolderDefaults {
+export interface DataDirectoryDefaults {
   partitions: number;
   workers: number;
 }
 
 /** The requested topology. `workers` is null if the user did not specify it. */
-export type Wanted = Omit<WantedCluster, 'workers'> & { workers: number | null };
+export type RequestedCluster = Omit<RequestedTopology, 'workers'> & { workers: number | null };
 
-export class DataFolder {
+export class DataDirectory {
   private constructor(
     readonly folder: string,
     private readonly lock: ProcessLock,
-    readonly note: ClusterNote,
+    readonly note: ClusterMetadata,
     readonly home: string,
     readonly keyFile: string,
     readonly workers: number,
-    /** A `WantedRestore` as JSON; '' for a cluster that starts empty. */
+    /** A `RestoreSpec` as JSON; '' for a cluster that starts empty. */
     readonly restore: string,
   ) {}
 
   /**
    * Creates or opens the directory and locks it.
    *
-   * @throws StartRefusal if it is unusable, in use, or incompatible with `wanted`.
+   * @throws StartupError if it is unusable, in use, or incompatible with `wanted`.
    */
-  static open(folder: string, wanted: Wanted, defaults: FolderDefaults): DataFolder {
+  static open(folder: string, wanted: RequestedCluster, defaults: DataDirectoryDefaults): DataDirectory {
     rejectObsoleteFolder(folder);
-    prepareFolder(folder, ownFiles);
-    prepareFolder(path.join(folder, 'logs'), /\.log(\.old)?$/);
+    prepareDataDirectory(folder, ownFiles);
+    prepareDataDirectory(path.join(folder, 'logs'), /\.log(\.old)?$/);
     const lock = lockFolder(folder);
     try {
       const known = knownWorkers(folder);
       // By default, start every worker that has a data directory; otherwise keys could be unavailable.
       const workers = wanted.workers ?? Math.max(defaults.workers, known);
-      const agreement = agreeOn(
+      const agreement = resolveTopology(
         {
           folder,
           found: readNote(folder),
@@ -68,16 +68,16 @@ export class DataFolder {
         },
         { ...wanted, workers },
       );
-      if (agreement.type === 'refused') throw new StartRefusal(agreement.reason);
+      if (agreement.type === 'refused') throw new StartupError(agreement.reason);
       if (workers < known) refuseToLeaveData(folder, workers);
       writeNote(folder, agreement.note);
       writeFileSync(pidFile(folder), String(process.pid));
-      const home = homeOfFolder(folder);
+      const home = ensureDeploymentId(folder);
       const restore = wantedRestore(folder);
-      return new DataFolder(folder, lock, agreement.note, home, keyFileOf(folder), workers, restore);
+      return new DataDirectory(folder, lock, agreement.note, home, ensureClusterKeyFile(folder), workers, restore);
     } catch (error) {
       lock.release();
-      throw error instanceof StartRefusal ? error : folderRefusal(folder, error);
+      throw error instanceof StartupError ? error : toDataDirectoryError(folder, error);
     }
   }
 
@@ -111,31 +111,31 @@ function wantedRestore(folder: string): string {
 }
 
 /** Whether the directory contains an unfinished restore. */
-export function isRestoreBegun(folder: string): boolean {
+export function isRestoreInProgress(folder: string): boolean {
   return existsSync(restoreFile(folder));
 }
 
 /**
  * Checks that a restore can be started or resumed in the directory.
  *
- * @param wanted - A `WantedRestore` as JSON.
- * @throws StartRefusal if the directory contains a cluster or a different restore.
+ * @param wanted - A `RestoreSpec` as JSON.
+ * @throws StartupError if the directory contains a cluster or a different restore.
  */
 export function checkRestore(folder: string, wanted: string): void {
   if (!existsSync(folder)) return;
   const before = wantedRestore(folder);
   // The same restore may be resumed even if it was interrupted after the ring was created.
   if (existsSync(ringFile(folder)) && before !== wanted)
-    throw new StartRefusal(`${folder} holds a store: choose a new folder with --data-dir`);
+    throw new StartupError(`${folder} holds a store: choose a new folder with --data-dir`);
   const isOther = before === '' ? knownWorkers(folder) > 0 : before !== wanted;
   if (isOther) {
     const what = before === '' ? 'was used by a store' : 'holds what was begun from another backup';
-    throw new StartRefusal(`${folder} ${what}: choose a new folder with --data-dir`);
+    throw new StartupError(`${folder} ${what}: choose a new folder with --data-dir`);
   }
 }
 
 /** Records the restore source. Call it after {@link checkRestore} and before the first start. */
-export function noteRestore(folder: string, wanted: string): void {
+export function recordRestoreSource(folder: string, wanted: string): void {
   writeFileSync(`${restoreFile(folder)}.new`, `${wanted}\n`, { flush: true });
   renameSync(`${restoreFile(folder)}.new`, restoreFile(folder));
 }
@@ -163,11 +163,11 @@ function lockFolder(folder: string): ProcessLock {
   try {
     lock = ProcessLock.tryAcquire(path.join(folder, 'launcher.lock'));
   } catch (error) {
-    throw folderRefusal(folder, error);
+    throw toDataDirectoryError(folder, error);
   }
   if (lock !== null) return lock;
   const holder = existsSync(pidFile(folder)) ? ` (process ${readFileSync(pidFile(folder), 'utf8')})` : '';
-  throw new StartRefusal(
+  throw new StartupError(
     `${folder} is in use by another launcher${holder}: stop that one, or choose another folder with --data-dir`,
   );
 }
@@ -176,17 +176,17 @@ function lockFolder(folder: string): ProcessLock {
  * Rejects a directory that predates the oldest supported data format, before anything is written to it. Missing
  * and corrupt files are reported later.
  *
- * @throws StartRefusal with the upgrade path
+ * @throws StartupError with the upgrade path
  */
 function rejectObsoleteFolder(folder: string): void {
   const note = readJson(noteFile(folder));
   const isComplete = note?.formatVersion === 1 && Number.isSafeInteger(note.replicationFactor);
   if (isComplete && note.replicationFactorChosen === undefined)
-    throw new StartRefusal(obsoleteFormatMessage(noteFile(folder)));
+    throw new StartupError(obsoleteFormatMessage(noteFile(folder)));
   try {
-    ringOf(readJson(ringFile(folder))?.ring);
+    parseRingJson(readJson(ringFile(folder))?.ring);
   } catch (error) {
-    if (error instanceof ObsoleteRingError) throw new StartRefusal(obsoleteFormatMessage(ringFile(folder)));
+    if (error instanceof ObsoleteRingError) throw new StartupError(obsoleteFormatMessage(ringFile(folder)));
   }
 }
 
@@ -199,51 +199,51 @@ function readJson(file: string): Record<string, unknown> | null {
   }
 }
 
-function readNote(folder: string): ClusterNote | null {
+function readNote(folder: string): ClusterMetadata | null {
   const file = noteFile(folder);
   if (!existsSync(file)) return noteFromRing(folder);
-  let note: Partial<ClusterNote> | null;
+  let note: Partial<ClusterMetadata> | null;
   try {
-    note = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterNote> | null;
+    note = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterMetadata> | null;
   } catch (error) {
     const known = noteFromRing(folder);
     if (known !== null) return known;
     const text = `${file} is damaged: put it back, or choose another folder with --data-dir`;
-    throw new StartRefusal(text, { cause: error });
+    throw new StartupError(text, { cause: error });
   }
   const { formatVersion, clusterId, partitions, replicationFactor } = note ?? {};
   const isWhole = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
   if (formatVersion !== 1 || typeof clusterId !== 'string' || !isWhole) {
-    throw new StartRefusal(
+    throw new StartupError(
       Number(formatVersion) > 1
         ? `${file} was written by a newer release: start that one, or choose another folder with --data-dir`
         : `${file} is damaged: put it back, or choose another folder with --data-dir`,
     );
   }
   // The ring takes precedence: a restored cluster has the partition count of its backup.
-  return { ...(note as ClusterNote), partitions: noteFromRing(folder)?.partitions ?? Number(partitions) };
+  return { ...(note as ClusterMetadata), partitions: noteFromRing(folder)?.partitions ?? Number(partitions) };
 }
 
 /**
- * Throws StartRefusal if a partition would lose its quorum. An unreadable ring is left for the controller to
+ * Throws StartupError if a partition would lose its quorum. An unreadable ring is left for the controller to
  * report.
  */
 function refuseToLeaveData(folder: string, workers: number): void {
   let ring: RingRecord;
   try {
-    ring = ringOf((JSON.parse(readFileSync(ringFile(folder), 'utf8')) as { ring?: unknown }).ring);
+    ring = parseRingJson((JSON.parse(readFileSync(ringFile(folder), 'utf8')) as { ring?: unknown }).ring);
   } catch {
     return;
   }
   const started = Array.from({ length: workers }, (_, index) => `worker-${index + 1}`);
-  const problem = leftBehind(ring, started);
-  if (problem !== '') throw new StartRefusal(problem);
+  const problem = checkScaleDown(ring, started);
+  if (problem !== '') throw new StartupError(problem);
 }
 
 /**
  * Reconstructs the cluster metadata from the persisted ring. Returns null if the ring is missing or invalid.
  */
-function noteFromRing(folder: string): ClusterNote | null {
+function noteFromRing(folder: string): ClusterMetadata | null {
   const file = ringFile(folder);
   if (!existsSync(file)) return null;
   try {
@@ -259,7 +259,7 @@ function noteFromRing(folder: string): ClusterNote | null {
       partitions,
       replicationFactor,
       replicationFactorChosen,
-    } as ClusterNote;
+    } as ClusterMetadata;
   } catch {
     // This is only a fallback. The controller reports a corrupt ring.
     return null;
@@ -267,7 +267,7 @@ function noteFromRing(folder: string): ClusterNote | null {
 }
 
 /** Writes the cluster metadata atomically and durably, because the directory is unusable without it. */
-function writeNote(folder: string, note: ClusterNote): void {
+function writeNote(folder: string, note: ClusterMetadata): void {
   const file = noteFile(folder);
   const text = `${JSON.stringify(note, null, 2)}\n`;
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;

@@ -2,12 +2,12 @@
  * The launcher's status output: a table that is updated in place on a terminal, and one line per change
  * otherwise.
  */
-import type { ClusterView } from './cluster-view.js';
+import type { ClusterStatus } from './cluster-view.js';
 import type { ManagedProcess } from './managed-process.js';
 
 export interface Display {
   /** Shows the processes and the cluster status. `view` is null if the controller does not respond. */
-  show(processes: readonly ManagedProcess[], view: ClusterView | null): void;
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void;
   /** Prints a message that remains visible above the table. */
   say(text: string): void;
   /** Stops updating the table. */
@@ -19,7 +19,7 @@ export function createDisplay(output: NodeJS.WriteStream): Display {
 }
 
 /** Returns a short description of a process's state. */
-function stateOf(managed: ManagedProcess, view: ClusterView | null): string {
+function stateOf(managed: ManagedProcess, view: ClusterStatus | null): string {
   if (managed.state === 'waiting') return `${managed.ending}; starts again soon`;
   if (managed.state === 'ended') return managed.ending;
   if (managed.state !== 'running') return managed.state;
@@ -31,7 +31,7 @@ function stateOf(managed: ManagedProcess, view: ClusterView | null): string {
 class Phase {
   private isKnown = false;
 
-  of(view: ClusterView | null): string {
+  of(view: ClusterStatus | null): string {
     if (view === null) return this.isKnown ? 'the controller does not answer' : 'starting';
     this.isKnown = true;
     const { message, waitingFor } = view;
@@ -47,7 +47,7 @@ class LineDisplay implements Display {
 
   constructor(private readonly output: NodeJS.WriteStream) {}
 
-  show(processes: readonly ManagedProcess[], view: ClusterView | null): void {
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
     for (const managed of processes) {
       const line = `${managed.pid ?? '-'} ${stateOf(managed, view)}`;
       const { name, url } = managed.plan;
@@ -81,7 +81,7 @@ class TableDisplay implements Display {
 
   constructor(private readonly output: NodeJS.WriteStream) {}
 
-  show(processes: readonly ManagedProcess[], view: ClusterView | null): void {
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
     if (this.ended) return;
     const rows = processes.map((managed) => {
       const { name, url } = managed.plan;

@@ -6,7 +6,7 @@ import { commitQuorum } from '../core/ring/ring-record.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
 
 /** Returns an error message if a partition has no quorum among the `started` workers; otherwise ''. */
-export function leftBehind(ring: RingRecord, started: readonly string[]): string {
+export function checkScaleDown(ring: RingRecord, started: readonly string[]): string {
   const partitions = ring.partitions.filter(({ epoch }) => epoch > 0);
   const unreachable = partitions.filter(({ voters }) => {
     const present = voters.filter(({ id }) => started.includes(id));

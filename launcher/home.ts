@@ -22,7 +22,7 @@ const homeFile = 'home.json';
 /**
  * Returns the directory's deployment ID, generating one if needed. The directory must exist and be locked.
  */
-export function homeOfFolder(folder: string): string {
+export function ensureDeploymentId(folder: string): string {
   const file = path.join(path.resolve(folder), homeFile);
   const found = readNote(file);
   return found !== null && isOriginal(file, found) ? found.home : settle(file);

@@ -3,11 +3,11 @@
  *
  *   starting ──all partitions usable──▶ ready ──stop()──▶ stopping (controller, then workers) ──▶ stopped
  */
-import { readClusterView } from './cluster-view.js';
+import { fetchClusterStatus } from './cluster-view.js';
 import { ManagedProcess } from './managed-process.js';
-import type { ClusterView } from './cluster-view.js';
+import type { ClusterStatus } from './cluster-view.js';
 import type { Display } from './display.js';
-import type { ManagedOptions } from './managed-process.js';
+import type { ManagedProcessOptions } from './managed-process.js';
 import type { PlannedProcess } from './process-plan.js';
 
 const startingPollMs = 250;
@@ -19,7 +19,7 @@ const closeApiTimeoutMs = 5_000;
 
 export class LocalCluster {
   private readonly processes: ManagedProcess[];
-  private view: ClusterView | null = null;
+  private view: ClusterStatus | null = null;
   private started = false;
   private ready = false;
   private usableSince: number | null = null;
@@ -32,11 +32,11 @@ export class LocalCluster {
 
   constructor(
     planned: readonly PlannedProcess[],
-    options: Pick<ManagedOptions, 'restart' | 'restartDelayMs'>,
+    options: Pick<ManagedProcessOptions, 'restart' | 'restartDelayMs'>,
     private readonly display: Display,
     private readonly texts: {
       /** Returns the message to print when the cluster first becomes usable. */
-      welcome: (processes: readonly ManagedProcess[], view: ClusterView) => string;
+      welcome: (processes: readonly ManagedProcess[], view: ClusterStatus) => string;
       /** Returns the message to print once any worker may fail, if that was not yet true at the welcome. */
       safe: (processes: readonly ManagedProcess[]) => string;
     },
@@ -85,7 +85,7 @@ export class LocalCluster {
   private async look(): Promise<void> {
     const [controller] = this.processes;
     if (controller === undefined) return;
-    const view = await readClusterView(controller.plan.url);
+    const view = await fetchClusterStatus(controller.plan.url);
     if (this.stopping) return;
     this.view = view;
     this.show();
@@ -95,7 +95,7 @@ export class LocalCluster {
     else this.greet(view);
   }
 
-  private printRejections(view: ClusterView): void {
+  private printRejections(view: ClusterStatus): void {
     const rejected = new Set(view.rejected);
     for (const kind of rejected)
       if (!this.rejected.has(kind))
@@ -103,7 +103,7 @@ export class LocalCluster {
     this.rejected = rejected;
   }
 
-  private greet(view: ClusterView): void {
+  private greet(view: ClusterStatus): void {
     const now = performance.now();
     this.usableSince ??= now;
     if (!view.isSafe && !view.keepsFewCopies && now - this.usableSince < levelMs) return;
@@ -113,7 +113,7 @@ export class LocalCluster {
     this.show();
   }
 
-  private tellOnceSafe(view: ClusterView): void {
+  private tellOnceSafe(view: ClusterStatus): void {
     if (this.saidSafe || !view.isSafe) return;
     this.saidSafe = true;
     this.display.say(this.texts.safe(this.processes));

@@ -4,36 +4,36 @@
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { launcherProblems, readLauncherConfiguration } from './config.js';
-import { DataFolder } from './data-folder.js';
+import { validateLauncherSettings, readLauncherConfiguration } from './config.js';
+import { DataDirectory } from './data-folder.js';
 import { createDisplay } from './display.js';
 import { LocalCluster } from './local-cluster.js';
-import { ownCertificate } from './own-certificate.js';
-import { portProblem } from './port-check.js';
+import { ensureLocalCertificate } from './own-certificate.js';
+import { checkPortsFree } from './port-check.js';
 import { planProcesses } from './process-plan.js';
-import { safeText, welcomeText } from './welcome.js';
-import { passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
+import { formatFullyReplicatedNotice, formatWelcome } from './welcome.js';
+import { exportDecryptionKey } from '../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../platform/configuration/configuration.js';
-import { tlsModeOf } from '../platform/configuration/tls-settings.js';
+import { effectiveTlsMode } from '../platform/configuration/tls-settings.js';
 import { stopOnHangUp } from '../platform/program.js';
 import type { CertificateFiles } from '../platform/tls/server-certificate.js';
-import { StartRefusal } from '../platform/start-refusal.js';
-import type { LauncherValues } from './config.js';
+import { StartupError } from '../platform/start-refusal.js';
+import type { LauncherSettingValues } from './config.js';
 
 /** A second signal within this time is ignored, because the terminal and npm both deliver the same one. */
 const echoMs = 500;
 
 const { values: asked, given, warnings } = readLauncherConfiguration();
 for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
-passIdentityOn(asked.backupIdentity);
+exportDecryptionKey(asked.backupIdentity);
 const folder = path.resolve(asked.dataDir);
 const data = openFolder(asked);
 const values = { ...asked, workers: data.workers };
-const problems = launcherProblems(values);
+const problems = validateLauncherSettings(values);
 if (problems.length > 0) refuse(problems);
 const certificate = certificateOf(values);
 const planned = planProcesses(values, given, data, certificate);
-const inTheWay = await portProblem(
+const inTheWay = await checkPortsFree(
   values.host,
   planned.flatMap(({ ports }) => ports),
 );
@@ -50,9 +50,9 @@ const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDis
   welcome(processes, view) {
     // This start may have completed an interrupted restore.
     data.restored();
-    return welcomeText(processes, view, folder, needs);
+    return formatWelcome(processes, view, folder, needs);
   },
-  safe: (processes) => safeText(processes, container),
+  safe: (processes) => formatFullyReplicatedNotice(processes, container),
 });
 // If this process exits in any other way, its children exit too, because their IPC channel closes.
 let stoppingSince: number | null = null;
@@ -60,24 +60,24 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => st
 stopOnHangUp(() => stop('SIGHUP'));
 cluster.start();
 
-function openFolder({ workers, partitions, replicationFactor }: LauncherValues): DataFolder {
+function openFolder({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
   const wanted = {
     workers: given.has('workers') ? workers : null,
     partitions: given.has('partitions') ? partitions : null,
     replicationFactor: given.has('replicationFactor') ? replicationFactor : null,
   };
   try {
-    return DataFolder.open(folder, wanted, { partitions, workers });
+    return DataDirectory.open(folder, wanted, { partitions, workers });
   } catch (error) {
-    if (error instanceof StartRefusal) return refuse([error.message]);
+    if (error instanceof StartupError) return refuse([error.message]);
     throw error;
   }
 }
 
 /** Returns the user's certificate or one from the data directory's own CA; null if TLS is disabled. */
-function certificateOf(given: LauncherValues): (CertificateFiles & { ca?: string }) | null {
-  if (tlsModeOf(given) === 'none') return null;
-  return given.tlsCert === '' ? ownCertificate(folder, given.host) : given;
+function certificateOf(given: LauncherSettingValues): (CertificateFiles & { ca?: string }) | null {
+  if (effectiveTlsMode(given) === 'none') return null;
+  return given.tlsCert === '' ? ensureLocalCertificate(folder, given.host) : given;
 }
 
 function refuse(problems: readonly string[]): never {

@@ -11,16 +11,16 @@
 import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, openSync, renameSync, statSync, truncateSync } from 'node:fs';
 import path from 'node:path';
-import { credentialsVariable, identityVariable } from '../platform/configuration/backup-identity-setting.js';
+import { credentialsVariable, decryptionKeyVariable } from '../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../platform/configuration/configuration.js';
-import { againExitCode } from '../platform/program.js';
+import { restartExitCode } from '../platform/program.js';
 import { environmentPrefix } from '../platform/configuration/setting-name.js';
 import type { ChildProcess } from 'node:child_process';
 import type { PlannedProcess } from './process-plan.js';
 
 export type ProcessState = 'stopped' | 'running' | 'waiting' | 'ended' | 'stopping';
 
-export interface ManagedOptions {
+export interface ManagedProcessOptions {
   restart: boolean;
   restartDelayMs: number;
   changed: (managed: ManagedProcess) => void;
@@ -28,7 +28,7 @@ export interface ManagedOptions {
 
 /** A log file is rotated when it exceeds this size. One previous file is kept. */
 const logBytesMax = 16 * 1024 * 1024;
-const secrets: ReadonlySet<string> = new Set([credentialsVariable, identityVariable]);
+const secrets: ReadonlySet<string> = new Set([credentialsVariable, decryptionKeyVariable]);
 const logCheckMs = 60_000;
 const root = path.resolve(import.meta.dirname, '..');
 
@@ -43,7 +43,7 @@ export class ManagedProcess {
 
   constructor(
     readonly plan: PlannedProcess,
-    private readonly options: ManagedOptions,
+    private readonly options: ManagedProcessOptions,
   ) {}
 
   get pid(): number | null {
@@ -69,7 +69,7 @@ export class ManagedProcess {
       // A process that rejected its configuration is not restarted, because it would reject it again.
       const ending = refusal === '' ? how : `refused to start: ${refusal}`;
       const { restartDelayMs } = this.options;
-      this.ended(child, ending, code !== configurationExitCode, code === againExitCode ? 0 : restartDelayMs);
+      this.ended(child, ending, code !== configurationExitCode, code === restartExitCode ? 0 : restartDelayMs);
     });
     this.become('running');
   }

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { CertificateFiles } from '../platform/tls/server-certificate.js';
-import { isGood, isGoodAuthority, issue, newAuthority } from '../platform/tls/own-authority.js';
-import type { KeyedCertificate } from '../platform/tls/own-authority.js';
+import { isValidCertificate, isValidCa, issueCertificate, createCa } from '../platform/tls/own-authority.js';
+import type { CertificateWithKey } from '../platform/tls/own-authority.js';
 
 const everywhere = new Set(['0.0.0.0', '::']);
 
@@ -14,7 +14,7 @@ const everywhere = new Set(['0.0.0.0', '::']);
  *
  * @param host - The address on which the workers listen.
  */
-export function ownCertificate(
+export function ensureLocalCertificate(
   folder: string,
   host: string,
   now = Date.now(),
@@ -24,10 +24,10 @@ export function ownCertificate(
   const names = [...new Set(['localhost', '127.0.0.1', '::1', hostname(), host])];
   const wanted = names.filter((name) => !everywhere.has(name));
   const authority =
-    kept(place, 'ca', (found) => isGoodAuthority(found, now)) ??
-    written(place, 'ca', newAuthority(`Kvorum on ${hostname()}`, now));
-  const isKept = kept(place, 'tls', (found) => isGood(found, authority, wanted, now)) !== null;
-  if (!isKept) written(place, 'tls', issue(authority, wanted, now));
+    kept(place, 'ca', (found) => isValidCa(found, now)) ??
+    written(place, 'ca', createCa(`Kvorum on ${hostname()}`, now));
+  const isKept = kept(place, 'tls', (found) => isValidCertificate(found, authority, wanted, now)) !== null;
+  if (!isKept) written(place, 'tls', issueCertificate(authority, wanted, now));
   const file = (name: string) => path.join(place, name);
   return { tlsCert: file('tls.crt'), tlsKey: file('tls.key'), ca: file('ca.crt') };
 }
@@ -35,15 +35,15 @@ export function ownCertificate(
 function kept(
   place: string,
   name: string,
-  isUsable: (found: KeyedCertificate) => boolean,
-): KeyedCertificate | null {
+  isUsable: (found: CertificateWithKey) => boolean,
+): CertificateWithKey | null {
   const [cert, key] = [`${name}.crt`, `${name}.key`].map((file) => path.join(place, file));
   if (cert === undefined || key === undefined || !existsSync(cert) || !existsSync(key)) return null;
   const found = { cert: readFileSync(cert, 'utf8'), key: readFileSync(key, 'utf8') };
   return isUsable(found) ? found : null;
 }
 
-function written(place: string, name: string, made: KeyedCertificate): KeyedCertificate {
+function written(place: string, name: string, made: CertificateWithKey): CertificateWithKey {
   for (const [end, text] of [
     ['key', made.key],
     ['crt', made.cert],

@@ -13,7 +13,7 @@ const namedMax = 3;
  * Waits up to `patienceMs` for all ports to be free. Returns null if they are, and an error message
  * otherwise.
  */
-export async function portProblem(
+export async function checkPortsFree(
   host: string,
   ports: readonly PlannedPort[],
   patienceMs = timeoutMs,

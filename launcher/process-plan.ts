@@ -2,16 +2,16 @@
 import { hostAndPort, httpUrl } from '../core/address.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import path from 'node:path';
-import { doorSettings } from '../platform/configuration/door-settings.js';
-import { tlsModeOf } from '../platform/configuration/tls-settings.js';
+import { originSettings } from '../platform/configuration/door-settings.js';
+import { effectiveTlsMode } from '../platform/configuration/tls-settings.js';
 import type { CertificateFiles } from '../platform/tls/server-certificate.js';
 import { limitSettings } from '../platform/configuration/limit-settings.js';
 import { observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { workerNodeOptions } from '../platform/node-options.js';
 import { flagNames } from '../platform/configuration/setting-name.js';
 import { peerPortBase } from './config.js';
-import type { LauncherValues } from './config.js';
-import type { DataFolder } from './data-folder.js';
+import type { LauncherSettingValues } from './config.js';
+import type { DataDirectory } from './data-folder.js';
 
 export interface PlannedPort {
   port: number;
@@ -35,9 +35,9 @@ export interface PlannedProcess {
  * Returns the controller, followed by the workers. `given` contains the settings that were set explicitly.
  */
 export function planProcesses(
-  values: LauncherValues,
+  values: LauncherSettingValues,
   given: ReadonlyMap<string, string>,
-  data: Pick<DataFolder, 'of' | 'home' | 'keyFile' | 'logFile' | 'note' | 'restore'>,
+  data: Pick<DataDirectory, 'of' | 'home' | 'keyFile' | 'logFile' | 'note' | 'restore'>,
   /** Null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
@@ -46,7 +46,7 @@ export function planProcesses(
   const shared = [
     ...['--cluster-id', clusterId, '--deployment-id', data.home, '--cluster-key-file', data.keyFile],
     ...['--host', host, '--log-level', logLevel],
-    ...passedOn(given),
+    ...sharedArguments(given),
   ];
   // A wildcard listen address cannot be used as a destination.
   const reached = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
@@ -65,7 +65,7 @@ export function planProcesses(
     arguments: [
       ...['--data-dir', data.of('controller'), '--port', String(port), '--workers', list.join(',')],
       ...['--partitions', String(partitions)],
-      ...(tlsModeOf(values) === 'required' ? ['--client-tls'] : []),
+      ...(effectiveTlsMode(values) === 'required' ? ['--client-tls'] : []),
       ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
       ...(data.restore === '' ? [] : ['--restore', data.restore]),
       ...backupArguments(values, given),
@@ -90,7 +90,7 @@ export function planProcesses(
     return {
       name,
       role: 'worker',
-      url: httpUrl(reached, clientPort(index), tlsModeOf(values) === 'required'),
+      url: httpUrl(reached, clientPort(index), effectiveTlsMode(values) === 'required'),
       nodeOptions: workerNodeOptions,
       program: path.join('node', 'main.js'),
       arguments: [...own, ...ports, ...shared],
@@ -108,7 +108,7 @@ export function planProcesses(
  * Returns the controller's backup options. A relative directory is resolved against the launcher's working
  * directory.
  */
-function backupArguments({ backupTarget }: LauncherValues, given: ReadonlyMap<string, string>): string[] {
+function backupArguments({ backupTarget }: LauncherSettingValues, given: ReadonlyMap<string, string>): string[] {
   const target = parseTarget(backupTarget);
   const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
   const keys = [
@@ -127,7 +127,7 @@ function backupArguments({ backupTarget }: LauncherValues, given: ReadonlyMap<st
 }
 
 /** Returns a worker's options for access control and TLS. */
-function entry(values: LauncherValues, certificate: CertificateFiles | null): string[] {
+function entry(values: LauncherSettingValues, certificate: CertificateFiles | null): string[] {
   const { accessPolicyFile: file, auditLevel } = values;
   const rules = file === '' ? [] : ['--access-policy-file', path.resolve(file), '--audit-level', auditLevel];
   if (certificate === null) return rules;
@@ -137,12 +137,12 @@ function entry(values: LauncherValues, certificate: CertificateFiles | null): st
     '--tls-key',
     path.resolve(certificate.tlsKey),
   ];
-  return [...rules, '--tls', tlsModeOf(values), ...files];
+  return [...rules, '--tls', effectiveTlsMode(values), ...files];
 }
 
 /** Returns the explicitly given settings that all processes share, as command-line options. */
-export function passedOn(given: ReadonlyMap<string, string>): string[] {
-  return Object.entries({ ...limitSettings, ...observabilitySettings, ...doorSettings }).flatMap(
+export function sharedArguments(given: ReadonlyMap<string, string>): string[] {
+  return Object.entries({ ...limitSettings, ...observabilitySettings, ...originSettings }).flatMap(
     ([key, setting]) => {
       const value = given.get(key);
       const [flag] = flagNames(key);

@@ -7,27 +7,27 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { preflightRestore } from '../backup/index.js';
 import { parseTarget } from '../core/backup/target-spec.js';
-import { formatWanted } from '../core/backup/wanted-restore.js';
-import { passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
+import { formatRestoreSpec } from '../core/backup/wanted-restore.js';
+import { exportDecryptionKey } from '../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../platform/configuration/configuration.js';
-import { defaultsOf } from '../platform/configuration/setting.js';
+import { defaultValues } from '../platform/configuration/setting.js';
 import { failureExitCode, stopOnHangUp } from '../platform/program.js';
-import { StartRefusal } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/start-refusal.js';
 import { launcherSettings } from './config.js';
-import { checkRestore, DataFolder, isRestoreBegun, noteRestore } from './data-folder.js';
+import { checkRestore, DataDirectory, isRestoreInProgress, recordRestoreSource } from './data-folder.js';
 import type { Display } from './display.js';
 import { LocalCluster } from './local-cluster.js';
-import { passedOn, planProcesses } from './process-plan.js';
+import { sharedArguments, planProcesses } from './process-plan.js';
 import type { PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';
-import { sparePort } from './spare-ports.js';
+import { findFreeBasePort } from './spare-ports.js';
 
 const interruptedExitCode = 130;
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const patienceMs = 15_000;
 
 const { values, given } = readRestoreSettings();
-passIdentityOn(values.backupIdentity);
+exportDecryptionKey(values.backupIdentity);
 const folder = path.resolve(values.dataDir);
 const data = await openFolder();
 const cluster = new LocalCluster(await planFreePorts(), { restart: true, restartDelayMs: 500 }, progress(), {
@@ -41,23 +41,23 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
 
-async function openFolder(): Promise<DataFolder> {
+async function openFolder(): Promise<DataDirectory> {
   const { from, sourceCluster: store, backup, at, workers, replicationFactor } = values;
   const target = parseTarget(from) ?? { folder: from };
   const place = 'folder' in target ? { folder: path.resolve(target.folder) } : target;
   const instant = at === '' ? {} : { at: Date.parse(at) };
-  const wanted = formatWanted({ target: place, store, backup, ...instant });
+  const wanted = formatRestoreSpec({ target: place, store, backup, ...instant });
   try {
     checkRestore(folder, wanted);
     // A resumed restore keeps the backup that it selected originally.
-    if (!isRestoreBegun(folder)) await lookFor(wanted);
+    if (!isRestoreInProgress(folder)) await lookFor(wanted);
     mkdirSync(folder, { recursive: true });
-    noteRestore(folder, wanted);
+    recordRestoreSource(folder, wanted);
     const shape = { workers, partitions: null, replicationFactor };
     const partitions = launcherSettings.partitions.defaultValue;
-    return DataFolder.open(folder, shape, { partitions, workers });
+    return DataDirectory.open(folder, shape, { partitions, workers });
   } catch (error) {
-    if (!(error instanceof StartRefusal)) throw error;
+    if (!(error instanceof StartupError)) throw error;
     process.stderr.write(`kvorum-restore: ${error.message}\n`);
     return process.exit(configurationExitCode);
   }
@@ -78,13 +78,13 @@ async function lookFor(wanted: string): Promise<void> {
 
 /** Plans the processes on spare ports, because the damaged cluster may still be using the default ones. */
 async function planFreePorts(): Promise<PlannedProcess[]> {
-  const usual = { ...defaultsOf(launcherSettings), workers: data.workers };
+  const usual = { ...defaultValues(launcherSettings), workers: data.workers };
   const planned = (port: number) => planProcesses({ ...usual, port }, given, data);
-  return planned(await sparePort(usual.host, (port) => planned(port).flatMap(({ ports }) => ports)));
+  return planned(await findFreeBasePort(usual.host, (port) => planned(port).flatMap(({ ports }) => ports)));
 }
 
 function doneText(): string {
-  const options = ['--data-dir', values.dataDir, ...passedOn(given)].join(' ');
+  const options = ['--data-dir', values.dataDir, ...sharedArguments(given)].join(' ');
   return `\n${folder} holds the store. Start it:\n\n  npm start -- ${options}`;
 }
 

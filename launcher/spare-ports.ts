@@ -1,6 +1,6 @@
 /** Chooses ports for the temporary cluster of a restore. The default ports may be in use. */
 import { randomInt } from 'node:crypto';
-import { portProblem } from './port-check.js';
+import { checkPortsFree } from './port-check.js';
 import type { PlannedPort } from './process-plan.js';
 
 /** Range of candidate ports, below the ephemeral ports of Linux. */
@@ -12,12 +12,12 @@ const portTries = 20;
  * Returns a `--port` with which all ports are free, or the last candidate if none is. Candidates are random:
  * the ports are bound only later, so concurrent restores would otherwise choose the same ones.
  */
-export async function sparePort(
+export async function findFreeBasePort(
   host: string,
   portsWith: (port: number) => readonly PlannedPort[],
 ): Promise<number> {
   for (let tries = 1; ; tries += 1) {
     const port = randomInt(firstPort, lastPort);
-    if (tries === portTries || (await portProblem(host, portsWith(port), 0)) === null) return port;
+    if (tries === portTries || (await checkPortsFree(host, portsWith(port), 0)) === null) return port;
   }
 }

@@ -16,24 +16,24 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   BackupCatalog,
-  copyPoint,
-  DamagedBackup,
+  copyRecoveryPoint,
+  CorruptBackupError,
   KeyReaderFailure,
   KeySource,
   openSerializedTarget,
   openTarget,
-  RefusedSelection,
+  BackupSelectionError,
 } from '../backup/index.js';
 import type { KeyPart, KeyReaderTask } from '../backup/index.js';
 import { largestValueOptions } from '../platform/configuration/limit-settings.js';
-import { flag, text } from '../platform/configuration/setting.js';
-import { readableJson } from '../platform/http/readable-json.js';
-import { privateFolder } from '../platform/private-folder.js';
+import { booleanSetting, stringSetting } from '../platform/configuration/setting.js';
+import { formatReadableJson } from '../platform/http/readable-json.js';
+import { createPrivateDirectory } from '../platform/private-folder.js';
 import { readSettings, stopOnHangUp } from '../platform/program.js';
-import { readClusterView } from './cluster-view.js';
-import { peerPortDistance } from './config.js';
+import { fetchClusterStatus } from './cluster-view.js';
+import { peerPortOffset } from './config.js';
 import { restoreSettings } from './restore-settings.js';
-import { sparePort } from './spare-ports.js';
+import { findFreeBasePort } from './spare-ports.js';
 
 const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
 
@@ -47,13 +47,13 @@ const settings = {
   backup: restoreSettings.backup,
   sourceCluster: restoreSettings.sourceCluster,
   at: restoreSettings.at,
-  scratch: text({
+  scratch: stringSetting({
     description: 'directory in which the temporary cluster is created; its data is deleted afterwards',
     default: tmpdir(),
     placeholder: 'DIR',
   }),
-  json: flag({ description: 'print the result to stdout as JSON', default: false }),
-  report: text({ description: 'write the result to this file as JSON', default: '', placeholder: 'FILE' }),
+  json: booleanSetting({ description: 'print the result to stdout as JSON', default: false }),
+  report: stringSetting({ description: 'write the result to this file as JSON', default: '', placeholder: 'FILE' }),
 };
 const program = {
   name: 'kvorum-test-restore',
@@ -74,7 +74,7 @@ const linesKept = 2_000;
 const { values } = readSettings(program, settings, ({ from }) =>
   from === '' ? ['--from must say where the backups are'] : [],
 );
-const folder = privateFolder(values.scratch, 'kvorum-test-', []);
+const folder = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(folder, 'store');
 let child: ChildProcess | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
@@ -111,7 +111,7 @@ try {
 /** Returns whether an error shows that the backup cannot be restored, as opposed to a failure of the test. */
 function isBackupAtFault(error: unknown): boolean {
   if (error instanceof KeyReaderFailure) return !error.mayPass;
-  return [NotRestored, DamagedBackup, RefusedSelection].some((kind) => error instanceof kind);
+  return [NotRestored, CorruptBackupError, BackupSelectionError].some((kind) => error instanceof kind);
 }
 
 /**
@@ -126,7 +126,7 @@ async function copied({
   const place = path.join(folder, 'copied');
   const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));
   const wanted = { store, backup, ...(atMs === null ? {} : { at: atMs }) };
-  await copyPoint(catalog, wanted, await openTarget({ folder: place }));
+  await copyRecoveryPoint(catalog, wanted, await openTarget({ folder: place }));
   return place;
 }
 
@@ -139,13 +139,13 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
   const { code, said } = await restoring.ended;
   if (code !== 0) throw new NotRestored(restoreError(said) ?? `the restore exited with code ${code}`);
-  const port = await sparePort(host, (first) =>
-    [first, first + 1, first + 1 + peerPortDistance].map((one) => ({ port: one, use: 'the test' })),
+  const port = await findFreeBasePort(host, (first) =>
+    [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, use: 'the test' })),
   );
   const shape = ['--data-dir', dataDir, '--workers', '1', '--port', String(port)];
   // The comparison sends every value, and a backup does not record the limits of its cluster.
   const started = run('main.js', [...shape, ...largestValueOptions]);
-  while ((await readClusterView(`http://${host}:${port}`))?.isUsable !== true) {
+  while ((await fetchClusterStatus(`http://${host}:${port}`))?.isUsable !== true) {
     if (started.isOver()) throw new NotRestored('The store that was restored does not start.');
     await pause(pollMs);
   }
@@ -227,7 +227,7 @@ interface Told {
 function tell(told: Told): void {
   const { backup, instant, keys, seconds, reason } = told;
   if (values.report !== '') writeFileSync(values.report, JSON.stringify(told));
-  if (values.json) process.stdout.write(readableJson(told));
+  if (values.json) process.stdout.write(formatReadableJson(told));
   else if (reason !== '') process.stderr.write(`kvorum: not restored: ${reason}\n`);
   else
     process.stdout.write(

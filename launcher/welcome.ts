@@ -3,12 +3,12 @@
  * tolerance only if the cluster already has it.
  */
 import { safeReplicationFactor } from '../core/ring/replication-factor.js';
-import type { ClusterView } from './cluster-view.js';
+import type { ClusterStatus } from './cluster-view.js';
 import type { ManagedProcess } from './managed-process.js';
 
-export type Shown = Pick<ManagedProcess, 'pid'> & { plan: Pick<ManagedProcess['plan'], 'role' | 'url'> };
+export type WelcomeInput = Pick<ManagedProcess, 'pid'> & { plan: Pick<ManagedProcess['plan'], 'role' | 'url'> };
 
-export interface ClientNeeds {
+export interface ClientRequirements {
   /** Whether requests require a token. */
   hasRules?: boolean;
   /** Path of the certificate of a private CA that clients must trust. */
@@ -17,11 +17,11 @@ export interface ClientNeeds {
   container?: string;
 }
 
-export function welcomeText(
-  processes: readonly Shown[],
-  view: Pick<ClusterView, 'message' | 'waitingFor' | 'isSafe'>,
+export function formatWelcome(
+  processes: readonly WelcomeInput[],
+  view: Pick<ClusterStatus, 'message' | 'waitingFor' | 'isSafe'>,
   folder: string,
-  { hasRules = false, ca, container = '' }: ClientNeeds = {},
+  { hasRules = false, ca, container = '' }: ClientRequirements = {},
 ): string {
   const workers = workersOf(processes);
   const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
@@ -53,7 +53,7 @@ function quoted(file: string): string {
 
 function riskText(
   workers: number,
-  { message, waitingFor }: Pick<ClusterView, 'message' | 'waitingFor'>,
+  { message, waitingFor }: Pick<ClusterStatus, 'message' | 'waitingFor'>,
 ): string {
   let remedy = '';
   if (workers < safeReplicationFactor) remedy = ' Three copies take three workers.';
@@ -62,17 +62,17 @@ function riskText(
 }
 
 /** Returns the message printed when the cluster reaches three replicas after the welcome message. */
-export function safeText(processes: readonly Shown[], container = ''): string {
+export function formatFullyReplicatedNotice(processes: readonly WelcomeInput[], container = ''): string {
   return `
 Every key has at least three copies now. ${killText(workersOf(processes), container)}
 `;
 }
 
-function workersOf(processes: readonly Shown[]): Shown[] {
+function workersOf(processes: readonly WelcomeInput[]): WelcomeInput[] {
   return processes.filter(({ plan }) => plan.role === 'worker');
 }
 
-function killText([worker]: readonly Shown[], container: string): string {
+function killText([worker]: readonly WelcomeInput[], container: string): string {
   const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
   // PIDs inside a container differ from those on the host.
   const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;

@@ -41,6 +41,6 @@ export interface AlertGroup {
 export const select = selectWithin(anyCluster);
 
 /** Template fragments that identify the cluster, process or worker in an alert's annotations. */
-export const theCluster = '{{ $labels.namespace }}/{{ $labels.cluster }}';
-export const theProcess = `{{ $labels.instance }} in ${theCluster}`;
-export const theWorker = `{{ $labels.worker }} in ${theCluster}`;
+export const clusterTemplate = '{{ $labels.namespace }}/{{ $labels.cluster }}';
+export const processTemplate = `{{ $labels.instance }} in ${clusterTemplate}`;
+export const workerTemplate = `{{ $labels.worker }} in ${clusterTemplate}`;

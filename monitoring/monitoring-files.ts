@@ -5,8 +5,8 @@
 import { withAlertTable } from './alert-table.js';
 import { alertGroups } from './alerts.js';
 import { dashboards } from './dashboards.js';
-import { jsonText } from './json-text.js';
-import { rulesOf, rulesText } from './rules-file.js';
+import { formatCompactJson } from './json-text.js';
+import { buildRulesFile, formatRulesYaml } from './rules-file.js';
 import { localConfiguration } from './scrape.js';
 
 const made = '# Made by `npm run generate` from the folder monitoring/: change it there.\n';
@@ -20,12 +20,12 @@ export function monitoringFiles(page: string): Map<string, string> {
   const rulesFile = '../../charts/kvorum/files/alerts.yaml';
   const local = localConfiguration({ port: 7_400, workers: 4, interval: '5s', rulesFile });
   const files = new Map([
-    ['charts/kvorum/files/alerts.yaml', made + rulesText(rulesOf(alertGroups))],
+    ['charts/kvorum/files/alerts.yaml', made + formatRulesYaml(buildRulesFile(alertGroups))],
     ['manifests/monitoring/local.yaml', `${localIntroduction}${made}${local}`],
     ['docs/monitoring.md', withAlertTable(page, alertGroups)],
   ]);
   for (const { uid, json } of dashboards) {
-    files.set(`charts/kvorum/dashboards/${uid}.json`, `${jsonText(json)}\n`);
+    files.set(`charts/kvorum/dashboards/${uid}.json`, `${formatCompactJson(json)}\n`);
   }
   return files;
 }

@@ -10,7 +10,7 @@
 export const anyCluster = 'cluster!=""';
 
 /** The label matchers of dashboards, which match the selected cluster. */
-export const chosenCluster = 'namespace="$namespace",cluster="$cluster"';
+export const selectedCluster = 'namespace="$namespace",cluster="$cluster"';
 
 /** The labels that identify a cluster. */
 export const clusterLabels = 'namespace, cluster';
@@ -31,7 +31,7 @@ export function selectWithin(scope: string): Select {
 }
 
 /** Returns a `histogram_quantile` expression over `window`, grouped by `labels`. */
-export function quantileOf(
+export function histogramQuantile(
   select: Select,
   quantile: number,
   histogram: string,

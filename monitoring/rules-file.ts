@@ -8,7 +8,7 @@ import type { Alert, AlertGroup } from './alert.js';
 /**
  * Directory of the runbooks in this repository. The chart can replace it with the URL of published runbooks.
  */
-export const runbookFolder = 'docs/runbooks';
+export const runbookDirectory = 'docs/runbooks';
 
 /** An alerting rule. See https://prometheus.io/docs/prometheus/latest/configuration/alerting_rules */
 export interface Rule {
@@ -23,7 +23,7 @@ export interface RulesFile {
   groups: { name: string; rules: Rule[] }[];
 }
 
-export function rulesOf(groups: readonly AlertGroup[]): RulesFile {
+export function buildRulesFile(groups: readonly AlertGroup[]): RulesFile {
   return { groups: groups.map(({ name, alerts }) => ({ name, rules: alerts.map(ruleOf) })) };
 }
 
@@ -33,12 +33,12 @@ function ruleOf({ name, severity, expr, holdsFor, summary, description }: Alert)
     expr,
     ...(holdsFor === '0s' ? {} : { for: holdsFor }),
     labels: { severity },
-    annotations: { summary, description, runbook_url: `${runbookFolder}/${name}.md` },
+    annotations: { summary, description, runbook_url: `${runbookDirectory}/${name}.md` },
   };
 }
 
 /** Serializes the rules as YAML. Expressions are written as block literals, so they need no escaping. */
-export function rulesText(rules: RulesFile): string {
+export function formatRulesYaml(rules: RulesFile): string {
   const document = new Document(rules);
   visit(document, {
     Pair(_, { key, value }) {

@@ -9,9 +9,9 @@ const unitSeconds = { s: 1, m: 60, h: 3_600, d: 86_400 } as const;
  * Divides every `for` duration, range and offset by `divisor`. Ranges are at least `windowSecondsMin` long,
  * because a rate needs several scrapes. Thresholds and other numbers are unchanged.
  */
-export function shortened(rules: RulesFile, divisor: number, windowSecondsMin: number): RulesFile {
+export function scaleRuleDurations(rules: RulesFile, divisor: number, windowSecondsMin: number): RulesFile {
   const shorter = (duration: string, secondsMin: number) =>
-    `${Math.max(secondsMin, Math.round(secondsOf(duration) / divisor))}s`;
+    `${Math.max(secondsMin, Math.round(parsePrometheusDuration(duration) / divisor))}s`;
   return {
     groups: rules.groups.map((group) => ({
       ...group,
@@ -27,7 +27,7 @@ export function shortened(rules: RulesFile, divisor: number, windowSecondsMin: n
 }
 
 /** Parses a Prometheus duration, such as `90s` or `1h30m`, into seconds. Throws if it is invalid. */
-export function secondsOf(duration: string): number {
+export function parsePrometheusDuration(duration: string): number {
   if (!/^(\d+[smhd])+$/.test(duration)) throw new Error(`not a duration: ${duration}`);
   let seconds = 0;
   for (const [, count, unit] of duration.matchAll(/(\d+)([smhd])/g)) {

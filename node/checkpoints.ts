@@ -6,7 +6,7 @@ import type { AppliedPosition, Clock, Table } from './ports.js';
 
 const everyMs = 2_000;
 
-export class Checkpoints {
+export class CheckpointScheduler {
   private notBefore = 0;
   private running = false;
   /** True if entries were applied since the last checkpoint started. */

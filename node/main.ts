@@ -4,57 +4,57 @@
  * the adapters for the ports.
  */
 import { readWorkerConfiguration } from './config.js';
-import { gateOf } from './api/access/gate-of.js';
+import { createAuthorizer } from './api/access/gate-of.js';
 import { createApi } from './api/api.js';
-import { tlsOf } from './api/http/tls-of.js';
+import { createClientTls } from './api/http/tls-of.js';
 import { createOpsServer } from './api/ops-server.js';
-import { exposeGateway } from './api/api-metrics.js';
-import { archivesOf, keyRestoresOf, restorerOf } from './backup/create-hosts.js';
+import { registerGatewayMetrics } from './api/api-metrics.js';
+import { createBackupHandlers, createKeyRestoreSupervisor, createRestorer } from './backup/create-hosts.js';
 import { Gateway } from './coordinator/gateway.js';
 import { TcpControllers } from './peers/tcp-controllers.js';
 import { TcpListener } from './peers/tcp-listener.js';
 import { TcpPeers } from './peers/tcp-peers.js';
-import { waysTo } from './peers/ways-to-peers.js';
-import { useReserve } from './storage/disk-reserve.js';
-import { watchRoom } from './storage/watch-room.js';
-import { AccessStore } from './storage/access-store.js';
-import { putStoreAside, openStore } from './storage/open-store.js';
-import { deletePutAside } from './storage/put-aside.js';
-import type { AsideWord } from './storage/put-aside.js';
-import { StoreLostData, ForeignStore, StoreLocked } from './storage/storage-error.js';
-import { takeBackIfAsked } from './storage/take-back.js';
+import { createGatewayTransport } from './peers/ways-to-peers.js';
+import { releaseDiskReserve } from './storage/disk-reserve.js';
+import { monitorFreeSpace } from './storage/watch-room.js';
+import { PolicyFile } from './storage/access-store.js';
+import { quarantineLocalStore, openLocalStore } from './storage/open-store.js';
+import { deleteQuarantinedStore } from './storage/put-aside.js';
+import type { QuarantineKind } from './storage/put-aside.js';
+import { DataLossError, ForeignStoreError, DataDirectoryLockedError } from './storage/storage-error.js';
+import { runAndLogPendingUnquarantine } from './storage/take-back.js';
 import { SharedInbox } from './peers/peer-inbox.js';
-import { RestoredStore } from './backup/restore/staging-directory.js';
-import type { StoreRestorer } from './backup/restore/store-restorer.js';
+import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
+import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
 import { TracedReplicas } from './traces/traced-replicas.js';
-import { TracedStore } from './traces/traced-store.js';
-import { exposeStore } from './metrics/expose-store.js';
-import { exposeWorker } from './metrics/expose-worker.js';
-import { OpenAttempts } from './status/open-attempts.js';
+import { TracedBackend } from './traces/traced-store.js';
+import { registerStorageMetrics } from './metrics/expose-store.js';
+import { registerWorkerMetrics } from './metrics/expose-worker.js';
+import { PendingReconfigurations } from './status/open-attempts.js';
 import { RejectedConfiguration } from './status/rejected-configuration.js';
-import { workerProbes, workerViews } from './status/worker-views.js';
+import { createWorkerProbes, createStatusProviders } from './status/worker-views.js';
 import { Worker } from './worker.js';
 import { LatencyHistory } from '../core/snapshot/latency-history.js';
-import { credentialsVariable, passIdentityOn } from '../platform/configuration/backup-identity-setting.js';
-import { LocalDoor } from '../platform/http/pod-door.js';
+import { credentialsVariable, exportDecryptionKey } from '../platform/configuration/backup-identity-setting.js';
+import { LoopbackBypass } from '../platform/http/pod-door.js';
 import { SystemClock } from '../platform/time/clock.js';
-import { formatRunId, ownAbilities } from '../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../core/protocol/run-id.js';
 import { checksum } from '../platform/checksum.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
 import { listenOn } from '../platform/listen.js';
-import { createLogger, newLogCounts } from '../platform/logger.js';
-import { exposeProcess } from '../platform/metrics/expose-process.js';
+import { createLogger, createLogCounts } from '../platform/logger.js';
+import { registerProcessMetrics } from '../platform/metrics/expose-process.js';
 import { Metrics } from '../platform/metrics/metrics.js';
 import {
-  describeFailure,
-  endOnFailure,
+  errorLogFields,
+  exitOnUncaughtError,
   failureExitCode,
-  refuseToStart,
+  exitWithStartupError,
   stopOnSignals,
 } from '../platform/program.js';
-import { prepareFolder } from '../platform/data-folder.js';
+import { prepareDataDirectory } from '../platform/data-folder.js';
 import { randomId } from '../platform/random.js';
-import { StartRefusal } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/start-refusal.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
@@ -67,7 +67,7 @@ import type { WorkerConfiguration } from './config.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
 import type { ClusterKeys } from '../platform/stream/cluster-keys.js';
 import type { Api } from './api/api.js';
-import type { Store } from './storage/open-store.js';
+import type { LocalStore } from './storage/open-store.js';
 
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
@@ -91,37 +91,37 @@ const heldTexts = {
 
 const configuration = readWorkerConfiguration();
 const { id, values, limits } = configuration;
-const logged = newLogCounts();
+const logged = createLogCounts();
 const { logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: id }, counts: logged });
-endOnFailure(logger);
+exitOnUncaughtError(logger);
 // Read by the child processes that create and restore backups.
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
-passIdentityOn(values.backupIdentity);
+exportDecryptionKey(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
 const keptAccess =
-  values.accessPolicyFile === '' ? new AccessStore(configuration.dataDir, logger) : undefined;
+  values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
 } catch (error) {
-  if (error instanceof StartRefusal) await refuseToStart(logger, error.message, error.mayPass);
-  if (error instanceof StoreLocked) await refuseToStart(logger, error.message, true);
-  if (error instanceof ForeignStore || error instanceof ClusterKeyError)
-    await refuseToStart(logger, error.message);
-  logger.error('the worker cannot start', describeFailure(error));
+  if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.mayPass);
+  if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
+  if (error instanceof ForeignStoreError || error instanceof ClusterKeyError)
+    await exitWithStartupError(logger, error.message);
+  logger.error('the worker cannot start', errorLogFields(error));
   process.exit(failureExitCode);
 }
 
 async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> {
   for (const warning of warnings) logger.warn('setting ignored', { warning });
-  prepareFolder(configuration.dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
+  prepareDataDirectory(configuration.dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTick();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
-  exposeProcess(metrics, logged);
-  const runId = formatRunId(randomId(), values.deploymentId, ownAbilities);
+  registerProcessMetrics(metrics, logged);
+  const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
   const tracer = await startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
   const store = await openOwnStore(configuration, runId, endOfTick, (partition) =>
@@ -139,7 +139,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     metrics: streamMetrics,
     seen: (peer: string, storeId?: string) => worker.rememberedRun(peer, storeId),
   };
-  const restorer = restorerOf(configuration, { clock, store, logger, end: () => worker.end() });
+  const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
   const peers: TcpPeers = new TcpPeers(streams, () => inbox);
   const controllers: TcpControllers = new TcpControllers(logger, () => inbox);
   const worker: Worker = new Worker({
@@ -157,8 +157,8 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     controllers,
     ...{ access: keptAccess, rejectedConfiguration: rejected.kinds },
     restorer,
-    archives: archivesOf({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
-    keyRestores: keyRestoresOf(configuration, controllers, () => gateway),
+    archives: createBackupHandlers({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
+    keyRestores: createKeyRestoreSupervisor(configuration, controllers, () => gateway),
     checksum,
     defer: endOfTick.defer,
     timesWrites: metrics.enabled,
@@ -173,7 +173,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     clock,
     local: tracer === null ? worker : new TracedReplicas(worker, tracer, clock),
     traces: tracer !== null,
-    ...waysTo(peers),
+    ...createGatewayTransport(peers),
     defer: endOfTick.defer,
     checksum,
   });
@@ -197,13 +197,13 @@ function tickerOf(worker: Worker, gateway: Gateway): Ticker {
 
 interface Parts {
   runId: string;
-  store: Store;
+  store: LocalStore;
   worker: Worker;
   gateway: Gateway;
   ticks: Ticker;
   peers: TcpPeers;
   controllers: TcpControllers;
-  restorer: StoreRestorer;
+  restorer: LocalStoreRestorer;
   tracer: Tracer | null;
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
@@ -216,10 +216,10 @@ async function serve(
   metrics: Metrics,
 ): Promise<void> {
   const { runId, store, worker, gateway, ticks, peers, tracer, keys } = parts;
-  const tls = tlsOf(values, keys, logger, rejected);
-  const gate = gateOf(values, { keys, kept: keptAccess, metrics, logger, rejected, tls, worker });
+  const tls = createClientTls(values, keys, logger, rejected);
+  const gate = createAuthorizer(values, { keys, kept: keptAccess, metrics, logger, rejected, tls, worker });
   let leaving = false;
-  const attempts = new OpenAttempts();
+  const attempts = new PendingReconfigurations();
   worker.onRingChange((ring) => {
     parts.restorer.ringChanged(ring, store.recovered.storeId);
     attempts.ringChanged(ring, clock.now());
@@ -240,14 +240,14 @@ async function serve(
     now: () => clock.now(),
     activity: { worker: id, run: runId, folder: configuration.dataDir, latency, wall: () => clock.wall() },
   };
-  exposeWorker(metrics, { ...shown, peers });
-  exposeStore(metrics, store);
-  exposeGateway(metrics, gateway);
+  registerWorkerMetrics(metrics, { ...shown, peers });
+  registerStorageMetrics(metrics, store);
+  registerGatewayMetrics(metrics, gateway);
   const api = createApi({
     workerId: id,
-    store: tracer === null ? gateway : new TracedStore(gateway, tracer, clock),
-    views: workerViews(shown),
-    probes: workerProbes(shown),
+    store: tracer === null ? gateway : new TracedBackend(gateway, tracer, clock),
+    views: createStatusProviders(shown),
+    probes: createWorkerProbes(shown),
     limits,
     clock,
     logger,
@@ -255,7 +255,7 @@ async function serve(
     latency,
     gate,
     tls,
-    door: new LocalDoor(values.allowUnauthenticatedLoopback),
+    door: new LoopbackBypass(values.allowUnauthenticatedLoopback),
     allowedHosts: values.allowedHosts,
     allowedOrigins: values.allowedOrigins,
     livePage: values.statusPageUrl,
@@ -265,14 +265,14 @@ async function serve(
   const port = await listenOn(api.server, host, values.port);
   if (values.opsPort > 0) {
     await listenOn(
-      createOpsServer({ probes: workerProbes(shown), metrics }, api.faults),
+      createOpsServer({ probes: createWorkerProbes(shown), metrics }, api.faults),
       host,
       values.opsPort,
     );
   }
   worker.start();
   ticks.start();
-  watchRoom(configuration.dataDir, worker, store);
+  monitorFreeSpace(configuration.dataDir, worker, store);
   const { storeId, bootCount, replicas } = store.recovered;
   const found = { storeId, bootCount, replicas: replicas.length };
   logger.info('worker started', { host, port, peerPort, pid: process.pid, ...found });
@@ -288,9 +288,9 @@ async function openOwnStore(
   runId: string,
   endOfTick: EndOfTick,
   onCorruption: (partition: number | null) => void,
-): Promise<Store> {
+): Promise<LocalStore> {
   const open = () =>
-    openStore(dataDir, {
+    openLocalStore(dataDir, {
       clusterId,
       newStoreId: randomId(),
       run: { worker: id, runId },
@@ -303,24 +303,24 @@ async function openOwnStore(
       },
       onHeld: ({ heldFor, ...held }) => logger.warn(heldTexts[heldFor], { ...held }),
       onFailure: (error) => {
-        logger.error('the disk failed', describeFailure(error));
+        logger.error('the disk failed', errorLogFields(error));
         process.exit(failureExitCode);
       },
     });
-  if (useReserve(dataDir)) logger.warn('the disk is full: its reserve is used for this start');
-  takeBackIfAsked(dataDir, logger);
-  if (new RestoredStore(dataDir).takeIfWanted(clusterId, id)) logger.info('store from a backup taken');
+  if (releaseDiskReserve(dataDir)) logger.warn('the disk is full: its reserve is used for this start');
+  runAndLogPendingUnquarantine(dataDir, logger);
+  if (new RestoreStagingDirectory(dataDir).takeIfWanted(clusterId, id)) logger.info('store from a backup taken');
   try {
     return await open();
   } catch (error) {
-    if (!(error instanceof StoreLostData)) throw error;
+    if (!(error instanceof DataLossError)) throw error;
     logger.error('the store has lost something and is put aside', {
       event: 'corruption_detected',
       reason: error.message,
     });
     logger.error('store put aside', {
       event: 'store_quarantined',
-      files: putStoreAside(dataDir, clusterId, id),
+      files: quarantineLocalStore(dataDir, clusterId, id),
     });
     return open();
   }
@@ -328,21 +328,21 @@ async function openOwnStore(
 
 /** Deletes quarantined files. On failure they are still reported, so the controller repeats the command. */
 async function deleteAside(number: number): Promise<void> {
-  await deletePutAside(configuration.dataDir, number).catch((error: unknown) =>
-    logger.warn('files put aside are not deleted', { number, ...describeFailure(error) }),
+  await deleteQuarantinedStore(configuration.dataDir, number).catch((error: unknown) =>
+    logger.warn('files put aside are not deleted', { number, ...errorLogFields(error) }),
   );
 }
 
 /** Quarantines the local store and exits. The supervisor restarts the process. */
-async function endStore(store: Store, reason: string, word: AsideWord): Promise<never> {
+async function endStore(store: LocalStore, reason: string, word: QuarantineKind): Promise<never> {
   logger.error('the worker must end', { reason });
   // The final checkpoint fails on a full disk. That is acceptable, because the files are needed only for
   // manual review.
-  await store.close().catch((error: unknown) => logger.warn('store not closed', describeFailure(error)));
+  await store.close().catch((error: unknown) => logger.warn('store not closed', errorLogFields(error)));
   const { dataDir, clusterId } = configuration;
   logger.error('store put aside', {
     event: 'store_quarantined',
-    files: putStoreAside(dataDir, clusterId, id, word),
+    files: quarantineLocalStore(dataDir, clusterId, id, word),
   });
   process.exit(failureExitCode);
 }

@@ -5,16 +5,16 @@
  * synchronously.
  */
 import type { LogFields } from '../core/log-event.js';
-import type { RestoreOrder, RestoreState } from '../core/backup/restore-message.js';
-import type { BackupOrder } from '../core/backup/backup-message.js';
-import type { LogOrder } from '../core/backup/log-message.js';
-import type { KeyRestoreOrder } from '../core/backup/key-restore-message.js';
-import type { AccessCopy } from '../core/protocol/access-copy.js';
+import type { RestoreCommand, RestoreState } from '../core/backup/restore-message.js';
+import type { BackupCommand } from '../core/backup/backup-message.js';
+import type { LogArchiveCommand } from '../core/backup/log-message.js';
+import type { KeyRestoreCommand } from '../core/backup/key-restore-message.js';
+import type { SerializedPolicy } from '../core/protocol/access-copy.js';
 import type { ConfigurationKind } from '../core/protocol/configuration-kind.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/control-message.js';
 import type { Limits } from '../core/limits.js';
 import type { Checksum, Entry } from '../core/protocol/entry.js';
-import type { LogCommand, LogResult, PeerRun, RecoveredStore } from '../core/protocol/log-command.js';
+import type { LogCommand, LogResult, PeerBoot, RecoveredLocalStore } from '../core/protocol/log-command.js';
 import type {
   ReadOperation,
   ReadOutcome,
@@ -24,16 +24,16 @@ import type {
 } from '../core/protocol/operation.js';
 import type { PeerMessage } from '../core/protocol/peer-message.js';
 import type { ChangesOutcome, ChangesRead } from '../core/protocol/changes.js';
-import type { HistoryQuery, HistoryResult, PastOutcome, PastRead } from '../core/protocol/history.js';
+import type { HistoryQuery, HistoryResult, HistoryReadOutcome, HistoryRead } from '../core/protocol/history.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/range-query.js';
 import type { RangeOutcome, RangeRead, TableRange } from '../core/protocol/range-read.js';
-import type { RememberedReply } from '../core/replication/primary/idempotency.js';
-import type { ReadRight } from '../core/replication/primary/read-lease.js';
+import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
+import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './watch/change.js';
 import type { Positions } from './watch/cursor.js';
-import type { Watched } from './watch/watch-index.js';
+import type { WatchTarget } from './watch/watch-index.js';
 
 export type { Clock };
 
@@ -61,7 +61,7 @@ export interface Log {
   readonly position: number;
 }
 
-export type { RememberedReply };
+export type { IdempotencyRecord };
 
 export interface AppliedPosition {
   partition: number;
@@ -85,7 +85,7 @@ export interface Table {
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
   /** Returns the newest idempotency record that has the same scope as `recordId`. */
-  getReply(partition: number, recordId: string): RememberedReply | null;
+  getReply(partition: number, recordId: string): IdempotencyRecord | null;
   /**
    * Applies entries that directly follow the applied position. `done` is called when reads see them, before
    * they are synced to disk. `full` means that there was no space and nothing was applied.
@@ -129,15 +129,15 @@ export interface Table {
 }
 
 /** Persists the access policy and passes it to the authorizer. */
-export interface AccessKeeper {
+export interface PolicyStore {
   /** The policy found on disk at startup, or null if it is missing or unusable. */
-  readonly found: AccessCopy | null;
+  readonly found: SerializedPolicy | null;
   /**
    * Persists a policy, on a best-effort basis if the disk fails. If it does not match its hash, nothing is
    * stored and `isGood` is false.
    */
-  keep(copy: AccessCopy, done: (isGood: boolean) => void): void;
-  adopt(copy: AccessCopy): void;
+  keep(copy: SerializedPolicy, done: (isGood: boolean) => void): void;
+  adopt(copy: SerializedPolicy): void;
 }
 
 /** The connections to other workers. */
@@ -158,7 +158,7 @@ export interface Controllers {
 
 /** The events that the network adapters deliver to the worker. */
 export interface WorkerInbox {
-  peerConnected(peer: PeerRun): void;
+  peerConnected(peer: PeerBoot): void;
   peerDisconnected(peer: WorkerId): void;
   peerMessages(peer: WorkerId, messages: PeerMessage[]): void;
   controllerConnected(controller: string, runId: string): void;
@@ -199,7 +199,7 @@ export interface LocalReplicas {
     done: (outcome: ChangesOutcome) => void,
   ): void;
   /** Reads committed entries from any replica that still has them. */
-  readPast(partition: number, read: PastRead, done: (outcome: PastOutcome) => void): void;
+  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
   /** Returns the partition's current log time in milliseconds, or null if this worker is not its primary. */
   logTime(partition: number): number | null;
   /**
@@ -212,7 +212,7 @@ export interface LocalReplicas {
 }
 
 export interface WatchRequest {
-  watched: readonly Watched[];
+  watched: readonly WatchTarget[];
   /** The partitions that can contain the watched keys. */
   partitions: readonly number[];
   /** The positions after which to start, or null to start now. */
@@ -254,7 +254,7 @@ export interface Watch {
 }
 
 /** Executes data requests for keys on any worker. It is implemented by the gateway and by test doubles. */
-export interface Store {
+export interface KvBackend {
   /**
    * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
    * rejected.
@@ -273,23 +273,23 @@ export interface Store {
 /** Builds a new local store from a backup, alongside the one in use. */
 export interface Restorer {
   /**
-   * Starts or continues the requested restore, and returns its progress. `wanted` is a `WantedRestore` as
+   * Starts or continues the requested restore, and returns its progress. `wanted` is a `RestoreSpec` as
    * JSON.
    */
-  take(wanted: string, order: RestoreOrder | null): RestoreState;
+  take(wanted: string, order: RestoreCommand | null): RestoreState;
 }
 
 /** Writes this worker's part of full backups and of the log archive. */
-export interface Archives {
-  order(controller: string, order: BackupOrder): void;
+export interface BackupHandlers {
+  order(controller: string, order: BackupCommand): void;
   /** Handles a log archive command. */
-  orderLog(controller: string, order: LogOrder): void;
+  orderLog(controller: string, order: LogArchiveCommand): void;
   controllerGone(controller: string): void;
 }
 
 /** Restores keys from a backup into the running cluster. */
-export interface KeyRestores {
-  order(controller: string, order: KeyRestoreOrder): void;
+export interface KeyRestoreHandler {
+  order(controller: string, order: KeyRestoreCommand): void;
   controllerGone(controller: string): void;
 }
 
@@ -300,7 +300,7 @@ export interface WorkerOptions {
   runId: string;
   limits: Limits;
   /** The state of the local store when it was opened. */
-  recovered: RecoveredStore;
+  recovered: RecoveredLocalStore;
   clock: Clock;
   log: Log;
   table: Table;
@@ -311,21 +311,21 @@ export interface WorkerOptions {
   /** If omitted, this worker cannot restore a local store. */
   restorer?: Restorer;
   /** If omitted, this worker cannot write backups. */
-  archives?: Archives;
-  keyRestores?: KeyRestores;
+  archives?: BackupHandlers;
+  keyRestores?: KeyRestoreHandler;
   checksum: Checksum;
   /** Omitted if the cluster does not distribute the access policy. */
-  access?: AccessKeeper;
+  access?: PolicyStore;
   /** Returns the kinds of configuration that are currently rejected. They are reported to controllers. */
   rejectedConfiguration?: () => ConfigurationKind[];
   /** The read mode. Defaults to `lease`. */
-  reads?: ReadRight;
+  reads?: ReadMode;
   /** Whether write latency is measured. Defaults to true. */
   timesWrites?: boolean;
   /** Runs a function once, at the end of the current event loop iteration, so that work can be batched. */
   defer: (run: () => void) => void;
   /** Receives events for logs and metrics. */
-  observe: (event: WorkerEventNote) => void;
+  observe: (event: WorkerLogEvent) => void;
   /** Deletes the files of the quarantined local store with this number. */
   deletePutAside: (number: number) => void;
   /**
@@ -336,7 +336,7 @@ export interface WorkerOptions {
 }
 
 /** A structured log event: a constant message and its fields. */
-export interface WorkerEventNote {
+export interface WorkerLogEvent {
   message: string;
   fields: LogFields;
 }

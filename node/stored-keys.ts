@@ -2,20 +2,20 @@
  * Loads the stored state that an operation needs. The state machine's caches are checked first, because a
  * table lookup costs more than all other work that a primary does for an operation.
  */
-import { valueBytesMost } from '../core/limits.js';
+import { valueBytesUpperBound } from '../core/limits.js';
 import type { Operation, ReadOperation, Row, Version, WriteOperation } from '../core/protocol/operation.js';
-import { changeOf } from '../core/protocol/entry-changes.js';
-import { keyText } from '../core/protocol/entry.js';
-import { deadlineKey, isHidden } from '../core/protocol/expiry.js';
+import { findKeyChange } from '../core/protocol/entry-changes.js';
+import { toKeyString } from '../core/protocol/entry.js';
+import { expiryRecordKey, isInternalKey } from '../core/protocol/expiry.js';
 import { claimKey } from '../core/protocol/queue.js';
-import { keysOfTie, markKey } from '../core/protocol/ties.js';
-import { keysOf, observedKeys, keysOfJobOperation, transactionOf } from '../core/protocol/transaction.js';
+import { keysToAttachDependent, dependentsMarkerKey } from '../core/protocol/ties.js';
+import { transactionKeys, observedKeys, keysOfJobOperation, tryDecodeTransaction } from '../core/protocol/transaction.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import { partitionOf } from '../core/ring/hash.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
-import { newestUnapplied } from '../core/replication/state/leader.js';
+import { latestUnappliedSeq } from '../core/replication/state/leader.js';
 import type { Table } from './ports.js';
-import { StoredQueues } from './stored-queues.js';
+import { QueueLookup } from './stored-queues.js';
 
 /** Limit for the stored values that one client transaction loads, all in one event loop iteration. */
 const loadedBytesMax = 128 * 1024 * 1024;
@@ -25,8 +25,8 @@ const someVersion: Version = { epoch: 0, seq: 0 };
 /** Operations that do not depend on the stored value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
 
-export class StoredKeys {
-  private readonly queues: StoredQueues;
+export class KeyLookup {
+  private readonly queues: QueueLookup;
 
   constructor(
     private readonly table: Table,
@@ -34,7 +34,7 @@ export class StoredKeys {
     /** Called when a row fails its checksum. */
     private readonly foundCorruption: (partition: number) => void,
   ) {
-    this.queues = new StoredQueues(table, machine);
+    this.queues = new QueueLookup(table, machine);
   }
 
   /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
@@ -66,20 +66,20 @@ export class StoredKeys {
 
   /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
   isTooLarge(partition: number, operation: WriteOperation): boolean {
-    const transaction = transactionOf(operation);
+    const transaction = tryDecodeTransaction(operation);
     // Only expiry uses `close`. It cannot split a rejected transaction, and bounds the number of keys itself.
     if (transaction === null || transaction.operations.some(({ type }) => type === 'close')) return false;
     const keys = returnedKeys(transaction);
-    if (keys.length * valueBytesMost <= loadedBytesMax) return false;
+    if (keys.length * valueBytesUpperBound <= loadedBytesMax) return false;
     let bytes = 0;
-    for (const key of new Map(keys.map((each) => [keyText(each), each])).values())
+    for (const key of new Map(keys.map((each) => [toKeyString(each), each])).values())
       bytes += this.table.valueBytes(partition, key);
     return bytes > loadedBytesMax;
   }
 
   /** Returns the total size of the values that a transaction can return, without loading them. */
   returnedBytes(partition: number, operation: WriteOperation): number {
-    const transaction = transactionOf(operation);
+    const transaction = tryDecodeTransaction(operation);
     if (transaction === null || operation.headOnly === true) return 0;
     return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
   }
@@ -87,21 +87,21 @@ export class StoredKeys {
   /** Returns the size of a key's value in the table or in the log, whichever is larger. Both are loaded. */
   private valueBytes(partition: number, key: Uint8Array): number {
     const { leader = null, log } = this.machine.context.replicas.get(partition) ?? {};
-    const text = keyText(key);
-    const seq = leader === null ? null : newestUnapplied(leader, text, Infinity);
+    const text = toKeyString(key);
+    const seq = leader === null ? null : latestUnappliedSeq(leader, text, Infinity);
     const entry = seq === null ? undefined : log?.entryAt(seq);
-    const loggedBytes = entry === undefined ? 0 : changeOf(entry, text).value.length;
+    const loggedBytes = entry === undefined ? 0 : findKeyChange(entry, text).value.length;
     return Math.max(loggedBytes, this.table.valueBytes(partition, key));
   }
 
   /**
-   * Loads the rows that a transaction needs, by `keyText`.
+   * Loads the rows that a transaction needs, by `toKeyString`.
    *
    * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if finding an
    *   unclaimed job takes more than one event loop iteration.
    */
   rowsOf(partition: number, operation: WriteOperation): Map<string, Row | null> | null | 'corrupt' | 'long' {
-    const transaction = transactionOf(operation);
+    const transaction = tryDecodeTransaction(operation);
     const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
     if (transaction === null) return null;
     const jobs = this.queues.keysOf(partition, transaction);
@@ -109,11 +109,11 @@ export class StoredKeys {
     if (typeof jobs === 'string') return jobs;
     const needed = readKeys(transaction, jobs);
     const expiring = expiringKeys(transaction);
-    const [ownKey, cached] = [keyText(operation.key), this.cachedHead(partition, operation, transaction)];
+    const [ownKey, cached] = [toKeyString(operation.key), this.cachedHead(partition, operation, transaction)];
     const rows = new Map<string, Row | null>();
-    for (const key of [...keysOf(transaction), ...jobs]) {
-      if (!isHidden(keyText(key)) && partitionOf(key, partitionCount) !== partition) return null;
-      const text = keyText(key);
+    for (const key of [...transactionKeys(transaction), ...jobs]) {
+      if (!isInternalKey(toKeyString(key)) && partitionOf(key, partitionCount) !== partition) return null;
+      const text = toKeyString(key);
       let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
       if (row === undefined)
         row = needed.has(text)
@@ -129,10 +129,10 @@ export class StoredKeys {
     for (const [name, mark] of marks) rows.set(name, mark);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
     // The expiry record of a dependent key references its owner, which the transaction may be deleting.
-    for (const key of observedKeys(transaction).map(deadlineKey)) {
-      const row = rows.get(keyText(key)) ?? this.rowInTable(partition, { ...operation, key });
+    for (const key of observedKeys(transaction).map(expiryRecordKey)) {
+      const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, { ...operation, key });
       if (row === 'corrupt') return row;
-      rows.set(keyText(key), row);
+      rows.set(toKeyString(key), row);
     }
     return rows;
   }
@@ -149,13 +149,13 @@ export class StoredKeys {
     return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
   }
 
-  /** Loads the dependents markers of these keys, by the `keyText` of each marker. */
+  /** Loads the dependents markers of these keys, by the `toKeyString` of each marker. */
   marksOf(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const marks = new Map<string, Row | null>();
-    for (const mark of keys.map(markKey)) {
+    for (const mark of keys.map(dependentsMarkerKey)) {
       const row = this.existence(partition, mark);
       if (row === 'corrupt') return row;
-      marks.set(keyText(mark), row);
+      marks.set(toKeyString(mark), row);
     }
     return marks;
   }
@@ -187,17 +187,17 @@ function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Arra
 /** Returns the keys that expiry removes. It handles hundreds at once, and needs only their versions. */
 function expiringKeys({ operations }: Transaction): Set<string> {
   const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
-  return new Set(removals.map(({ key }) => keyText(key)));
+  return new Set(removals.map(({ key }) => toKeyString(key)));
 }
 
 /** Returns the keys for which a transaction needs the row itself, not only its existence. */
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
   const items = [...conditions, ...operations.filter(isRead)];
-  const ending = operations.filter(isRead).flatMap(({ key }) => [deadlineKey(key), claimKey(key)]);
-  const owners = operations.flatMap(({ type, key, value }) => (type === 'tie' ? keysOfTie(key, value) : []));
+  const ending = operations.filter(isRead).flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
+  const owners = operations.flatMap(({ type, key, value }) => (type === 'tie' ? keysToAttachDependent(key, value) : []));
   const jobRecords = operations.flatMap(keysOfJobOperation);
   return new Set(
-    [...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...jobRecords, ...reads].map(keyText),
+    [...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString),
   );
 }

@@ -1,11 +1,11 @@
 /**
  * Loads the table state that queue operations need, in addition to the keys that their transaction specifies.
  */
-import { keyText } from '../core/protocol/entry.js';
-import { deadlineKey } from '../core/protocol/expiry.js';
+import { toKeyString } from '../core/protocol/entry.js';
+import { expiryRecordKey } from '../core/protocol/expiry.js';
 import { attemptsKey } from '../core/protocol/job-records.js';
 import type { KeyRange } from '../core/protocol/key-range.js';
-import { claimKey, claimsOf } from '../core/protocol/queue.js';
+import { claimKey, claimRecordRange } from '../core/protocol/queue.js';
 import type { Transaction } from '../core/protocol/transaction.js';
 import type { ReplicaMachine } from '../core/replication/replica-machine.js';
 import type { Table } from './ports.js';
@@ -18,7 +18,7 @@ const claimsAtOnce = 1_024;
 const readsPerTurn = 16;
 const form = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
 
-export class StoredQueues {
+export class QueueLookup {
   constructor(
     private readonly table: Table,
     private readonly machine: ReplicaMachine,
@@ -36,7 +36,7 @@ export class StoredQueues {
       const found = this.find(partition, key);
       if (found !== 'found') return found;
       const job = this.machine.queues.first(partition, key);
-      if (job !== null) keys.push(job, deadlineKey(job), claimKey(job), attemptsKey(job));
+      if (job !== null) keys.push(job, expiryRecordKey(job), claimKey(job), attemptsKey(job));
     }
     return keys;
   }
@@ -50,7 +50,7 @@ export class StoredQueues {
       const read = { ...form, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
       const found = this.table.readRange(partition, read);
       if (found === 'corrupt') isIntact = false;
-      return found === 'corrupt' ? [] : found.rows.map(({ key }) => keyText(key));
+      return found === 'corrupt' ? [] : found.rows.map(({ key }) => toKeyString(key));
     });
     return isIntact;
   }
@@ -66,7 +66,7 @@ export class StoredQueues {
       if (range === null) return 'found';
       const jobs = this.table.readRange(partition, { ...form, range, wanted: 'keys', limit: jobsAtOnce });
       if (jobs === 'corrupt') return jobs;
-      const held: KeyRange = claimsOf(range.start, jobs.next ?? range.end);
+      const held: KeyRange = claimRecordRange(range.start, jobs.next ?? range.end);
       const read = { ...form, range: held, wanted: 'values', limit: claimsAtOnce } as const;
       const claims = this.table.readRange(partition, read);
       if (claims === 'corrupt') return claims;

@@ -1,8 +1,8 @@
 /**
  * Entry point of `kvorum unquarantine DIR [N]`, which returns a quarantined local store to its worker.
  */
-import { StoreLocked } from './storage/storage-error.js';
-import { TakeBackRefused, askToTakeBack, takeBack } from './storage/take-back.js';
+import { DataDirectoryLockedError } from './storage/storage-error.js';
+import { UnquarantineError, requestUnquarantine, unquarantine } from './storage/take-back.js';
 import { configurationExitCode } from '../platform/configuration/configuration.js';
 
 const usage =
@@ -19,19 +19,19 @@ if (folder === undefined || folder.startsWith('-') || !isNumber || rest.length >
 try {
   process.stdout.write(run(folder, number === undefined ? null : Number(number)));
 } catch (error) {
-  if (error instanceof TakeBackRefused) refuse(`${error.message}. Nothing was changed.\n`);
+  if (error instanceof UnquarantineError) refuse(`${error.message}. Nothing was changed.\n`);
   throw error;
 }
 
 function run(of: string, wanted: number | null): string {
   try {
-    const taken = takeBack(of, wanted);
+    const taken = unquarantine(of, wanted);
     const [first] = taken.putAside;
     const before = first === undefined ? '' : `, and the one that was in use was put aside (${first})`;
     return `The store that was put aside under the number ${taken.number} is back in ${of}${before}.\n${whatFollows}`;
   } catch (error) {
-    if (!(error instanceof StoreLocked)) throw error;
-    const asked = askToTakeBack(of, wanted);
+    if (!(error instanceof DataDirectoryLockedError)) throw error;
+    const asked = requestUnquarantine(of, wanted);
     return (
       `The worker is running, so nothing has changed yet: its next start takes the store back that was put ` +
       `aside under the number ${asked}.\nRestart it now: kubectl delete pod NAME, or Ctrl-C and npm start. ` +

@@ -4,7 +4,7 @@
  * delay every small request.
  */
 
-export class TurnBudget {
+export class EventLoopBudget {
   private spent = 0;
   private readonly waiting: (() => void)[] = [];
   private isPlanned = false;

@@ -4,8 +4,8 @@
  * A request of 100 bytes can read 8 MiB, and its result stays in memory until it is committed or confirmed.
  * Without a limit, a hundred such requests exhaust the worker's memory and stall its heartbeats.
  */
-import { largeBytesMin } from '../core/limits.js';
-import type { WriteDone } from '../core/replication/state/effect.js';
+import { largeValueThresholdBytes } from '../core/limits.js';
+import type { WriteCallback } from '../core/replication/state/effect.js';
 import type { Clock } from './ports.js';
 
 /** The last transaction that is admitted can exceed this, so that one of any size makes progress. */
@@ -28,8 +28,8 @@ export class ValueBudget {
    *
    * @returns The callback to use instead of `done`, or null if the budget is used up.
    */
-  reserve(partition: number, bytes: number, done: WriteDone): WriteDone | null {
-    if (bytes < largeBytesMin) return done;
+  reserve(partition: number, bytes: number, done: WriteCallback): WriteCallback | null {
+    if (bytes < largeValueThresholdBytes) return done;
     const now = this.clock.now();
     let total = 0;
     for (const [other, reserved] of this.partitions)

@@ -2,9 +2,9 @@
  * The I/O shell around the replica state machine. It timestamps each event, executes the resulting effects on
  * the ports, and feeds their results back. All replication decisions are made by the state machine.
  */
-import { largeBytesMin } from '../core/limits.js';
+import { largeValueThresholdBytes } from '../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../core/protocol/control-message.js';
-import type { PeerRun } from '../core/protocol/log-command.js';
+import type { PeerBoot } from '../core/protocol/log-command.js';
 import type {
   NotApplied,
   ReadOperation,
@@ -14,28 +14,28 @@ import type {
 } from '../core/protocol/operation.js';
 import type { PeerMessage } from '../core/protocol/peer-message.js';
 import type { ChangesOutcome, ChangesRead } from '../core/protocol/changes.js';
-import type { PastOutcome, PastRead } from '../core/protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../core/protocol/history.js';
 import type { RangeOutcome, RangeRead } from '../core/protocol/range-read.js';
-import { putAsideTotals } from '../core/protocol/put-aside.js';
-import type { PutAsideTotals } from '../core/protocol/put-aside.js';
-import { encodeResult } from '../core/protocol/transaction.js';
+import { quarantineTotals } from '../core/protocol/put-aside.js';
+import type { QuarantineTotals } from '../core/protocol/put-aside.js';
+import { encodeTransactionResult } from '../core/protocol/transaction.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
-import type { Instant } from '../core/replication/state/context.js';
+import type { ClockReading } from '../core/replication/state/context.js';
 import type { DiskSpace } from '../core/replication/state/disk-pressure.js';
 import type { Effect } from '../core/replication/state/effect.js';
 import { ReplicaMachine } from '../core/replication/replica-machine.js';
-import type { Stored } from '../core/replication/primary/writes.js';
+import type { StoredWriteState } from '../core/replication/primary/writes.js';
 import { hasLease, isServing } from '../core/replication/primary/read-lease.js';
-import { Measurements } from '../core/replication/state/measurements.js';
+import { ReplicaStats } from '../core/replication/state/measurements.js';
 import type { Replica } from '../core/replication/state/replica.js';
-import { holds } from '../core/rules.js';
-import { Checkpoints } from './checkpoints.js';
+import { isRuleEnabled } from '../core/rules.js';
+import { CheckpointScheduler } from './checkpoints.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerInbox, WorkerOptions } from './ports.js';
-import { StoredKeys } from './stored-keys.js';
-import { TurnBudget } from './turn-budget.js';
+import { KeyLookup } from './stored-keys.js';
+import { EventLoopBudget } from './turn-budget.js';
 import { ValueBudget } from './value-budget.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
@@ -43,7 +43,7 @@ const largeBytesPerTurn = 512 * 1024;
 
 const tooLarge: WriteOutcome = {
   type: 'unchanged',
-  result: encodeResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
+  result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
 };
 /** The coordinator retries this reason until the request's deadline. */
 const tooManyValues: WriteOutcome = {
@@ -59,31 +59,31 @@ const tooLargeToReplay: WriteOutcome = {
 export class Worker implements WorkerInbox, LocalReplicas {
   private readonly machine: ReplicaMachine;
   private readonly effects: EffectRunner;
-  private readonly stored: StoredKeys;
-  private readonly largeReads: TurnBudget;
+  private readonly stored: KeyLookup;
+  private readonly largeReads: EventLoopBudget;
   private readonly transactionValues: ValueBudget;
   private readonly controllers: ControllerRelay;
-  private readonly checkpoints: Checkpoints;
+  private readonly checkpoints: CheckpointScheduler;
   private ringVersion = 0;
   private onRing: (ring: RingRecord) => void = () => undefined;
-  private readonly at: Instant = { now: 0, wall: 0 };
+  private readonly at: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
   /** Stats for metrics. */
-  readonly measured: Measurements;
+  readonly measured: ReplicaStats;
 
   constructor(private readonly options: WorkerOptions) {
-    this.measured = new Measurements(options.timesWrites ?? true);
+    this.measured = new ReplicaStats(options.timesWrites ?? true);
     this.machine = new ReplicaMachine({
       ...options,
       measurements: this.measured,
       position: () => options.log.position,
       heldAccess: options.access?.found,
     });
-    this.stored = new StoredKeys(options.table, this.machine, (partition) => this.foundCorruption(partition));
-    this.largeReads = new TurnBudget(largeBytesPerTurn, options.defer);
+    this.stored = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
+    this.largeReads = new EventLoopBudget(largeBytesPerTurn, options.defer);
     this.transactionValues = new ValueBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
-    this.checkpoints = new Checkpoints(options.table, options.clock, (positions) => {
+    this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.instant(), positions));
     });
     this.effects = new EffectRunner(options, {
@@ -173,8 +173,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /** Totals of the quarantined local stores in the data directory. */
-  get putAside(): PutAsideTotals {
-    return putAsideTotals(this.machine.context.diskPressure.putAside);
+  get putAside(): QuarantineTotals {
+    return quarantineTotals(this.machine.context.diskPressure.putAside);
   }
 
   diskMeasured(space: DiskSpace): void {
@@ -189,7 +189,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * Returns the latest recorded boot of a peer's local store, or null if there is none. Without `storeId`,
    * the most recently seen local store is used.
    */
-  rememberedRun(peer: WorkerId, storeId = ''): PeerRun | null {
+  rememberedRun(peer: WorkerId, storeId = ''): PeerBoot | null {
     const { peerMemory } = this.machine.context;
     return (storeId === '' ? peerMemory.latest(peer) : peerMemory.of(peer, storeId)) ?? null;
   }
@@ -208,7 +208,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     const version = this.stored.version(partition, operation);
     if (version === 'corrupt') return done(corrupt);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
-    const stored: Stored = { version, idempotency };
+    const stored: StoredWriteState = { version, idempotency };
     if (operation.type === 'delete' && operation.mayHaveTies === true) {
       const marks = this.stored.marksOf(partition, [operation.key]);
       if (marks === 'corrupt') return done(corrupt);
@@ -245,11 +245,11 @@ export class Worker implements WorkerInbox, LocalReplicas {
   ): void {
     if (this.effects.ended) return done(ending);
     const { largeReads } = this;
-    if (largeReads.isSpent && this.options.table.valueBytes(partition, operation.key) >= largeBytesMin)
+    if (largeReads.isSpent && this.options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes)
       return largeReads.wait(() => this.read(partition, epoch, operation, done));
     const row = this.stored.row(partition, operation);
     if (row === 'corrupt') return done(corrupt);
-    if (row !== null && row.value.length >= largeBytesMin) largeReads.spend(row.value.length);
+    if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
     this.run(this.machine.read(this.instant(), partition, epoch, operation, row, done));
   }
 
@@ -273,7 +273,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.readChanges(this.instant(), partition, epoch, read, done));
   }
 
-  readPast(partition: number, read: PastRead, done: (outcome: PastOutcome) => void): void {
+  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
     if (this.effects.ended) return done(ending);
     this.run(this.machine.readPast(this.instant(), partition, read, done));
   }
@@ -294,7 +294,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.foundCorruption(this.instant(), partition));
   }
 
-  peerConnected(peer: PeerRun): void {
+  peerConnected(peer: PeerBoot): void {
     this.run(this.machine.peerConnected(this.instant(), peer));
   }
 
@@ -329,7 +329,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   private restore(controller: string, { requestId, wanted, order }: ControlRequestOf<'restore'>): void {
-    const mayRestore = this.isEmpty || !holds('restore-needs-empty-store');
+    const mayRestore = this.isEmpty || !isRuleEnabled('restore-needs-empty-store');
     const state = mayRestore ? this.options.restorer?.take(wanted, order) : notEmpty;
     if (state !== undefined) this.controllers.report(controller, { type: 'restore', requestId, ...state });
   }
@@ -341,7 +341,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /** Reads both clocks into a reused object. That is safe because each step copies the values first. */
-  private instant(): Instant {
+  private instant(): ClockReading {
     const { clock } = this.options;
     this.at.now = clock.now();
     this.at.wall = clock.wall();

@@ -1,23 +1,23 @@
 /** Defines and validates the controller's settings. */
-import { limitSettings, limitsOf } from '../platform/configuration/limit-settings.js';
+import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
-import { acceptLossSetting } from '../platform/configuration/accept-loss-setting.js';
-import { doorSettings } from '../platform/configuration/door-settings.js';
-import { homeSetting } from '../platform/configuration/home-setting.js';
-import { keyProblems, keySettings } from '../platform/configuration/key-settings.js';
-import { choice, flag, integer, listOf, text } from '../platform/configuration/setting.js';
+import { acceptDataLossSetting } from '../platform/configuration/accept-loss-setting.js';
+import { originSettings } from '../platform/configuration/door-settings.js';
+import { deploymentIdSetting } from '../platform/configuration/home-setting.js';
+import { validateClusterKeySettings, clusterKeySettings } from '../platform/configuration/key-settings.js';
+import { enumSetting, booleanSetting, integerSetting, listSetting, stringSetting } from '../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { restoreSetting } from '../platform/configuration/restore-setting.js';
 import { readSettings } from '../platform/program.js';
-import { timesProblem } from './backup/backup-times.js';
+import { validateCronExpression } from './backup/backup-times.js';
 import { parseWorker } from './worker-list.js';
-import { parseWanted } from '../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../core/backup/wanted-restore.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import type { Limits } from '../core/limits.js';
-import type { Values } from '../platform/configuration/setting.js';
+import type { SettingValues } from '../platform/configuration/setting.js';
 
 /** Deployment modes. The mode determines where workers run and how the controller discovers them. */
-export const modes = ['local', 'kubernetes'] as const;
+export const deploymentModes = ['local', 'kubernetes'] as const;
 
 const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
 
@@ -25,22 +25,22 @@ const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII cha
  * Returns the deployment mode. It is read first, and only from the environment, because the other settings
  * depend on it.
  */
-export function modeOf(environment: Readonly<Record<string, string | undefined>>): string {
+export function getDeploymentMode(environment: Readonly<Record<string, string | undefined>>): string {
   return environment.KVORUM_MODE ?? 'local';
 }
 
-const mode = choice({
+const mode = enumSetting({
   description: 'deployment mode; can be set only with KVORUM_MODE',
   default: 'local',
-  choices: modes,
+  choices: deploymentModes,
 });
 
 /** Settings common to both modes. */
 export const processSettings = {
   mode,
-  ...doorSettings,
-  host: text({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
-  port: integer({
+  ...originSettings,
+  host: stringSetting({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
+  port: integerSetting({
     description: 'HTTP port for the status page, the status API and metrics',
     default: 7_400,
     range: { min: 0, max: 65_535 },
@@ -52,47 +52,47 @@ export const processSettings = {
 
 /** Settings of the controller in local mode. */
 export const controllerSettings = {
-  clusterId: text({
+  clusterId: stringSetting({
     description: 'ID of the cluster (required)',
     default: null,
     placeholder: 'ID',
     ...identifier,
   }),
-  dataDir: text({
+  dataDir: stringSetting({
     description: 'directory in which the ring configuration is stored (required)',
     default: null,
     placeholder: 'DIR',
   }),
-  deploymentId: homeSetting,
-  ...keySettings,
-  workers: listOf({
+  deploymentId: deploymentIdSetting,
+  ...clusterKeySettings,
+  workers: listSetting({
     description: 'comma-separated workers, each as ID@HOST:PEERPORT:CLIENTPORT[/ZONE] (required)',
     placeholder: 'LIST',
     parseItem: parseWorker,
   }),
-  partitions: integer({
+  partitions: integerSetting({
     description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
     default: 256,
     range: { min: 1, max: 65_536 },
   }),
-  replicationFactor: integer({
+  replicationFactor: integerSetting({
     description: 'number of replicas per partition; 0 means one per worker, up to 3',
     default: 0,
     range: { min: 0, max: 15 },
   }),
-  clientTls: flag({ description: 'advertise https URLs for the workers', default: false }),
-  acceptDataLoss: acceptLossSetting,
+  clientTls: booleanSetting({ description: 'advertise https URLs for the workers', default: false }),
+  acceptDataLoss: acceptDataLossSetting,
   restore: restoreSetting,
   ...backupSettings,
   ...processSettings,
 };
 
-export type ControllerValues = Values<typeof controllerSettings>;
+export type ControllerSettingValues = SettingValues<typeof controllerSettings>;
 
 export interface ControllerConfiguration {
   clusterId: string;
   dataDir: string;
-  values: ControllerValues;
+  values: ControllerSettingValues;
   limits: Limits;
   warnings: string[];
 }
@@ -104,15 +104,15 @@ const program = {
 };
 
 /** Validates the settings and returns one message per problem. */
-export function controllerProblems(values: ControllerValues): string[] {
-  const problems = [...limitsOf(values).problems, ...keyProblems(values)];
+export function validateControllerSettings(values: ControllerSettingValues): string[] {
+  const problems = [...limitsFromSettings(values).problems, ...validateClusterKeySettings(values)];
   if (values.clusterId === null) problems.push('--cluster-id must be given');
   if (values.dataDir === null) problems.push('--data-dir must be given');
-  if (values.restore !== '' && parseWanted(values.restore) === null)
+  if (values.restore !== '' && parseRestoreSpec(values.restore) === null)
     problems.push('--restore does not describe a backup');
   if (values.backupTarget !== '' && parseTarget(values.backupTarget) === null)
     problems.push('--backup-target must be a folder, or an address such as s3://BUCKET/PREFIX');
-  const timesFault = timesProblem(values.backupSchedule);
+  const timesFault = validateCronExpression(values.backupSchedule);
   if (timesFault !== '') problems.push(`--backup-schedule: ${timesFault}`);
   if (values.workers.length === 0) problems.push('--workers must name at least one worker');
   const ids = values.workers.map(({ id }) => id);
@@ -126,8 +126,8 @@ export function controllerProblems(values: ControllerValues): string[] {
 
 /** Reads the controller's configuration. Exits the process if it is invalid. */
 export function readControllerConfiguration(): ControllerConfiguration {
-  const { values, warnings } = readSettings(program, controllerSettings, controllerProblems);
+  const { values, warnings } = readSettings(program, controllerSettings, validateControllerSettings);
   const { clusterId, dataDir } = values;
   if (clusterId === null || dataDir === null) throw new Error('checked before');
-  return { clusterId, dataDir, values, limits: limitsOf(values).limits, warnings };
+  return { clusterId, dataDir, values, limits: limitsFromSettings(values).limits, warnings };
 }

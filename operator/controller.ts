@@ -3,26 +3,26 @@
  * `ControllerMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
  */
 import type { LogFields } from '../core/log-event.js';
-import { statusOf } from '../core/control/status/cluster-status.js';
+import { buildClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
-import type { Mark } from '../core/backup/mark.js';
+import type { ConsistentCut } from '../core/backup/mark.js';
 import type { ControlEffect, ControlEvent } from '../core/control/control-event.js';
 import { ControllerMachine } from '../core/control/controller-machine.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
 import type { Limits } from '../core/limits.js';
-import type { AccessCopy } from '../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../core/protocol/access-copy.js';
 import { workerReportCodec } from '../core/protocol/control-message.js';
 import type { WorkerReport } from '../core/protocol/control-message.js';
 import { decode, WireError } from '../core/protocol/wire.js';
-import { ArchivedLog } from './backup/archived-log.js';
-import { Backups } from './backup/backups.js';
-import { KeyRestores } from './backup/key-restores.js';
-import { OperatorMeasurements } from './metrics/operator-measurements.js';
+import { LogArchiveRunner } from './backup/archived-log.js';
+import { BackupRunner } from './backup/backups.js';
+import { KeyRestoreRunner } from './backup/key-restores.js';
+import { OperatorStats } from './metrics/operator-measurements.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
-import type { Clock, ControllerInbox, WorkerExpectation, Links, RingStore } from './ports.js';
+import type { Clock, ControllerInbox, ExpectedWorker, WorkerConnections, RingStore } from './ports.js';
 
 /** A structured log event: a constant message and its variable fields. */
-export interface ControllerNote {
+export interface ControllerLogEvent {
   message: string;
   fields: LogFields;
 }
@@ -30,7 +30,7 @@ export interface ControllerNote {
 /**
  * Factor by which an idle controller's tick interval grows. Kept small: only ticks detect missed heartbeats.
  */
-export const idleTicks = 4;
+export const idleTickFactor = 4;
 
 export interface ControllerOptions {
   /** Unique among the controllers of a cluster. */
@@ -48,16 +48,16 @@ export interface ControllerOptions {
   home: string;
   /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
   acceptedLoss?: () => string;
-  /** A `WantedRestore` as JSON, from which a new cluster is restored; '' to start empty. */
+  /** A `RestoreSpec` as JSON, from which a new cluster is restored; '' to start empty. */
   restore?: string;
   /** Kvorum version to record in backups. */
   release?: string;
   clock: Clock;
   ringStore: RingStore;
-  links: Links;
+  links: WorkerConnections;
   /** Stats to update, shared between successive controllers. Defaults to a new instance. */
-  measurements?: OperatorMeasurements;
-  observe: (note: ControllerNote) => void;
+  measurements?: OperatorStats;
+  observe: (note: ControllerLogEvent) => void;
   /**
    * Called once when the controller halts. It stays halted, and reports that in its status, until the problem
    * in `reason` is fixed.
@@ -70,40 +70,40 @@ export interface ControllerOptions {
 /** Runs the controller state machine, together with backups, the log archive and key restores. */
 export class Controller implements ControllerInbox {
   private readonly machine: ControllerMachine;
-  private readonly measured: OperatorMeasurements;
-  readonly backups: Backups;
-  readonly log: ArchivedLog;
-  readonly keyRestores: KeyRestores;
+  private readonly measured: OperatorStats;
+  readonly backups: BackupRunner;
+  readonly log: LogArchiveRunner;
+  readonly keyRestores: KeyRestoreRunner;
   private running = false;
-  private expected: WorkerExpectation[] = [];
-  private access: AccessCopy | null = null;
+  private expected: ExpectedWorker[] = [];
+  private access: SerializedPolicy | null = null;
   /** Events that arrived while another event was being processed. */
   private readonly waiting: ControlEvent[] = [];
   private stepping = false;
 
   constructor(private readonly options: ControllerOptions) {
-    this.measured = options.measurements ?? new OperatorMeasurements();
+    this.measured = options.measurements ?? new OperatorStats();
     this.machine = new ControllerMachine({ ...options, measurements: this.measured.control });
     const { clusterId, home, release = '', clock, links, observe } = options;
     const around = {
       ...{ clusterId, home, release, clock },
       view: () => this.controllerView(),
       takeMark: (done: Parameters<Controller['takeMark']>[0]) => this.takeMark(done),
-      note: (message: string, fields: ControllerNote['fields']) => observe({ message, fields }),
+      note: (message: string, fields: ControllerLogEvent['fields']) => observe({ message, fields }),
     };
-    this.backups = new Backups({
+    this.backups = new BackupRunner({
       ...around,
       measured: this.measured.backups,
       send: (worker, order) => links.send(worker, { type: 'backup', order }),
     });
-    this.log = new ArchivedLog({
+    this.log = new LogArchiveRunner({
       id: options.id,
       ...around,
       measured: this.measured.log,
       backups: this.backups,
       send: (worker, order) => links.send(worker, { type: 'log', order }),
     });
-    this.keyRestores = new KeyRestores({
+    this.keyRestores = new KeyRestoreRunner({
       clock,
       view: () => this.controllerView(),
       send: (worker, order) => links.send(worker, { type: 'keyRestore', order }),
@@ -120,7 +120,7 @@ export class Controller implements ControllerInbox {
 
   /**
    * Advances timers. Call it every `limits.tickIntervalMs`; while it returns `idle`, the interval may be {@link
-   * idleTicks} times as long.
+   * idleTickFactor} times as long.
    */
   tick(): 'busy' | 'idle' {
     this.step({ type: 'tick' });
@@ -134,7 +134,7 @@ export class Controller implements ControllerInbox {
    * Takes a consistent cut (one log position per partition) and passes it, or the reason for failure, to
    * `done`. This is usually fast, but can take up to 30 seconds while partitions are moving.
    */
-  takeMark(done: (outcome: Mark | { refused: string }) => void): void {
+  takeMark(done: (outcome: ConsistentCut | { refused: string }) => void): void {
     if (this.running) this.step({ type: 'markWanted', done });
     else done({ refused: 'this controller is not the active one' });
   }
@@ -158,7 +158,7 @@ export class Controller implements ControllerInbox {
   }
 
   status(): ClusterStatus {
-    return statusOf(this.controllerView());
+    return buildClusterStatus(this.controllerView());
   }
 
   controllerView(): ControllerView {
@@ -170,13 +170,13 @@ export class Controller implements ControllerInbox {
     return this.machine.ring();
   }
 
-  workersExpected(workers: WorkerExpectation[]): void {
+  workersExpected(workers: ExpectedWorker[]): void {
     this.expected = workers;
     this.step({ type: 'expected', workers });
   }
 
   /** Sets the access policy to distribute to all workers. May be called before `start`. */
-  accessChanged(document: AccessCopy): void {
+  accessChanged(document: SerializedPolicy): void {
     this.access = document;
     this.step({ type: 'access', document });
   }

@@ -4,49 +4,49 @@
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { modeOf, processSettings, readControllerConfiguration } from './config.js';
-import { exposeController } from './metrics/expose-controller.js';
-import { OperatorMeasurements } from './metrics/operator-measurements.js';
+import { getDeploymentMode, processSettings, readControllerConfiguration } from './config.js';
+import { registerControllerMetrics } from './metrics/expose-controller.js';
+import { OperatorStats } from './metrics/operator-measurements.js';
 import { backupHealth } from './backup/backup-health.js';
-import { finalRestorePointMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
-import { Controller, idleTicks } from './controller.js';
+import { finalRestorePointTimeoutMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
+import { Controller, idleTickFactor } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
-import { readDefinitions } from './kubernetes/custom-resource-definition.js';
+import { readCrds } from './kubernetes/custom-resource-definition.js';
 import { clusterIdOf } from './kubernetes/objects/cluster-spec.js';
-import { MeasuredTransport } from './kubernetes/api/measured-transport.js';
+import { InstrumentedTransport } from './kubernetes/api/measured-transport.js';
 import { KubernetesOperator } from './kubernetes/kubernetes-operator.js';
-import { kubernetesSettings, leaseProblems } from './kubernetes/settings.js';
-import { watchProcess } from './links/process-watch.js';
-import { TcpLinks } from './links/tcp-links.js';
+import { kubernetesSettings, validateLeaseTiming } from './kubernetes/settings.js';
+import { watchProcessExit } from './links/process-watch.js';
+import { TcpWorkerConnections } from './links/tcp-links.js';
 import { EventFile } from './local/event-file.js';
-import { backupsOf } from './local/local-backups.js';
+import { startLocalBackups } from './local/local-backups.js';
 import { LocalRingStore } from './local/local-ring-store.js';
 import { LocalWorkers } from './local/local-workers.js';
-import { readPublic } from './links/public-json.js';
-import { askWorkerAs } from './page/ask-worker.js';
-import { LivePage } from './page/live-page.js';
-import type { LivePageOptions } from './page/live-page.js';
+import { fetchPublicJson } from './links/public-json.js';
+import { createActivityFetcher } from './page/ask-worker.js';
+import { StatusPage } from './page/live-page.js';
+import type { StatusPageOptions } from './page/live-page.js';
 import { createStatusServer } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
-import { formatRunId, ownAbilities } from '../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../core/protocol/run-id.js';
 import { listenOn } from '../platform/listen.js';
-import { createLogger, newLogCounts } from '../platform/logger.js';
-import { exposeProcess, packageVersion } from '../platform/metrics/expose-process.js';
+import { createLogger, createLogCounts } from '../platform/logger.js';
+import { registerProcessMetrics, packageVersion } from '../platform/metrics/expose-process.js';
 import { Metrics } from '../platform/metrics/metrics.js';
-import { limitsOf } from '../platform/configuration/limit-settings.js';
+import { limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import {
-  describeFailure,
-  endOnFailure,
+  errorLogFields,
+  exitOnUncaughtError,
   failureExitCode,
   readSettings,
-  refuseToStart,
+  exitWithStartupError,
   stopOnSignals,
 } from '../platform/program.js';
-import { prepareFolder } from '../platform/data-folder.js';
+import { prepareDataDirectory } from '../platform/data-folder.js';
 import { randomId } from '../platform/random.js';
-import { StartRefusal } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/start-refusal.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
@@ -57,23 +57,23 @@ import type { Server } from 'node:http';
 import type { ControllerConfiguration } from './config.js';
 import type { ControllerHostOptions } from './kubernetes/controller-host.js';
 import type { StatusSource } from './status-server.js';
-import { noPartitions } from '../core/control/status/cluster-status.js';
+import { emptyPartitionCounts } from '../core/control/status/cluster-status.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
 import { restartSafety } from '../core/control/status/restart-safety.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
-import type { Values } from '../platform/configuration/setting.js';
+import type { SettingValues } from '../platform/configuration/setting.js';
 import type { Logger } from '../platform/logger.js';
 
 const ringFile = 'ring.json';
 const stepTimeoutMs = 2_000;
 
-const logged = newLogCounts();
+const logged = createLogCounts();
 
 function metricsOf(values: { metrics: boolean; metricsPerPartition: boolean }): Metrics {
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
-  exposeProcess(metrics, logged);
+  registerProcessMetrics(metrics, logged);
   return metrics;
 }
 
@@ -110,15 +110,15 @@ async function runLocally(
   logger: Logger,
 ) {
   for (const warning of warnings) logger.warn('setting ignored', { warning });
-  prepareFolder(dataDir, /^ring\.json/);
+  prepareDataDirectory(dataDir, /^ring\.json/);
   const clock = new SystemClock();
   const metrics = metricsOf(values);
-  const runId = formatRunId(randomId(), values.deploymentId, ownAbilities);
+  const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const id = `controller-${runId.slice(0, 8)}`;
-  const measurements = new OperatorMeasurements();
+  const measurements = new OperatorStats();
   const self = { role: 'controller' as const, clusterId, id, storeId: '', bootCount: 0, runId };
   const connecting = connectingOf({ values, limits }, clock, logger, new StreamMetrics(metrics));
-  const links = new TcpLinks({ self: { ...self, pid: process.pid }, ...connecting }, () => controller);
+  const links = new TcpWorkerConnections({ self: { ...self, pid: process.pid }, ...connecting }, () => controller);
   const controller: Controller = new Controller({
     ...{ id, clusterId, home: values.deploymentId },
     limits,
@@ -150,17 +150,17 @@ async function runLocally(
     active: () => id,
     backup: () => backupHealth(measurements, timers.wall()),
   };
-  const askWorker = askWorkerAs(connecting.keys);
+  const askWorker = createActivityFetcher(connecting.keys);
   const page = localPage(dataDir, { streamId: runId, source: seen, askWorker, timers });
   const facts = { counts: () => controller.status().partitions, isMissed: () => controller.ring() !== null };
   const events = new ClusterEvents(timers, facts, page.tell);
-  exposeController(metrics, {
+  registerControllerMetrics(metrics, {
     controllerView: () => controller.controllerView(),
     isLeader: () => controller.controllerView().halted === '',
     measurements,
     now: () => clock.now(),
   });
-  const backups = { clusterId, ...backupsOf(controller, values, timers, measurements, connecting.keys) };
+  const backups = { clusterId, ...startLocalBackups(controller, values, timers, measurements, connecting.keys) };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });
@@ -169,13 +169,13 @@ async function runLocally(
   controller.start();
   new LocalWorkers(values.workers, values.clientTls, controller).start();
   const everyMs = limits.tickIntervalMs;
-  const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTicks * everyMs });
+  const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTickFactor * everyMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   stopInOrder(logger, { ticks, controller, links, server, timers });
 }
 
-function sourceOf(controller: Controller, links: TcpLinks): StatusSource {
+function sourceOf(controller: Controller, links: TcpWorkerConnections): StatusSource {
   return {
     status: () => controller.status(),
     ring: () => controller.ring(),
@@ -187,9 +187,9 @@ function sourceOf(controller: Controller, links: TcpLinks): StatusSource {
 }
 
 /** Creates the status page, with the events persisted by the previous controller. */
-function localPage(dataDir: string, options: LivePageOptions): LivePage {
+function localPage(dataDir: string, options: StatusPageOptions): StatusPage {
   const told = new EventFile(path.join(dataDir, `${ringFile}.events`));
-  const page = new LivePage({ ...options, keep: (events) => told.write(events) });
+  const page = new StatusPage({ ...options, keep: (events) => told.write(events) });
   page.recall(told.read());
   page.rememberWorkers();
   return page;
@@ -217,14 +217,14 @@ function notReadyLocally(controller: Controller): string | null {
 interface Parts {
   ticks: Ticker;
   controller: Controller;
-  links: TcpLinks;
+  links: TcpWorkerConnections;
   server: Server;
   timers: SystemTimers;
 }
 
 function stopInOrder(logger: Logger, { ticks, controller, links, server, timers }: Parts): void {
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('write the final restore point', finalRestorePointMs + stepTimeoutMs, () =>
+  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
     writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
   );
   shutdown.addStep('stop deciding', stepTimeoutMs, () => {
@@ -240,7 +240,7 @@ function stopInOrder(logger: Logger, { ticks, controller, links, server, timers 
 }
 
 const operatorSettings = { ...processSettings, ...kubernetesSettings };
-type OperatorValues = Values<typeof operatorSettings>;
+type OperatorValues = SettingValues<typeof operatorSettings>;
 
 /** The status that a standby operator reports. It has no information about the workers. */
 const nothingKnown: ClusterStatus = {
@@ -252,7 +252,7 @@ const nothingKnown: ClusterStatus = {
   message: 'standing by',
   waitingFor: 'the Lease, which another operator holds',
   workers: [],
-  partitions: noPartitions,
+  partitions: emptyPartitionCounts,
   unconfirmedDataLoss: null,
   minRollbackVersion: null,
 };
@@ -263,7 +263,7 @@ function prepareOnKubernetes(): Start {
     description: 'Runs the Kubernetes operator of a Kvorum cluster.',
   };
   const { values, warnings } = readSettings(program, operatorSettings, (given) => {
-    const problems = [...limitsOf(given).problems, ...leaseProblems(given)];
+    const problems = [...limitsFromSettings(given).problems, ...validateLeaseTiming(given)];
     return given.cluster === null ? [...problems, '--cluster must be given'] : problems;
   });
   const { logLevel: level, logFormat: format } = values;
@@ -278,12 +278,12 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   const { ClientTransport } = await import('./kubernetes/api/client-transport.js');
   const { config, namespace } = readKubeConfiguration();
   const metrics = metricsOf(values);
-  const { limits } = limitsOf(values);
+  const { limits } = limitsFromSettings(values);
   const timers = new SystemTimers();
   const identity = values.podName ?? `${hostname()}-${process.pid}`;
-  const measurements = new OperatorMeasurements();
+  const measurements = new OperatorStats();
   const operator = new KubernetesOperator({
-    transport: new MeasuredTransport(new ClientTransport(config), timers, measurements),
+    transport: new InstrumentedTransport(new ClientTransport(config), timers, measurements),
     measurements,
     timers,
     namespace: values.namespace ?? namespace,
@@ -294,24 +294,24 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     leaseRetryMs: values.leaderElectRetryPeriodMs,
     limits,
     createLinks: linksFactory(logger, new StreamMetrics(metrics)),
-    watchProcess,
+    watchProcess: watchProcessExit,
     port: values.port,
     log: logger,
     tell: (type, reason, text) => page.tell(type, reason, text),
     recall: (events) => page.recall(events),
-    definitions: readDefinitions(values.crdFile === 'none' ? undefined : values.crdFile),
+    definitions: readCrds(values.crdFile === 'none' ? undefined : values.crdFile),
     managesDefinitions: values.crdFile !== 'none',
-    readPublic,
+    readPublic: fetchPublicJson,
   });
   const backup = () => backupHealth(measurements, timers.wall());
   const source = { ...operatorSource(operator), backup };
-  exposeController(metrics, {
+  registerControllerMetrics(metrics, {
     controllerView: () => operator.controllerView(),
     isLeader: () => operator.isActive,
     measurements,
     now: () => timers.now(),
   });
-  const page = new LivePage({
+  const page = new StatusPage({
     streamId: randomId(),
     source: {
       controller: identity,
@@ -320,7 +320,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
       active: () => operator.active(),
       backup,
     },
-    askWorker: askWorkerAs(operator.keys),
+    askWorker: createActivityFetcher(operator.keys),
     timers,
   }).rememberWorkers();
   const shown = { viewers: page.viewers, doors: values };
@@ -329,7 +329,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('give the Lease back', finalRestorePointMs + 2 * stepTimeoutMs, () => operator.stop());
+  shutdown.addStep('give the Lease back', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () => operator.stop());
   shutdown.addStep('stop answering', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();
@@ -352,7 +352,7 @@ function operatorSource(operator: KubernetesOperator): StatusSource {
 function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createLinks'] {
   const clock = new SystemClock();
   return (id, cluster, limits, inbox, keys) =>
-    new TcpLinks(
+    new TcpWorkerConnections(
       {
         self: {
           role: 'controller',
@@ -360,7 +360,7 @@ function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOpt
           id,
           storeId: '',
           bootCount: 0,
-          runId: formatRunId(randomId(), cluster.home, ownAbilities),
+          runId: formatBootId(randomId(), cluster.home, localCapabilities),
           pid: process.pid,
         },
         keys,
@@ -373,13 +373,13 @@ function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOpt
     );
 }
 
-const start = modeOf(process.env) === 'kubernetes' ? prepareOnKubernetes() : prepareLocally();
-endOnFailure(start.logger);
+const start = getDeploymentMode(process.env) === 'kubernetes' ? prepareOnKubernetes() : prepareLocally();
+exitOnUncaughtError(start.logger);
 try {
   await start.run();
 } catch (error) {
-  if (error instanceof StartRefusal) await refuseToStart(start.logger, error.message, error.mayPass);
-  if (error instanceof ClusterKeyError) await refuseToStart(start.logger, error.message);
-  start.logger.error('the controller cannot start', describeFailure(error));
+  if (error instanceof StartupError) await exitWithStartupError(start.logger, error.message, error.mayPass);
+  if (error instanceof ClusterKeyError) await exitWithStartupError(start.logger, error.message);
+  start.logger.error('the controller cannot start', errorLogFields(error));
   process.exit(failureExitCode);
 }

@@ -4,18 +4,18 @@
  * the same control loop.
  */
 import type {
-  LoadOutcome,
+  RingLoadOutcome,
   ProbeOutcome,
-  SwapOutcome,
-  WorkerExpectation,
+  RingUpdateOutcome,
+  ExpectedWorker,
 } from '../core/control/control-event.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/control-message.js';
-import type { RingNotes } from '../core/ring/ring-notes.js';
+import type { RingMetadata } from '../core/ring/ring-notes.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Address } from '../platform/stream/stream-dialer.js';
 import type { Clock } from '../platform/time/clock.js';
 
-export type { Address, Clock, LoadOutcome, SwapOutcome, WorkerExpectation };
+export type { Address, Clock, RingLoadOutcome, RingUpdateOutcome, ExpectedWorker };
 
 /** One-shot timers, and the clock on which they are based. */
 export interface Timers extends Clock {
@@ -27,14 +27,14 @@ export interface Timers extends Clock {
  * Calls `ended` once a previously reachable process at `address` has definitely exited. An unresponsive
  * process is not reported. Returns a function that stops watching.
  */
-export type WatchProcess = (address: Address, ended: () => void) => () => void;
+export type ProcessExitWatcher = (address: Address, ended: () => void) => () => void;
 
 /** Opaque identifier of one version of the persisted ring, like a Kubernetes resourceVersion. */
 export type Revision = string;
 
 /** Linearizable storage for the ring. Reads are linearizable too, and are never served from a cache. */
 export interface RingStore {
-  load(done: (result: LoadOutcome) => void): void;
+  load(done: (result: RingLoadOutcome) => void): void;
   /**
    * Compare-and-swap: replaces the ring if its revision is still `expected`, or creates it if `expected` is
    * null and none exists. `notes` are stored atomically with it.
@@ -42,13 +42,13 @@ export interface RingStore {
   swap(
     expected: Revision | null,
     record: RingRecord,
-    notes: RingNotes,
-    done: (result: SwapOutcome) => void,
+    notes: RingMetadata,
+    done: (result: RingUpdateOutcome) => void,
   ): void;
 }
 
 /** The controller's connections to the workers' peer ports. */
-export interface Links {
+export interface WorkerConnections {
   /** Sets the workers to stay connected to, with their addresses. */
   connect(workers: ReadonlyMap<WorkerId, Pick<Member, 'host' | 'peerPort'>>): void;
   /** Sends a request to a worker. It is dropped if the worker is not connected. */
@@ -64,7 +64,7 @@ export interface Links {
 
 /** The callbacks through which adapters deliver events to the controller. */
 export interface ControllerInbox {
-  workersExpected(workers: WorkerExpectation[]): void;
+  workersExpected(workers: ExpectedWorker[]): void;
   workerConnected(worker: WorkerId, identity: { storeId: string; bootCount: number }): void;
   workerDisconnected(worker: WorkerId): void;
   /** Delivers a worker's report. `via` is the worker that relayed it, or null if it arrived directly. */

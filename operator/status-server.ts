@@ -10,27 +10,27 @@ import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
 import type { BackupSnapshot } from '../core/snapshot/cluster-snapshot.js';
-import { restartText } from '../core/snapshot/restart-text.js';
+import { formatRestartSafety } from '../core/snapshot/restart-text.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Logger } from '../platform/logger.js';
 import type { Metrics } from '../platform/metrics/metrics.js';
 import {
   addProbeRoutes,
-  answerPages,
-  answerUnknown,
-  get,
-  json,
-  refuseOtherMethods,
-  send,
+  installOriginGuard,
+  installFallbackHandlers,
+  addGetRoute,
+  jsonResponse,
+  rejectOtherMethods,
+  sendResponse,
 } from '../platform/http/probe-routes.js';
-import { problemReply } from '../platform/http/reply.js';
-import { RequestFaults } from '../platform/http/request-faults.js';
-import type { Doors } from '../platform/http/browser-guard.js';
-import { BrowserGuard } from '../platform/http/browser-guard.js';
-import { pageRoutes } from './page/page-routes.js';
+import { problemResponse } from '../platform/http/reply.js';
+import { RequestErrorBoundary } from '../platform/http/request-faults.js';
+import type { AllowedOrigins } from '../platform/http/browser-guard.js';
+import { OriginGuard } from '../platform/http/browser-guard.js';
+import { createStatusPageRouter } from './page/page-routes.js';
 import { addBackupRoutes } from './backup/backup-routes.js';
 import type { BackupRoutesOptions } from './backup/backup-routes.js';
-import type { Viewers } from './page/viewers.js';
+import type { SseClients } from './page/viewers.js';
 
 export interface StatusSource {
   status: () => ClusterStatus;
@@ -53,8 +53,8 @@ export interface StatusServerOptions {
   metrics: Metrics;
   logger: Logger;
   /** The viewers of the status page. */
-  viewers: Viewers;
-  doors?: Doors;
+  viewers: SseClients;
+  doors?: AllowedOrigins;
   /** Enables the backup endpoints. Omitted on Kubernetes. */
   backups?: BackupRoutesOptions;
 }
@@ -87,28 +87,28 @@ function createApp(options: StatusServerOptions): Express {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
-  answerPages(app, new BrowserGuard(doors));
-  get(app, '/v1/status', (_request, response) => {
+  installOriginGuard(app, new OriginGuard(doors));
+  addGetRoute(app, '/v1/status', (_request, response) => {
     const { workers, ...status } = source.status();
-    json(response, {
+    jsonResponse(response, {
       ...status,
       workers: workers.map((worker) => ({ ...worker, pid: source.pidOf(worker.id) })),
       reportedBy: id,
       controller: { id, pid: process.pid },
     });
   });
-  get(app, '/v1/restart-safety', (_request, response) => {
+  addGetRoute(app, '/v1/restart-safety', (_request, response) => {
     const workers = source.safety();
     if (workers === null) throw new KvorumError('unavailable', 'This controller does not see the workers.');
-    json(response, { summary: restartText(workers), workers, backup: source.backup?.(), reportedBy: id });
+    jsonResponse(response, { summary: formatRestartSafety(workers), workers, backup: source.backup?.(), reportedBy: id });
   });
-  get(app, '/v1/ring', (_request, response) => {
+  addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();
     if (ring === null)
       throw new KvorumError('unavailable', 'There is no ring yet: the first is made when workers are there.');
-    json(response, ring);
+    jsonResponse(response, ring);
   });
-  get(app, '/ui/', (request, response) => {
+  addGetRoute(app, '/ui/', (request, response) => {
     const address = source.dataBrowser();
     if (address !== null) response.redirect(307, address);
     // The user followed a link in a browser, so respond with plain text.
@@ -120,11 +120,11 @@ function createApp(options: StatusServerOptions): Express {
   const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
   addProbeRoutes(app, { probes, metrics });
   app.use(
-    pageRoutes(viewers, (response) =>
-      send(response, problemReply('unavailable', 'There are too many viewers: one has to close the page.')),
+    createStatusPageRouter(viewers, (response) =>
+      sendResponse(response, problemResponse('unavailable', 'There are too many viewers: one has to close the page.')),
     ),
   );
-  refuseOtherMethods(app, '/');
-  answerUnknown(app, new RequestFaults(logger, metrics), paths);
+  rejectOtherMethods(app, '/');
+  installFallbackHandlers(app, new RequestErrorBoundary(logger, metrics), paths);
   return app;
 }

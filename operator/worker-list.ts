@@ -1,7 +1,7 @@
 /** Parses and formats the entries of the `--workers` setting. */
 import { hostAndPort } from '../core/address.js';
 import { SettingError } from '../platform/configuration/setting.js';
-import type { WorkerExpectation } from './ports.js';
+import type { ExpectedWorker } from './ports.js';
 
 const form = 'ID@HOST:PEERPORT:CLIENTPORT[/ZONE]';
 
@@ -13,7 +13,7 @@ const item =
  *
  * @throws SettingError if the entry is malformed or a port is out of range.
  */
-export function parseWorker(text: string): WorkerExpectation {
+export function parseWorker(text: string): ExpectedWorker {
   const parts = item.exec(text);
   if (parts === null) throw new SettingError(`must hold items such as ${form}, not '${text}'`);
   const [, id = '', address, name = '', peerPort, clientPort, zone = ''] = parts;
@@ -25,7 +25,7 @@ export function parseWorker(text: string): WorkerExpectation {
   return { ...worker, ready: null, wish: 'stay' };
 }
 
-export function formatWorker(worker: WorkerExpectation): string {
+export function formatWorker(worker: ExpectedWorker): string {
   const zone = worker.zone === '' ? '' : `/${worker.zone}`;
   return `${worker.id}@${hostAndPort(worker.host, worker.peerPort)}:${worker.clientPort}${zone}`;
 }

@@ -18,7 +18,7 @@ export class AgeError extends Error {
   }
 }
 
-export interface AgePair {
+export interface AgeKeyPair {
   /** The public key. */
   recipient: string;
   /** The private key. */
@@ -26,7 +26,7 @@ export interface AgePair {
 }
 
 /** Generates an X25519 key pair. */
-export async function newPair(): Promise<AgePair> {
+export async function generateAgeKeyPair(): Promise<AgeKeyPair> {
   const identity = await generateX25519Identity();
   return { recipient: await identityToRecipient(identity), identity };
 }
@@ -46,7 +46,7 @@ export function isRecipient(text: string): boolean {
  *
  * @throws AgeError if there is no key or a line is invalid.
  */
-export function identitiesIn(text: string): string[] {
+export function parseAgeIdentities(text: string): string[] {
   const lines = text.split(/\r?\n/).map((line) => line.trim());
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (keys.length === 0) throw new AgeError('damaged', 'there is no private key in it');
@@ -74,7 +74,7 @@ export async function encryptTo(recipients: readonly string[], content: Uint8Arr
  *
  * @throws AgeError if no key matches or the file is corrupt.
  */
-export async function* decrypted(
+export async function* decryptStream(
   identities: readonly string[],
   file: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Buffer> {

@@ -9,12 +9,12 @@ export function checksum(bytes: Uint8Array): number {
  * Continues a checksum from `start`. Empty input is special-cased, because zlib treats a buffer without
  * backing memory as a request for the initial value.
  */
-export function checksumOn(bytes: Uint8Array, start: number): number {
+export function continueChecksum(bytes: Uint8Array, start: number): number {
   return bytes.length === 0 ? start : crc32(bytes, start);
 }
 
 /** Returns the checksum of `fields` in order, followed by `bytes`. Too slow for hot paths. */
 export function fieldsChecksum(fields: readonly (string | number)[], bytes?: Uint8Array | null): number {
   const start = crc32(JSON.stringify(fields));
-  return bytes === undefined || bytes === null ? start : checksumOn(bytes, start);
+  return bytes === undefined || bytes === null ? start : continueChecksum(bytes, start);
 }

@@ -1,7 +1,7 @@
 /** Creates a process's data directory if needed, and checks that it is writable. */
 import { accessSync, constants, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { StartRefusal } from './start-refusal.js';
+import { StartupError } from './start-refusal.js';
 
 const reasons: Record<string, string> = {
   EACCES: 'this user may not write there',
@@ -18,14 +18,14 @@ const remedy = 'change that, or choose another folder with --data-dir';
  * Creates the directory and checks that it and the process's existing files are writable.
  *
  * @param isOwn - Matches the names of the files that the process writes.
- * @throws StartRefusal if they are not.
+ * @throws StartupError if they are not.
  */
-export function prepareFolder(folder: string, isOwn: RegExp): void {
+export function prepareDataDirectory(folder: string, isOwn: RegExp): void {
   try {
     makeFolder(path.resolve(folder));
     accessSync(folder, constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw folderRefusal(folder, error);
+    throw toDataDirectoryError(folder, error);
   }
   // Detect files owned by another user, such as root, now instead of halfway through startup.
   for (const name of readdirSync(folder).filter((found) => isOwn.test(found))) {
@@ -33,7 +33,7 @@ export function prepareFolder(folder: string, isOwn: RegExp): void {
     try {
       accessSync(file, constants.R_OK | constants.W_OK);
     } catch (error) {
-      if (existsSync(file)) throw folderRefusal(file, error);
+      if (existsSync(file)) throw toDataDirectoryError(file, error);
     }
   }
 }
@@ -53,7 +53,7 @@ function makeFolder(folder: string): void {
 }
 
 /** Converts a file system error for the path `at` into a user-facing startup error. */
-export function folderRefusal(at: string, error: unknown): StartRefusal {
+export function toDataDirectoryError(at: string, error: unknown): StartupError {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  return new StartRefusal(`${at} cannot be used, ${reasons[code] ?? message}: ${remedy}`, { cause: error });
+  return new StartupError(`${at} cannot be used, ${reasons[code] ?? message}: ${remedy}`, { cause: error });
 }

@@ -5,7 +5,7 @@ import { constants, setPriority } from 'node:os';
  * Sets a process to below-normal priority. Call it right after spawning the process, so that all of its
  * threads inherit the priority when they start.
  */
-export function giveWay(pid: number | undefined): void {
+export function lowerProcessPriority(pid: number | undefined): void {
   try {
     if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {

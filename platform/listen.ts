@@ -1,6 +1,6 @@
 /** Binds a server to an address, and converts failures into actionable error messages. */
 import { hostAndPort } from '../core/address.js';
-import { StartRefusal } from './start-refusal.js';
+import { StartupError } from './start-refusal.js';
 import type { AddressInfo, Server } from 'node:net';
 
 /** Error codes for binding `::` on a host without IPv6. */
@@ -9,7 +9,7 @@ const noSuchFamily = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 /** The kind of bind failure. `host` means that the address is not local, so no port would work. */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
 
-export class AddressError extends StartRefusal {
+export class AddressError extends StartupError {
   constructor(
     /** The description of the problem, without the suggested fix. */
     readonly finding: string,

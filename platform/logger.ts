@@ -5,7 +5,7 @@
 import { pino } from 'pino';
 import type { LogEventName } from '../core/log-event.js';
 
-export type Fields = Record<string, unknown> & { event?: LogEventName };
+export type LogFields = Record<string, unknown> & { event?: LogEventName };
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -15,24 +15,24 @@ export type LogFormat = (typeof logFormats)[number];
 /** Number of log entries by level, including those below the configured level. */
 export type LogCounts = Record<'debug' | 'info' | 'warn' | 'error', number>;
 
-export function newLogCounts(): LogCounts {
+export function createLogCounts(): LogCounts {
   return { debug: 0, info: 0, warn: 0, error: 0 };
 }
 
 export interface Logger {
-  debug(message: string, fields?: Fields): void;
-  info(message: string, fields?: Fields): void;
-  warn(message: string, fields?: Fields): void;
-  error(message: string, fields?: Fields): void;
+  debug(message: string, fields?: LogFields): void;
+  info(message: string, fields?: LogFields): void;
+  warn(message: string, fields?: LogFields): void;
+  error(message: string, fields?: LogFields): void;
   /** Returns a child logger that adds `fields` to every entry. */
-  with(fields: Fields): Logger;
+  with(fields: LogFields): Logger;
 }
 
 export interface LoggerOptions {
   level: LogLevel;
   format: LogFormat;
   /** Fields added to every entry, which identify the process. */
-  fields: Fields;
+  fields: LogFields;
   /** Receives each formatted line. Defaults to standard output. */
   write?: (line: string) => void;
   /** Counters to increment for each entry. */
@@ -49,11 +49,11 @@ export function createLogger(options: LoggerOptions): Logger {
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  return wrap(pino(settings, destination), options.counts ?? newLogCounts());
+  return wrap(pino(settings, destination), options.counts ?? createLogCounts());
 }
 
 function wrap(inner: pino.Logger, counts: LogCounts): Logger {
-  const at = (level: keyof LogCounts) => (message: string, fields?: Fields) => {
+  const at = (level: keyof LogCounts) => (message: string, fields?: LogFields) => {
     counts[level] += 1;
     inner[level](fields ?? {}, message);
   };

@@ -11,7 +11,7 @@ const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * @param signals - Signals that make the process exit, so that the directory is removed. Omit those that the
  *   caller handles.
  */
-export function privateFolder(
+export function createPrivateDirectory(
   parent: string,
   prefix: string,
   signals: readonly NodeJS.Signals[] = stopSignals,
@@ -19,7 +19,7 @@ export function privateFolder(
   return createFolder(parent, prefix, signals).folder;
 }
 
-/** Like {@link privateFolder}, but removes the directory and the signal handlers as soon as `work` settles. */
+/** Like {@link createPrivateDirectory}, but removes the directory and the signal handlers as soon as `work` settles. */
 export async function withPrivateFolder<Result>(
   parent: string,
   prefix: string,

@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { AssertionError } from '../core/assert.js';
 import { configurationExitCode, readConfiguration } from './configuration/configuration.js';
 import type { ProgramDescription } from './configuration/command-line.js';
-import type { Settings, Values } from './configuration/setting.js';
+import type { Settings, SettingValues } from './configuration/setting.js';
 import type { Logger } from './logger.js';
 
 export const failureExitCode = 1;
@@ -19,10 +19,10 @@ export const failureExitCode = 1;
  * Exit code that requests an immediate restart, so that the process starts with different data files. Not an
  * error.
  */
-export const againExitCode = 3;
+export const restartExitCode = 3;
 
-export interface StartedWith<S extends Settings> {
-  values: Values<S>;
+export interface StartupSettings<S extends Settings> {
+  values: SettingValues<S>;
   /** The unparsed text of each explicitly given setting, by key. */
   given: ReadonlyMap<string, string>;
   warnings: string[];
@@ -36,8 +36,8 @@ export function readSettings<S extends Settings>(
   program: ProgramDescription,
   settings: S,
   /** Cross-field validation. Returns one message per problem. */
-  check: (values: Values<S>) => string[],
-): StartedWith<S> {
+  check: (values: SettingValues<S>) => string[],
+): StartupSettings<S> {
   const configuration = readConfiguration(program, settings, {
     commandArguments: process.argv.slice(2),
     environment: process.env,
@@ -47,16 +47,16 @@ export function readSettings<S extends Settings>(
     process.stdout.write(configuration.text);
     process.exit(0);
   }
-  if (configuration.type === 'wrong') refuse(program.name, configuration.problems);
+  if (configuration.type === 'wrong') exitWithConfigErrors(program.name, configuration.problems);
   for (const message of configuration.deprecations)
     process.stderr.write(`${program.name}: warning: ${message}\n`);
   const problems = check(configuration.values);
-  if (problems.length > 0) refuse(program.name, problems);
+  if (problems.length > 0) exitWithConfigErrors(program.name, problems);
   return configuration;
 }
 
 /** Prints the configuration errors and exits with code 2. */
-export function refuse(programName: string, problems: readonly string[]): never {
+export function exitWithConfigErrors(programName: string, problems: readonly string[]): never {
   for (const problem of problems) process.stderr.write(`${programName}: ${problem}\n`);
   process.stderr.write(`${programName}: --help-all lists all settings\n`);
   process.exit(configurationExitCode);
@@ -68,7 +68,7 @@ export function refuse(programName: string, problems: readonly string[]): never 
  * @param mayPass - Whether the problem may be transient. Under a launcher, the exit code is then 1, which
  *   makes the launcher retry.
  */
-export async function refuseToStart(logger: Logger, reason: string, mayPass = false): Promise<never> {
+export async function exitWithStartupError(logger: Logger, reason: string, mayPass = false): Promise<never> {
   logger.error('the process refuses to start', { reason });
   await new Promise<void>((resolve) => {
     if (process.send === undefined) resolve();
@@ -78,20 +78,20 @@ export async function refuseToStart(logger: Logger, reason: string, mayPass = fa
 }
 
 /** Terminates the process on any uncaught exception or rejection, since its state cannot be trusted. */
-export function endOnFailure(logger: Logger): void {
-  const end = (error: unknown) => failProcess(logger, error);
+export function exitOnUncaughtError(logger: Logger): void {
+  const end = (error: unknown) => exitWithError(logger, error);
   process.on('uncaughtException', end);
   process.on('unhandledRejection', end);
 }
 
 /** Logs the error and exits with {@link failureExitCode}. */
-export function failProcess(logger: Logger, error: unknown): never {
-  logger.error('the process fails', describeFailure(error));
+export function exitWithError(logger: Logger, error: unknown): never {
+  logger.error('the process fails', errorLogFields(error));
   process.exit(failureExitCode);
 }
 
 /** Returns the log fields for a thrown value. */
-export function describeFailure(error: unknown): Record<string, unknown> {
+export function errorLogFields(error: unknown): Record<string, unknown> {
   if (!(error instanceof Error)) return { reason: String(error) };
   const details = error instanceof AssertionError ? { details: error.details } : {};
   return { reason: error.message, kind: error.name, stack: error.stack, ...details };

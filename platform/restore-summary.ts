@@ -1,7 +1,7 @@
 /** Formats the result of a key restore as human-readable messages. */
 
 /** The number of keys with each outcome. */
-export interface RestoredKeys {
+export interface RestoredKeyCounts {
   created: number;
   replaced: number;
   equal: number;
@@ -14,7 +14,7 @@ export interface RestoredKeys {
 }
 
 /** Sample key names to include in the messages. */
-export interface SomeKeys {
+export interface SampleKeys {
   /** Keys that were created or overwritten. */
   changed: readonly string[];
   kept: readonly string[];
@@ -23,7 +23,7 @@ export interface SomeKeys {
 const namedMax = 3;
 
 /** Returns one message per outcome with a non-zero count. A dry run describes what would happen. */
-export function restoredTexts(keys: RestoredKeys, some: SomeKeys, isDryRun: boolean): string[] {
+export function formatRestoreSummary(keys: RestoredKeyCounts, some: SampleKeys, isDryRun: boolean): string[] {
   const { created, replaced, equal, kept, ended, ownerless } = keys;
   const changed = suchAs(some.changed);
   const would = isDryRun ? 'would be ' : '';

@@ -3,7 +3,7 @@
  * the partition, so that a misplaced row is detected.
  */
 import { crc32 } from 'node:zlib';
-import { checksumOn } from './checksum.js';
+import { continueChecksum } from './checksum.js';
 
 export interface StoredRow {
   key: Uint8Array;
@@ -14,7 +14,7 @@ export interface StoredRow {
   checksum: number;
 }
 
-export interface StoredReply {
+export interface StoredIdempotencyRecord {
   idempotencyKey: string;
   epoch: number;
   seq: number;
@@ -46,20 +46,20 @@ function headChecksum(partition: number, { epoch, seq, contentType }: RowHead, k
 }
 
 export function rowChecksum(partition: number, row: Omit<StoredRow, 'checksum'>): number {
-  return checksumOn(row.value, checksumOn(row.key, headChecksum(partition, row, row.key.length)));
+  return continueChecksum(row.value, continueChecksum(row.key, headChecksum(partition, row, row.key.length)));
 }
 
 /** Like {@link rowChecksum}, for a row whose key and value are concatenated in one buffer. */
-export function joinedRowChecksum(
+export function contiguousRowChecksum(
   partition: number,
   head: RowHead,
   keyBytes: number,
   keyAndValue: Uint8Array,
 ): number {
-  return checksumOn(keyAndValue, headChecksum(partition, head, keyBytes));
+  return continueChecksum(keyAndValue, headChecksum(partition, head, keyBytes));
 }
 
-export function replyChecksum(partition: number, reply: Omit<StoredReply, 'checksum'>): number {
+export function idempotencyRecordChecksum(partition: number, reply: Omit<StoredIdempotencyRecord, 'checksum'>): number {
   const start = startChecksum(partition, reply.epoch, reply.seq, reply.created ? 1 : 0);
   const result = reply.result === undefined ? '' : ` ${reply.result}`;
   const text = `${reply.kind} ${reply.digest} ${reply.logTime} ${reply.idempotencyKey}${result}`;

@@ -15,7 +15,7 @@ const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
 /** Number of reads on all sockets. `EndOfTick` uses it to batch input that arrives in quick succession. */
-export const arrivals = { count: 0 };
+export const socketReadCount = { count: 0 };
 
 interface ReadingHandle {
   useUserBuffer(buffer: Uint8Array): void;
@@ -24,7 +24,7 @@ interface ReadingHandle {
 type Fields = Record<symbol, unknown>;
 
 /** A subscription to a socket's data. `release` returns further data to the socket's regular readers. */
-export interface SocketBytes {
+export interface SocketSubscription {
   release(): void;
 }
 
@@ -32,10 +32,10 @@ export interface SocketBytes {
  * Passes all further data of `socket` to `onBytes`. The buffer is reused after `onBytes` returns. Call this
  * in the event loop iteration in which the socket was accepted or started to connect.
  */
-export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): SocketBytes {
+export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): SocketSubscription {
   let isReleased = false;
   const countedBytes = (bytes: Buffer) => {
-    arrivals.count += 1;
+    socketReadCount.count += 1;
     onBytes(bytes);
   };
   const readEarly = () => {
@@ -45,7 +45,7 @@ export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): 
   const install = () => {
     const isShared = readIntoShared(socket, (count) => {
       const bytes = shared.subarray(0, count);
-      arrivals.count += 1;
+      socketReadCount.count += 1;
       if (isReleased) return socket.push(Buffer.from(bytes));
       onBytes(bytes);
       return true;

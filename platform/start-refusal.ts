@@ -2,8 +2,8 @@
  * A startup error that an administrator must fix. It is not a bug, so only its message is reported, without a
  * stack trace.
  */
-export class StartRefusal extends Error {
-  override readonly name = 'StartRefusal';
+export class StartupError extends Error {
+  override readonly name = 'StartupError';
   /** Whether the problem may be transient, in which case a supervisor should retry. */
   readonly mayPass: boolean;
 

@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { documentFaults } from './lint/documents.mjs';
-import { styleFaults } from './lint/style.mjs';
+import { checkDocuments } from './lint/documents.mjs';
+import { checkStyle } from './lint/style.mjs';
 
 const root = path.resolve(import.meta.dirname, '..');
 const { values, positionals } = parseArgs({ options: { fix: { type: 'boolean' } }, allowPositionals: true });
@@ -18,8 +18,8 @@ const checks = {
   lint: () => run('node_modules/eslint/bin/eslint.js', '.', ...lintOptions),
   format: () => run('node_modules/prettier/bin/prettier.cjs', '.', ...formatOptions),
   unused: () => run('node_modules/knip/bin/knip.js', '--no-progress'),
-  style: () => report(styleFaults(root)),
-  documents: () => report(documentFaults(root)),
+  style: () => report(checkStyle(root)),
+  documents: () => report(checkDocuments(root)),
   generated: () => run('scripts/generate.mjs', '--check'),
 };
 

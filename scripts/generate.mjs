@@ -8,7 +8,7 @@ import { monitoringFiles } from '../dist/monitoring/monitoring-files.js';
 import { crdFiles } from './generate/crds.mjs';
 import { helmValuesFiles } from './generate/helm-values.mjs';
 import { withMetricsTables } from './generate/metrics-tables.mjs';
-import { plainManifests } from './generate/plain-manifests.mjs';
+import { renderDefaultManifests } from './generate/plain-manifests.mjs';
 
 const root = path.resolve(import.meta.dirname, '..');
 const page = 'docs/monitoring.md';
@@ -34,6 +34,6 @@ const crds = crdFiles(root);
 update(monitoringFiles(withMetricsTables(readFileSync(path.join(root, page), 'utf8'))));
 update([...crds, ...helmValuesFiles()]);
 // Helm reads the files that were generated above.
-const manifests = plainManifests(root, [...crds.values()]);
+const manifests = renderDefaultManifests(root, [...crds.values()]);
 if (manifests === undefined) console.log('skipped manifests/kvorum.yaml, because Helm is not installed');
 else update([['manifests/kvorum.yaml', manifests]]);

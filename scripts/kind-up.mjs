@@ -10,7 +10,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { imageTag } from './kind/image-tag.mjs';
-import { ask, clusterName, main, release, requirePrograms, step } from './kind/steps.mjs';
+import { tryCapture, clusterName, main, release, requirePrograms, step } from './kind/steps.mjs';
 
 const root = path.resolve(import.meta.dirname, '..');
 const repository = 'kvorum';
@@ -41,7 +41,7 @@ npm run kind:down removes the cluster with everything in it.`);
 });
 
 async function createCluster() {
-  const clusters = (ask('kind', ['get', 'clusters']) ?? '').split('\n');
+  const clusters = (tryCapture('kind', ['get', 'clusters']) ?? '').split('\n');
   if (clusters.includes(clusterName)) {
     await step(`Using the cluster '${clusterName}'`, 'kind', ['export', 'kubeconfig', '--name', clusterName]);
   } else {

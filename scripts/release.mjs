@@ -10,10 +10,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { ask, main, step } from './kind/steps.mjs';
+import { tryCapture, main, step } from './kind/steps.mjs';
 import { pendingChangesets, releaseNotes } from './release/notes.mjs';
-import { LeftOut, partsOf } from './release/parts.mjs';
-import { sampleFaults, setVersion, versionFaults, versionOf } from './release/versions.mjs';
+import { ArtifactSkipped, releaseArtifacts } from './release/parts.mjs';
+import { checkBackupFixture, setVersion, checkVersions, versionOf } from './release/versions.mjs';
 
 const root = path.resolve(import.meta.dirname, '..');
 const usage = 'say --prepare, --dry-run, or --registry HOST/PATH: see the beginning of scripts/release.mjs';
@@ -30,13 +30,13 @@ await main(async () => {
   if (values.prepare) return prepare();
   if (!values['dry-run'] && values.registry === undefined) throw new Error(usage);
   const version = versionOf(root);
-  const faults = [...versionFaults(root), ...sampleFaults(root)];
+  const faults = [...checkVersions(root), ...checkBackupFixture(root)];
   if (faults.length > 0) throw new Error(`there is something to do first\n${faults.join('\n')}`);
   const missing = whatIsMissing(version);
   if (!values['dry-run'] && missing !== undefined) throw new Error(missing);
   const folder = path.resolve(values.into);
   const registry = values.registry ?? 'registry.example';
-  const parts = partsOf({ root, folder, version, registry });
+  const parts = releaseArtifacts({ root, folder, version, registry });
   console.log(`Kvorum ${version}, in ${folder}`);
   const leftOut = await build(parts, folder, values['dry-run']);
   if (values['dry-run']) {
@@ -65,7 +65,7 @@ function whatIsMissing(version) {
   const notes = pendingChangesets(root).length;
   if (notes > 0) return `${notes} changesets are not released yet: run npm run release -- --prepare`;
   if (releaseNotes(root, version) === undefined) return `CHANGELOG.md has no section for ${version}`;
-  const changed = ask('git', ['-C', root, 'status', '--porcelain']) ?? '';
+  const changed = tryCapture('git', ['-C', root, 'status', '--porcelain']) ?? '';
   return changed === '' ? undefined : 'some files are not committed';
 }
 
@@ -84,7 +84,7 @@ async function build(parts, folder, isDryRun) {
       const kilobytes = () => Math.ceil(statSync(path.join(folder, file)).size / 1024);
       console.log(`  ${name}: ${file === undefined ? told : `${file}, ${kilobytes()} KiB`}`);
     } catch (error) {
-      if (!(error instanceof LeftOut)) throw error;
+      if (!(error instanceof ArtifactSkipped)) throw error;
       leftOut.push(name);
       console.log(`  ${name}: left out, ${error.message}`);
     }
@@ -114,5 +114,5 @@ async function publish(parts, folder, registry) {
 function isPublished(archive) {
   const manifest = execFileSync('tar', ['-xzOf', archive, 'package/package.json'], { encoding: 'utf8' });
   const { name, version } = JSON.parse(manifest);
-  return (ask('npm', ['view', `${name}@${version}`, 'version']) ?? '').trim() === version;
+  return (tryCapture('npm', ['view', `${name}@${version}`, 'version']) ?? '').trim() === version;
 }

@@ -4,10 +4,10 @@
  */
 import type Database from 'better-sqlite3';
 import type { KeyRange } from '../../core/protocol/key-range.js';
-import { placeBehindAll } from '../../core/protocol/key-range.js';
-import { joinedRowChecksum } from '../../platform/row-checksum.js';
+import { keyspaceEnd } from '../../core/protocol/key-range.js';
+import { contiguousRowChecksum } from '../../platform/row-checksum.js';
 
-export interface JoinedRow {
+export interface BulkRow {
   epoch: number;
   seq: number;
   contentType: string;
@@ -31,7 +31,7 @@ export const sliceBytes = 512 * 1024;
 
 const within = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
 
-export class JoinedRows {
+export class BulkRowReader {
   private readonly heads;
   private readonly contents;
   private readonly lengths;
@@ -57,7 +57,7 @@ export class JoinedRows {
   }
 
   /** Yields the rows with IDs in (`afterId`, `throughId`]. */
-  *slice(afterId: number, throughId: number): Generator<JoinedRow, void, undefined> {
+  *slice(afterId: number, throughId: number): Generator<BulkRow, void, undefined> {
     const bytes = this.contents.get(afterId, throughId) ?? new Uint8Array(0);
     let at = 0;
     for (const columns of this.heads.all(afterId, throughId)) {
@@ -67,8 +67,8 @@ export class JoinedRows {
     }
   }
 
-  *range({ start, end }: KeyRange): Generator<JoinedRow, void, undefined> {
-    const [first, last] = this.bounds.get(start, end ?? placeBehindAll) ?? [null, 0];
+  *range({ start, end }: KeyRange): Generator<BulkRow, void, undefined> {
+    const [first, last] = this.bounds.get(start, end ?? keyspaceEnd) ?? [null, 0];
     if (first === null) return;
     for (let after = first - 1; after < last;) {
       const through = this.endOfSlice(after, last);
@@ -90,6 +90,6 @@ export class JoinedRows {
 }
 
 /** Returns whether the row matches its checksum. */
-export function isSound(partition: number, row: JoinedRow): boolean {
-  return joinedRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
+export function hasValidChecksum(partition: number, row: BulkRow): boolean {
+  return contiguousRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
 }

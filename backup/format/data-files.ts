@@ -3,13 +3,13 @@
  * readable without a private key, such as manifests, bypasses this module.
  */
 import { Readable } from 'node:stream';
-import { AgeError, decrypted, encryptTo } from '../../platform/age.js';
-import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { putChecked, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { AgeError, decryptStream, encryptTo } from '../../platform/age.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { putAndVerify, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
-export interface StoredData {
+export interface StoredFileInfo {
   name: string;
   bytes: number;
   sha256: string;
@@ -26,14 +26,14 @@ export function isEncrypted(name: string): boolean {
  * Writes a data file and verifies it by reading it back. The returned name ends in `.age` if the file was
  * encrypted.
  *
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function putData(target: Target, name: string, content: Uint8Array): Promise<StoredData> {
+export async function writeDataFile(target: BackupTarget, name: string, content: Uint8Array): Promise<StoredFileInfo> {
   const recipients = target.keys?.recipients ?? [];
   const isOpen = recipients.length === 0;
   const stored = isOpen ? content : await encryptTo(recipients, content);
   const storedName = isOpen ? name : name + encryptedEnding;
-  const sha256 = await putChecked(target, storedName, stored);
+  const sha256 = await putAndVerify(target, storedName, stored);
   return { name: storedName, bytes: stored.length, sha256 };
 }
 
@@ -42,18 +42,18 @@ export async function putData(target: Target, name: string, content: Uint8Array)
  * modified.
  *
  * @param passed - Receives the bytes as stored, before decryption.
- * @throws TargetFailure if the target cannot be read or the private key is missing.
+ * @throws TargetError if the target cannot be read or the private key is missing.
  */
-export async function getData(
-  target: Target,
+export async function readDataFile(
+  target: BackupTarget,
   name: string,
   passed: (part: Uint8Array) => void = () => undefined,
 ): Promise<Readable> {
   const identities = target.keys?.identities ?? [];
   if (isEncrypted(name) && identities.length === 0)
-    throw new TargetFailure(
+    throw new TargetError(
       'refused',
-      `The backup is encrypted, and its private key is not here: --backup-identity or ${identityVariable} name ` +
+      `The backup is encrypted, and its private key is not here: --backup-identity or ${decryptionKeyVariable} name ` +
         'its file, and on Kubernetes it comes from the Secret CLUSTER-backup-identity.',
     );
   const stored = seenBy(passed, await target.get(name));
@@ -69,10 +69,10 @@ async function* seenBy(passed: (part: Uint8Array) => void, file: Readable): Asyn
 
 async function* opened(identities: readonly string[], file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   try {
-    yield* decrypted(identities, file);
+    yield* decryptStream(identities, file);
   } catch (error) {
     if (!(error instanceof AgeError) || error.kind !== 'locked') throw error;
     const reason = 'The backup was encrypted to other keys than the one that was given';
-    throw new TargetFailure('refused', `${reason} (${identityVariable}).`, { cause: error });
+    throw new TargetError('refused', `${reason} (${decryptionKeyVariable}).`, { cause: error });
   }
 }

@@ -5,12 +5,12 @@
  * cluster that stopped earlier. A pointer is written after the file that it references, so readers can detect
  * the deletion.
  */
-import { BadManifest, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
-import { isSafePath, pathIn, pointerNames } from '../../core/backup/names.js';
-import { readWhole, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
+import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/names.js';
+import { readEntireFile, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
-export type PointerKind = keyof typeof pointerNames;
+export type PointerKind = keyof typeof pointerFileNames;
 
 const schema = {
   subject: 'The pointer',
@@ -27,28 +27,28 @@ const schema = {
  * @param name - The ID of the backup, or the file name of the restore point.
  */
 export async function writePointer(
-  target: Target,
+  target: BackupTarget,
   timeline: string,
   kind: PointerKind,
   name: string,
 ): Promise<void> {
   try {
-    await target.put(pathIn(timeline, pointerNames[kind]), encodeMetadata({ format: schema.format, name }));
+    await target.put(joinTargetPath(timeline, pointerFileNames[kind]), encodeMetadata({ format: schema.format, name }));
   } catch (error) {
-    if (!(error instanceof TargetFailure)) throw error;
+    if (!(error instanceof TargetError)) throw error;
   }
 }
 
 /**
  * Returns the name that a pointer file contains, or null if the file is corrupt or was deleted meanwhile.
  *
- * @throws {@link TargetFailure} if the target cannot be read.
+ * @throws {@link TargetError} if the target cannot be read.
  */
-export async function readPointer(target: Target, file: string): Promise<string | null> {
+export async function readPointer(target: BackupTarget, file: string): Promise<string | null> {
   try {
-    return (parseMetadata((await readWhole(target, file)).toString(), schema) as { name: string }).name;
+    return (parseMetadata((await readEntireFile(target, file)).toString(), schema) as { name: string }).name;
   } catch (error) {
-    if (error instanceof BadManifest || (error instanceof TargetFailure && error.kind === 'missing'))
+    if (error instanceof InvalidMetadataError || (error instanceof TargetError && error.kind === 'missing'))
       return null;
     throw error;
   }

@@ -4,25 +4,25 @@
  * that is intact.
  */
 import * as choose from '../../core/backup/choose-backup.js';
-import type { Refusal, Scope, StoredBackup, WantedInstant } from '../../core/backup/choose-backup.js';
-import type { LogMark } from '../../core/backup/log-mark.js';
+import type { SelectionError, TimelineScope, StoredBackup, RecoveryTarget } from '../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../core/backup/log-mark.js';
 import type { BackupFile } from '../../core/backup/manifest.js';
-import { logFolder, pathIn } from '../../core/backup/names.js';
-import { formatInstant, lifeOf } from '../../core/backup/restorable.js';
-import type { Instant, LogStretch, NamedMark } from '../../core/backup/restorable.js';
-import { timelinesOf } from '../../core/backup/timelines.js';
+import { logArchiveDirectory, joinTargetPath } from '../../core/backup/names.js';
+import { formatRecoveryPoint, parentTimelineDirectory } from '../../core/backup/restorable.js';
+import type { RecoveryPointRef, ContiguousLogRange, RestorePointFile } from '../../core/backup/restorable.js';
+import { groupByTimeline } from '../../core/backup/timelines.js';
 import type { Timeline } from '../../core/backup/timelines.js';
-import { getData, isEncrypted } from '../format/data-files.js';
-import { checkStoredFile, DamagedBackup, readFailure } from './downloaded-files.js';
-import { inAdvance } from './prefetch.js';
-import { marksAfter, requireMark, stretchesIn } from './restore-points.js';
-import type { ReadMark } from './restore-points.js';
+import { readDataFile, isEncrypted } from '../format/data-files.js';
+import { checkStoredFile, CorruptBackupError, readFailure } from './downloaded-files.js';
+import { prefetch } from './prefetch.js';
+import { restorePointsAfterBackup, requireRestorePoint, contiguousLogRanges } from './restore-points.js';
+import type { LoadedRestorePoint } from './restore-points.js';
 import { scanTarget } from './scan-target.js';
-import type { Target } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 /** No recovery point matches the request, or several do. This does not imply that the target is corrupt. */
-export class RefusedSelection extends Error {
-  override readonly name = 'RefusedSelection';
+export class BackupSelectionError extends Error {
+  override readonly name = 'BackupSelectionError';
 
   constructor(
     message: string,
@@ -33,46 +33,46 @@ export class RefusedSelection extends Error {
   }
 }
 
-export type RecoveryPoint = Pick<Instant, 'backup' | 'mark'>;
+export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'mark'>;
 
 /** A data file. Its name is relative to the target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
 const hashedAtOnce = 4;
 
-export function timeText(wallMs: number): string {
+export function formatTimestamp(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
 
 /** A snapshot of a target's contents. Each restore point is read, and each data file hashed, at most once. */
 export class BackupCatalog {
-  private readonly stretches = new Map<string, Promise<LogStretch[]>>();
-  private readonly marks = new Map<string, Promise<LogMark>>();
+  private readonly stretches = new Map<string, Promise<ContiguousLogRange[]>>();
+  private readonly marks = new Map<string, Promise<RestorePoint>>();
   private readonly hashed = new Map<string, Promise<void>>();
 
   private constructor(
-    readonly target: Target,
+    readonly target: BackupTarget,
     readonly timelines: readonly Timeline[],
     /** Problems that do not prevent a restore. */
     readonly warnings: readonly string[],
   ) {}
 
-  /** @throws TargetFailure if the target cannot be read. All asynchronous methods can throw it, too. */
-  static async open(target: Target): Promise<BackupCatalog> {
+  /** @throws TargetError if the target cannot be read. All asynchronous methods can throw it, too. */
+  static async open(target: BackupTarget): Promise<BackupCatalog> {
     const scanned = await scanTarget(target);
-    return new BackupCatalog(target, timelinesOf(scanned), scanned.warnings);
+    return new BackupCatalog(target, groupByTimeline(scanned), scanned.warnings);
   }
 
-  /** Returns the timelines that the request refers to. @throws {@link RefusedSelection} */
-  scope(wanted: WantedInstant): Scope {
-    return this.accepted(choose.chooseScope(this.timelines, wanted, timeText));
+  /** Returns the timelines that the request refers to. @throws {@link BackupSelectionError} */
+  scope(wanted: RecoveryTarget): TimelineScope {
+    return this.accepted(choose.selectTimelineScope(this.timelines, wanted, formatTimestamp));
   }
 
   /** Selects a recovery point and checks its metadata. Data files are not read. */
-  private async select(wanted: WantedInstant): Promise<Instant> {
+  private async select(wanted: RecoveryTarget): Promise<RecoveryPointRef> {
     const scope = this.scope(wanted);
-    const stretches = choose.usesLog(wanted) ? await this.stretchesOf(scope.timelines) : [];
-    const instant = this.accepted(choose.choosePoint(scope, stretches, wanted, timeText));
+    const stretches = choose.needsLogArchive(wanted) ? await this.stretchesOf(scope.timelines) : [];
+    const instant = this.accepted(choose.selectRecoveryPoint(scope, stretches, wanted, formatTimestamp));
     await this.marksOf(instant);
     return instant;
   }
@@ -82,16 +82,16 @@ export class BackupCatalog {
    * recovery point.
    *
    * @param check - Defaults to {@link checkFiles}.
-   * @throws {@link RefusedSelection}, {@link DamagedBackup}
+   * @throws {@link BackupSelectionError}, {@link CorruptBackupError}
    */
   async selectIntact(
-    wanted: WantedInstant,
-    check: (instant: Instant) => Promise<void> = (instant) => this.checkFiles(instant),
-  ): Promise<Instant> {
+    wanted: RecoveryTarget,
+    check: (instant: RecoveryPointRef) => Promise<void> = (instant) => this.checkFiles(instant),
+  ): Promise<RecoveryPointRef> {
     let selected = '';
     try {
       const instant = await this.select(wanted);
-      selected = formatInstant(instant);
+      selected = formatRecoveryPoint(instant);
       await check(instant);
       return instant;
     } catch (error) {
@@ -100,54 +100,54 @@ export class BackupCatalog {
   }
 
   /** Returns a warning if a request for the latest recovery point leaves out a newer partial backup. */
-  newerPartialWarning(wanted: WantedInstant, { wallMs }: Instant): string | null {
+  newerPartialWarning(wanted: RecoveryTarget, { wallMs }: RecoveryPointRef): string | null {
     if (wanted.backup !== '' || wanted.at !== undefined) return null;
     const newer = choose
-      .backupsOf(this.scope(wanted).timelines)
+      .listReadableBackups(this.scope(wanted).timelines)
       .find(({ manifest }) => manifest.outcome === 'partial' && manifest.begunAtMs > wallMs);
     if (newer === undefined) return null;
     const selection = `select it with --backup ${this.nameOf(newer)}`;
     return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;
   }
 
-  private accepted<T extends object>(outcome: T | Refusal): T {
+  private accepted<T extends object>(outcome: T | SelectionError): T {
     if (!('refused' in outcome)) return outcome;
-    if (outcome.kind === 'damage') throw new DamagedBackup(outcome.refused);
-    throw new RefusedSelection(`${this.target.description}: ${outcome.refused}`, outcome.kind === 'empty');
+    if (outcome.kind === 'damage') throw new CorruptBackupError(outcome.refused);
+    throw new BackupSelectionError(`${this.target.description}: ${outcome.refused}`, outcome.kind === 'empty');
   }
 
   /** Returns the contiguous log ranges of these timelines. */
-  async stretchesOf(timelines: readonly Timeline[]): Promise<LogStretch[]> {
-    const all: LogStretch[] = [];
+  async stretchesOf(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
+    const all: ContiguousLogRange[] = [];
     for (const { folder, marks } of timelines)
-      all.push(...(await cached(this.stretches, folder, () => stretchesIn(this.target, folder, marks))));
+      all.push(...(await cached(this.stretches, folder, () => contiguousLogRanges(this.target, folder, marks))));
     return all;
   }
 
-  /** Reads a restore point. @throws {@link DamagedBackup} if it is missing or corrupt. */
-  readonly readMark = (mark: Pick<NamedMark, 'name'>): Promise<LogMark> =>
-    cached(this.marks, mark.name, () => requireMark(this.target, mark));
+  /** Reads a restore point. @throws {@link CorruptBackupError} if it is missing or corrupt. */
+  readonly readMark = (mark: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> =>
+    cached(this.marks, mark.name, () => requireRestorePoint(this.target, mark));
 
   /**
-   * Returns the restore points that restoring the point reads, newest first. @throws {@link DamagedBackup}
+   * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
    */
-  async marksOf({ backup, mark }: RecoveryPoint): Promise<ReadMark[]> {
+  async marksOf({ backup, mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (mark === null) return [];
-    return marksAfter(backup.manifest, mark, this.marksBeside(backup), this.readMark);
+    return restorePointsAfterBackup(backup.manifest, mark, this.marksBeside(backup), this.readMark);
   }
 
   /** Returns the restore points of the backup's timeline, oldest first. */
-  marksBeside(backup: StoredBackup): readonly NamedMark[] {
-    return this.timelines.find(({ folder }) => folder === lifeOf(backup.folder))?.marks ?? [];
+  marksBeside(backup: StoredBackup): readonly RestorePointFile[] {
+    return this.timelines.find(({ folder }) => folder === parentTimelineDirectory(backup.folder))?.marks ?? [];
   }
 
-  /** Returns the data files that a restore of the point reads. @throws {@link DamagedBackup} */
+  /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
   async filesOf(point: RecoveryPoint): Promise<DataFile[]> {
     const { folder, manifest } = point.backup;
     const logged = (await this.marksOf(point)).flatMap(({ content }) => content.files);
     return [
-      ...manifest.files.map((file) => ({ ...file, name: pathIn(folder, file.name) })),
-      ...logged.map((file) => ({ ...file, name: `${logFolder(lifeOf(folder))}/${file.name}` })),
+      ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(folder, file.name) })),
+      ...logged.map((file) => ({ ...file, name: `${logArchiveDirectory(parentTimelineDirectory(folder))}/${file.name}` })),
     ];
   }
 
@@ -155,7 +155,7 @@ export class BackupCatalog {
    * Compares the data files of the point with their SHA-256 hashes. This needs no private key.
    *
    * @param partitions - Limits the check to the files of these partitions.
-   * @throws {@link DamagedBackup}
+   * @throws {@link CorruptBackupError}
    */
   async checkFiles(point: RecoveryPoint, partitions?: readonly number[]): Promise<void> {
     const wanted = new Set(partitions);
@@ -164,14 +164,14 @@ export class BackupCatalog {
     );
     const check = (file: DataFile) =>
       cached(this.hashed, `${file.name} ${file.sha256}`, () => checkStoredFile(this.target, file));
-    for await (const _ of inAdvance(files, hashedAtOnce, check)) continue;
+    for await (const _ of prefetch(files, hashedAtOnce, check)) continue;
   }
 
   /**
    * Checks that the private keys of this process can decrypt the point. It tries the smallest encrypted file
    * of the backup and the newest one of the log, because the recipients may have changed in between.
    *
-   * @throws TargetFailure of kind `refused` if a key is missing; {@link DamagedBackup}
+   * @throws TargetError of kind `refused` if a key is missing; {@link CorruptBackupError}
    */
   async checkKeys(point: RecoveryPoint): Promise<void> {
     const files = await this.filesOf(point);
@@ -180,7 +180,7 @@ export class BackupCatalog {
       const file = candidates.find(({ name }) => isEncrypted(name));
       if (file === undefined) continue;
       try {
-        for await (const _ of await getData(this.target, file.name)) break;
+        for await (const _ of await readDataFile(this.target, file.name)) break;
       } catch (error) {
         throw await readFailure(this.target, file, error);
       }
@@ -192,13 +192,13 @@ export class BackupCatalog {
    * a request that selects it. Returns null if there is no such point.
    */
   private async latestIntact(
-    wanted: WantedInstant,
-  ): Promise<{ request: WantedInstant; instant: Instant } | null> {
+    wanted: RecoveryTarget,
+  ): Promise<{ request: RecoveryTarget; instant: RecoveryPointRef } | null> {
     const { timelines, named } = this.scope(wanted);
-    const namedMs = named === undefined ? Infinity : choose.instantOfBackup(named).wallMs;
+    const namedMs = named === undefined ? Infinity : choose.backupRecoveryPoint(named).wallMs;
     const limitMs = wanted.at ?? namedMs;
-    for (const backup of choose.backupsOf(timelines)) {
-      const { wallMs: baseMs } = choose.instantOfBackup(backup);
+    for (const backup of choose.listReadableBackups(timelines)) {
+      const { wallMs: baseMs } = choose.backupRecoveryPoint(backup);
       if (backup.manifest.outcome !== 'good' || baseMs > limitMs) continue;
       const request = { store: '', backup: this.nameOf(backup) };
       let best = await this.ifIntact(request);
@@ -219,43 +219,43 @@ export class BackupCatalog {
   }
 
   private async ifIntact(
-    request: WantedInstant,
-  ): Promise<{ request: WantedInstant; instant: Instant } | null> {
+    request: RecoveryTarget,
+  ): Promise<{ request: RecoveryTarget; instant: RecoveryPointRef } | null> {
     try {
       const instant = await this.select(request);
       await this.checkFiles(instant);
       return { request, instant };
     } catch (error) {
-      if (error instanceof DamagedBackup || error instanceof RefusedSelection) return null;
+      if (error instanceof CorruptBackupError || error instanceof BackupSelectionError) return null;
       throw error;
     }
   }
 
   /** Returns the value of `--backup` that selects exactly this backup. */
   private nameOf({ folder, manifest: { id } }: StoredBackup): string {
-    const isUnique = !('refused' in choose.chooseScope(this.timelines, { store: '', backup: id }, timeText));
+    const isUnique = !('refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp));
     return isUnique ? id : folder;
   }
 
   /**
-   * Returns the error to report for a failed read. A {@link DamagedBackup} is extended with the latest intact
+   * Returns the error to report for a failed read. A {@link CorruptBackupError} is extended with the latest intact
    * recovery point; any other error is returned unchanged.
    *
-   * @param failed - The point that was being read, as formatted by `formatInstant`. It is never suggested.
+   * @param failed - The point that was being read, as formatted by `formatRecoveryPoint`. It is never suggested.
    */
-  async explain(error: unknown, wanted: WantedInstant, failed = ''): Promise<unknown> {
-    if (!(error instanceof DamagedBackup)) return error;
+  async explain(error: unknown, wanted: RecoveryTarget, failed = ''): Promise<unknown> {
+    if (!(error instanceof CorruptBackupError)) return error;
     const advice = await this.latestIntact(wanted).then(
       (intact) => {
         if (intact === null) return 'No intact recovery point was found.';
-        if (formatInstant(intact.instant) === failed) return 'Select an earlier recovery point.';
+        if (formatRecoveryPoint(intact.instant) === failed) return 'Select an earlier recovery point.';
         const { backup, at } = intact.request;
-        const options = `--backup ${backup}${at === undefined ? '' : ` --at ${timeText(at)}`}`;
-        return `The latest intact recovery point is ${timeText(intact.instant.wallMs)}; select it with ${options}`;
+        const options = `--backup ${backup}${at === undefined ? '' : ` --at ${formatTimestamp(at)}`}`;
+        return `The latest intact recovery point is ${formatTimestamp(intact.instant.wallMs)}; select it with ${options}`;
       },
       (failure: unknown) => `The search for an intact recovery point failed: ${(failure as Error).message}`,
     );
-    return new DamagedBackup(`${shortened(error.message)} ${advice}`, { cause: error });
+    return new CorruptBackupError(`${shortened(error.message)} ${advice}`, { cause: error });
   }
 }
 

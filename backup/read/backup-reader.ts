@@ -2,15 +2,15 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
-import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
 import type { BackupFile, Manifest } from '../../core/backup/manifest.js';
-import type { MarkedPosition } from '../../core/backup/mark.js';
-import { expiredName, manifestName, pathIn } from '../../core/backup/names.js';
-import { DamagedBackup, FetchedFiles } from './downloaded-files.js';
+import type { CutPosition } from '../../core/backup/mark.js';
+import { expiredManifestFileName, manifestFileName, joinTargetPath } from '../../core/backup/names.js';
+import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
 import { scanTarget } from './scan-target.js';
-import { readWhole, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { readEntireFile, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 export interface FoundBackup {
   /** The backup's directory, relative to the target. */
@@ -19,8 +19,8 @@ export interface FoundBackup {
 }
 
 /** Entries committed after a backup, in the schema of a tail file, and the position that they lead to. */
-export interface LogAbove {
-  position: MarkedPosition;
+export interface LogAfterBackup {
+  position: CutPosition;
   tail: Database.Database;
 }
 
@@ -31,25 +31,25 @@ export interface FoundBackups {
   unreadable: string[];
 }
 
-/** Lists the backups whose paths start with `prefix`. @throws TargetFailure */
-export async function findBackups(target: Target, prefix = ''): Promise<FoundBackups> {
+/** Lists the backups whose paths start with `prefix`. @throws TargetError */
+export async function findBackups(target: BackupTarget, prefix = ''): Promise<FoundBackups> {
   const { backups, unreadable } = await scanTarget(target, prefix);
   return { found: backups, unreadable: unreadable.map(({ folder }) => folder) };
 }
 
 /** Lists the readable backups, newest first. */
-export async function listBackups(target: Target, prefix = ''): Promise<FoundBackup[]> {
+export async function listBackups(target: BackupTarget, prefix = ''): Promise<FoundBackup[]> {
   const { found } = await findBackups(target, prefix);
   return found;
 }
 
 /** Reads the manifest, even if the backup has expired since the caller selected it. */
-async function manifestText(target: Target, folder: string): Promise<Buffer> {
+async function manifestText(target: BackupTarget, folder: string): Promise<Buffer> {
   try {
-    return await readWhole(target, pathIn(folder, manifestName));
+    return await readEntireFile(target, joinTargetPath(folder, manifestFileName));
   } catch (error) {
-    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
-    return readWhole(target, pathIn(folder, expiredName));
+    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
+    return readEntireFile(target, joinTargetPath(folder, expiredManifestFileName));
   }
 }
 
@@ -57,25 +57,25 @@ async function manifestText(target: Target, folder: string): Promise<Buffer> {
 export class BackupReader {
   private constructor(
     readonly manifest: Manifest,
-    private readonly files: FetchedFiles,
+    private readonly files: DownloadedFiles,
   ) {}
 
   /**
    * Opens the backup in `folder`.
    *
    * @param workFolder - Parent of the temporary directory for downloaded files, which `close` removes.
-   * @throws DamagedBackup, TargetFailure
+   * @throws CorruptBackupError, TargetError
    */
-  static async open(target: Target, folder: string, workFolder: string): Promise<BackupReader> {
+  static async open(target: BackupTarget, folder: string, workFolder: string): Promise<BackupReader> {
     const own = path.join(workFolder, `backup-${randomBytes(4).toString('hex')}`);
     try {
       const manifest = parseManifest((await manifestText(target, folder)).toString());
-      return new BackupReader(manifest, new FetchedFiles(target, folder, own));
+      return new BackupReader(manifest, new DownloadedFiles(target, folder, own));
     } catch (error) {
-      const isMissing = error instanceof TargetFailure && error.kind === 'missing';
-      if (!isMissing && !(error instanceof BadManifest)) throw error;
+      const isMissing = error instanceof TargetError && error.kind === 'missing';
+      if (!isMissing && !(error instanceof InvalidMetadataError)) throw error;
       const reason = isMissing ? 'It has no manifest, so it was never whole, or was deleted.' : error.message;
-      throw new DamagedBackup(`${folder} is no backup. ${reason}`, { cause: error });
+      throw new CorruptBackupError(`${folder} is no backup. ${reason}`, { cause: error });
     }
   }
 
@@ -83,11 +83,11 @@ export class BackupReader {
    * Opens a partition. The caller must close it, which deletes its downloaded row files.
    *
    * @param above - Later entries to apply on top of the backup.
-   * @throws DamagedBackup, TargetFailure
+   * @throws CorruptBackupError, TargetError
    */
-  async partition(partition: number, above?: LogAbove): Promise<RestoredPartition> {
+  async partition(partition: number, above?: LogAfterBackup): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
-    if (position === undefined) throw new DamagedBackup(`Partition ${partition} is not in this backup.`);
+    if (position === undefined) throw new CorruptBackupError(`Partition ${partition} is not in this backup.`);
     const own = this.filesOf(partition);
     const parts = own.filter(({ kind }) => kind === 'partition');
     const tails = own.filter(({ kind }) => kind === 'tail');

@@ -6,20 +6,20 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
+import type { ArchivedLogFile, RestorePoint } from '../../core/backup/log-mark.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { logFolder } from '../../core/backup/names.js';
+import { logArchiveDirectory } from '../../core/backup/names.js';
 import { fileKinds, schemaVersion } from '../format/schema.js';
-import { DamagedBackup, FetchedFiles } from './downloaded-files.js';
-import { inAdvance } from './prefetch.js';
-import type { Target } from '../targets/target.js';
+import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
+import { prefetch } from './prefetch.js';
+import type { BackupTarget } from '../targets/target.js';
 
-export interface LogToFold {
+export interface LogCompactionInput {
   /** The timeline directory. */
   folder: string;
-  to: LogMark;
+  to: RestorePoint;
   /** All restore points from the backup up to `to`, newest first. */
-  marks: readonly LogMark[];
+  marks: readonly RestorePoint[];
   backup: Pick<Manifest, 'partitions'>;
   /** Partitions to include, or null for all. */
   partitions: ReadonlySet<number> | null;
@@ -60,13 +60,13 @@ INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempo
   AND found.log_time >= wanted.log_time - ?`;
 
 /**
- * Builds the compacted log in `workFolder`. The caller must release it with `closeFolded`.
+ * Builds the compacted log in `workFolder`. The caller must release it with `closeCompactedLog`.
  *
- * @throws DamagedBackup, TargetFailure
+ * @throws CorruptBackupError, TargetError
  */
-export async function foldLog(
-  target: Target,
-  log: LogToFold,
+export async function compactLog(
+  target: BackupTarget,
+  log: LogCompactionInput,
   workFolder: string,
 ): Promise<Database.Database> {
   await mkdir(workFolder, { recursive: true, mode: 0o700 });
@@ -78,10 +78,10 @@ export async function foldLog(
   folded.pragma(`cache_size = -${cacheKibibytes}`);
   folded.exec(schema);
   noteWanted(folded, log);
-  const fetched = new FetchedFiles(target, logFolder(log.folder), own);
-  const fetch = async (file: LoggedFile) => ({ file, place: await fetched.file(file) });
+  const fetched = new DownloadedFiles(target, logArchiveDirectory(log.folder), own);
+  const fetch = async (file: ArchivedLogFile) => ({ file, place: await fetched.file(file) });
   try {
-    for await (const { file, place } of inAdvance(filesOf(log), fetchedAtOnce, fetch)) {
+    for await (const { file, place } of prefetch(filesOf(log), fetchedAtOnce, fetch)) {
       fold(folded, file.name, place, log.rememberMs);
       fetched.release(file);
     }
@@ -89,20 +89,20 @@ export async function foldLog(
     folded.exec('CREATE INDEX ranges_of_partition ON ranges (partition)');
     return folded;
   } catch (error) {
-    await closeFolded(folded);
+    await closeCompactedLog(folded);
     throw error;
   } finally {
     await fetched.close();
   }
 }
 
-/** Closes and deletes a database created by {@link foldLog}. */
-export async function closeFolded(folded: Database.Database): Promise<void> {
+/** Closes and deletes a database created by {@link compactLog}. */
+export async function closeCompactedLog(folded: Database.Database): Promise<void> {
   folded.close();
   await rm(folded.name, { force: true });
 }
 
-function noteWanted(folded: Database.Database, { to, backup, partitions }: LogToFold): void {
+function noteWanted(folded: Database.Database, { to, backup, partitions }: LogCompactionInput): void {
   const insert = folded.prepare('INSERT INTO wanted VALUES (?, ?, ?, 0)');
   for (const { partition, seq } of backup.partitions) {
     const [, markedSeq = 0] = to.partitions[partition] ?? [];
@@ -111,7 +111,7 @@ function noteWanted(folded: Database.Database, { to, backup, partitions }: LogTo
 }
 
 /** Returns the files that contain the requested partitions, newest first and without duplicates. */
-function filesOf({ marks, partitions }: LogToFold): LoggedFile[] {
+function filesOf({ marks, partitions }: LogCompactionInput): ArchivedLogFile[] {
   const files = new Map(marks.flatMap((mark) => [...mark.files].reverse()).map((file) => [file.name, file]));
   return [...files.values()].filter(
     (file) => partitions === null || file.partitions.some((partition) => partitions.has(partition)),
@@ -124,7 +124,7 @@ function fold(folded: Database.Database, name: string, place: string, rememberMs
     const kind = folded.pragma('part.application_id', { simple: true });
     const version = folded.pragma('part.user_version', { simple: true });
     if (kind !== fileKinds.tail || version !== schemaVersion)
-      throw new DamagedBackup(`${name} is no part of a log, or of a later release.`);
+      throw new CorruptBackupError(`${name} is no part of a log, or of a later release.`);
     folded.exec(`BEGIN; ${foldFile}`);
     folded.prepare(foldReplies).run(rememberMs);
     folded.exec('COMMIT');

@@ -10,34 +10,34 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import Database from 'better-sqlite3';
 import type { BackupFile } from '../../core/backup/manifest.js';
-import { pathIn } from '../../core/backup/names.js';
+import { joinTargetPath } from '../../core/backup/names.js';
 import { AgeError } from '../../platform/age.js';
 import { fileKinds, schemaVersion } from '../format/schema.js';
-import { getData } from '../format/data-files.js';
-import { storedSha256, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { readDataFile } from '../format/data-files.js';
+import { storedSha256, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 /** A file of a recovery point is missing or corrupt. Retrying does not help. */
-export class DamagedBackup extends Error {
-  override readonly name = 'DamagedBackup';
+export class CorruptBackupError extends Error {
+  override readonly name = 'CorruptBackupError';
 }
 
 type HashedFile = Pick<BackupFile, 'name' | 'sha256'>;
 
-function corrupt(name: string): DamagedBackup {
-  return new DamagedBackup(`${name} is truncated or corrupt: its SHA-256 hash does not match.`);
+function corrupt(name: string): CorruptBackupError {
+  return new CorruptBackupError(`${name} is truncated or corrupt: its SHA-256 hash does not match.`);
 }
 
 /**
  * Compares a stored file with its hash, without decrypting it.
  *
  * @param file - Its name is relative to the target.
- * @throws DamagedBackup, TargetFailure
+ * @throws CorruptBackupError, TargetError
  */
-export async function checkStoredFile(target: Target, { name, sha256 }: HashedFile): Promise<void> {
+export async function checkStoredFile(target: BackupTarget, { name, sha256 }: HashedFile): Promise<void> {
   const stored = await storedSha256(target, name).catch((error: unknown) => {
-    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
-    throw new DamagedBackup(`${name} is missing.`, { cause: error });
+    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
+    throw new CorruptBackupError(`${name} is missing.`, { cause: error });
   });
   if (stored !== sha256) throw corrupt(name);
 }
@@ -46,8 +46,8 @@ export async function checkStoredFile(target: Target, { name, sha256 }: HashedFi
  * Returns the error to report after reading a file failed. The hash decides whether the file is corrupt: a
  * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
  */
-export async function readFailure(target: Target, file: HashedFile, error: unknown): Promise<unknown> {
-  if (error instanceof TargetFailure && error.kind === 'unreachable') return error;
+export async function readFailure(target: BackupTarget, file: HashedFile, error: unknown): Promise<unknown> {
+  if (error instanceof TargetError && error.kind === 'unreachable') return error;
   try {
     await checkStoredFile(target, file);
   } catch (failure) {
@@ -56,11 +56,11 @@ export async function readFailure(target: Target, file: HashedFile, error: unkno
   const { code = '', message } = error as NodeJS.ErrnoException;
   const isUndecodable = error instanceof AgeError || code.startsWith('Z_');
   return isUndecodable
-    ? new DamagedBackup(`${file.name} cannot be decoded: ${message}.`, { cause: error })
+    ? new CorruptBackupError(`${file.name} cannot be decoded: ${message}.`, { cause: error })
     : error;
 }
 
-export class FetchedFiles {
+export class DownloadedFiles {
   private readonly open = new Map<string, Database.Database>();
 
   /**
@@ -68,13 +68,13 @@ export class FetchedFiles {
    * @param workFolder - Local directory for downloads, which `close` removes.
    */
   constructor(
-    private readonly target: Target,
+    private readonly target: BackupTarget,
     private readonly folder: string,
     private readonly workFolder: string,
   ) {}
 
   /**
-   * Downloads and opens a file, or returns the already open database. @throws DamagedBackup, TargetFailure
+   * Downloads and opens a file, or returns the already open database. @throws CorruptBackupError, TargetError
    */
   async database(file: BackupFile): Promise<Database.Database> {
     const known = this.open.get(file.name);
@@ -86,7 +86,7 @@ export class FetchedFiles {
     const kind = database.pragma('application_id', { simple: true });
     const version = database.pragma('user_version', { simple: true });
     if (kind !== fileKinds[file.kind] || version !== schemaVersion)
-      throw new DamagedBackup(`${file.name} is not what its manifest says, or of a later release.`);
+      throw new CorruptBackupError(`${file.name} is not what its manifest says, or of a later release.`);
     // A tail file is queried once per partition, so index it.
     if (file.kind === 'tail')
       for (const table of ['changes', 'replies', 'ranges'])
@@ -97,7 +97,7 @@ export class FetchedFiles {
   /**
    * Downloads, decompresses and verifies a file, and returns its local path.
    *
-   * @throws DamagedBackup, TargetFailure
+   * @throws CorruptBackupError, TargetError
    */
   async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
     const place = this.placeOf(file);
@@ -120,9 +120,9 @@ export class FetchedFiles {
       hash.update(part);
       length += part.length;
     };
-    const stored = { name: pathIn(this.folder, name), sha256 };
+    const stored = { name: joinTargetPath(this.folder, name), sha256 };
     try {
-      const content = await getData(this.target, stored.name, measure);
+      const content = await readDataFile(this.target, stored.name, measure);
       await pipeline(content, createGunzip(), createWriteStream(place, { mode: 0o600 }));
     } catch (error) {
       throw await readFailure(this.target, stored, error);

@@ -3,19 +3,19 @@
  * client cannot write is omitted: versions, idempotency records and job claims.
  */
 import { Buffer } from 'node:buffer';
-import { keyText } from '../../core/protocol/entry.js';
-import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
-import type { Deadline } from '../../core/protocol/expiry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
+import { expiryRecordKey, parseExpiryRecord } from '../../core/protocol/expiry.js';
+import type { ExpiryRecord } from '../../core/protocol/expiry.js';
 import { isDelay } from '../../core/protocol/job-records.js';
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
 import { claimKey } from '../../core/protocol/queue.js';
-import { holds } from '../../core/rules.js';
-import type { ReturnedRow } from '../restore-keys.js';
+import { isRuleEnabled } from '../../core/rules.js';
+import type { RestoredRow } from '../restore-keys.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { StoredRow } from '../../platform/row-checksum.js';
 import { valueFields } from '../../platform/value-fields.js';
 
-export interface WantedKeys {
+export interface KeySelection {
   prefix: Uint8Array;
   /** Time since the backup's recovery point, in milliseconds. */
   passedMs: number;
@@ -33,12 +33,12 @@ type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 /** Yields the import rows of one partition. Dependent keys follow all other keys. */
 export function* returnedRows(
   source: Source,
-  { prefix, passedMs, wallMs, ended }: WantedKeys,
-): Generator<ReturnedRow, void, undefined> {
+  { prefix, passedMs, wallMs, ended }: KeySelection,
+): Generator<RestoredRow, void, undefined> {
   const range = rangeOfPrefix(prefix);
-  const deadlineOf = readDeadlines(source, prefix, deadlineKey);
+  const deadlineOf = readDeadlines(source, prefix, expiryRecordKey);
   const claimOf = readDeadlines(source, prefix, claimKey);
-  const rowOf = (row: StoredRow): ReturnedRow => {
+  const rowOf = (row: StoredRow): RestoredRow => {
     const claim = claimOf(row);
     const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - passedMs : 0;
     return delayMs > 0
@@ -50,7 +50,7 @@ export function* returnedRows(
     const deadline = deadlineOf(row);
     const leftMs = deadline === undefined ? null : deadline.at - source.logTime - passedMs;
     if (deadline?.owner !== undefined) hasTied = true;
-    else if (leftMs === null || !holds('expired-keys-not-restored')) yield rowOf(row);
+    else if (leftMs === null || !isRuleEnabled('expired-keys-not-restored')) yield rowOf(row);
     else if (leftMs > 0) yield { ...rowOf(row), ttl: leftMs / 1_000 };
     else ended();
   }
@@ -68,17 +68,17 @@ function readDeadlines(
   source: Source,
   prefix: Uint8Array,
   internalKey: (key: Uint8Array) => Uint8Array,
-): (row: StoredRow) => Deadline | undefined {
-  const deadlines = new Map<string, Deadline>();
+): (row: StoredRow) => ExpiryRecord | undefined {
+  const deadlines = new Map<string, ExpiryRecord>();
   for (const { key, value } of source.rows(rangeOfPrefix(internalKey(prefix))))
-    deadlines.set(keyText(key), parseDeadline(value));
+    deadlines.set(toKeyString(key), parseExpiryRecord(value));
   return ({ key, epoch, seq }) => {
-    const deadline = deadlines.size === 0 ? undefined : deadlines.get(keyText(internalKey(key)));
+    const deadline = deadlines.size === 0 ? undefined : deadlines.get(toKeyString(internalKey(key)));
     return deadline?.version.epoch === epoch && deadline.version.seq === seq ? deadline : undefined;
   };
 }
 
-function formatRow({ key, value, contentType }: StoredRow): ReturnedRow {
+function formatRow({ key, value, contentType }: StoredRow): RestoredRow {
   const type = contentType === '' ? {} : { contentType };
   return { key: Buffer.from(key).toString('utf8'), ...valueFields(value), ...type };
 }

@@ -4,17 +4,17 @@
  */
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import type { WantedInstant } from '../../core/backup/choose-backup.js';
-import type { LoggedFile, LogMark } from '../../core/backup/log-mark.js';
-import { logFolder } from '../../core/backup/names.js';
-import { periodOf } from '../../core/backup/timelines.js';
+import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import type { ArchivedLogFile, RestorePoint } from '../../core/backup/log-mark.js';
+import { logArchiveDirectory } from '../../core/backup/names.js';
+import { timelineTimeRange } from '../../core/backup/timelines.js';
 import type { Timeline } from '../../core/backup/timelines.js';
-import { deadlineKey } from '../../core/protocol/expiry.js';
+import { expiryRecordKey } from '../../core/protocol/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
-import { FetchedFiles } from './downloaded-files.js';
-import { inAdvance } from './prefetch.js';
-import { marksBackwards } from './restore-points.js';
+import { DownloadedFiles } from './downloaded-files.js';
+import { prefetch } from './prefetch.js';
+import { readRestorePointsBackward } from './restore-points.js';
 
 export interface ArchivedVersion {
   epoch: number;
@@ -45,16 +45,16 @@ const changesSql = `SELECT epoch, seq, kind, content_type, value, log_time FROM 
  * Yields the archived versions of a key, newest first, from all timelines that a restore would consider.
  *
  * @param workFolder - A private directory for decrypted files.
- * @throws RefusedSelection; DamagedBackup on reaching a missing or corrupt file; TargetFailure
+ * @throws BackupSelectionError; CorruptBackupError on reaching a missing or corrupt file; TargetError
  */
 export async function* archivedVersions(
   catalog: BackupCatalog,
-  wanted: Pick<WantedInstant, 'store' | 'defaultStore'>,
+  wanted: Pick<RecoveryTarget, 'store' | 'defaultStore'>,
   key: Uint8Array,
   workFolder: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   const { timelines } = catalog.scope({ ...wanted, backup: '' });
-  for (const timeline of timelines.sort((a, b) => periodOf(b).toMs - periodOf(a).toMs))
+  for (const timeline of timelines.sort((a, b) => timelineTimeRange(b).toMs - timelineTimeRange(a).toMs))
     yield* versionsOfTimeline(catalog, timeline, key, path.join(workFolder, 'history'));
 }
 
@@ -64,10 +64,10 @@ async function* versionsOfTimeline(
   key: Uint8Array,
   workFolder: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const fetched = new FetchedFiles(target, logFolder(folder), workFolder);
+  const fetched = new DownloadedFiles(target, logArchiveDirectory(folder), workFolder);
   let lastSeq = Infinity;
   try {
-    for await (const { content: mark } of marksBackwards(marks, readMark)) {
+    for await (const { content: mark } of readRestorePointsBackward(marks, readMark)) {
       const found = await versionsIn(mark, key, fetched);
       for (const version of found) {
         // Files can overlap, so skip duplicates.
@@ -81,20 +81,20 @@ async function* versionsOfTimeline(
 }
 
 async function versionsIn(
-  { partitions, files }: LogMark,
+  { partitions, files }: RestorePoint,
   key: Uint8Array,
-  fetched: FetchedFiles,
+  fetched: DownloadedFiles,
 ): Promise<ArchivedVersion[]> {
   const partition = partitionOf(key, partitions.length);
   const own = files.filter((file) => file.partitions.includes(partition));
   const versions: ArchivedVersion[] = [];
-  const fetch = async (file: LoggedFile) => ({ file, place: await fetched.file(file) });
-  for await (const { file, place } of inAdvance(own, filesAtOnce, fetch)) {
+  const fetch = async (file: ArchivedLogFile) => ({ file, place: await fetched.file(file) });
+  for await (const { file, place } of prefetch(own, filesAtOnce, fetch)) {
     const database = new Database(place, { readonly: true });
     const changes = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw();
     const rows = changes.all(partition, key);
     // The log entry of an expiring version also writes the key's expiry record.
-    const records = changes.all(partition, deadlineKey(key)).filter(([, , kind]) => kind === 'put');
+    const records = changes.all(partition, expiryRecordKey(key)).filter(([, , kind]) => kind === 'put');
     const expiring = new Set(records.map(([, seq]) => seq));
     database.close();
     fetched.release(file);

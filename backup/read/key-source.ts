@@ -1,17 +1,17 @@
 /** Reads the keys of a backup in batches, for restoring them into a running cluster. */
 import { Buffer } from 'node:buffer';
-import type { WantedInstant } from '../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { formatInstant } from '../../core/backup/restorable.js';
-import type { Instant } from '../../core/backup/restorable.js';
+import { formatRecoveryPoint } from '../../core/backup/restorable.js';
+import type { RecoveryPointRef } from '../../core/backup/restorable.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import { hasTag, partitionOf } from '../../core/ring/hash.js';
-import type { KeyPart, ReturnedRow } from '../restore-keys.js';
+import { hasHashTag, partitionOf } from '../../core/ring/hash.js';
+import type { KeyPart, RestoredRow } from '../restore-keys.js';
 import { BackupCatalog } from './backup-catalog.js';
 import { KeyReaderFailure } from '../restore-keys.js';
 import { openTarget, openTargetAt } from '../targets/open-target.js';
-import { TargetFailure } from '../targets/target.js';
-import { StoreAt } from './point-in-time.js';
+import { TargetError } from '../targets/target.js';
+import { PointInTimeReader } from './point-in-time.js';
 import { returnedRows } from './import-rows.js';
 
 /** Selects the recovery point and the keys to read. */
@@ -42,7 +42,7 @@ export interface KeyReaderTask {
 }
 
 /** Describes the selected recovery point. */
-export interface FoundSource {
+export interface SelectedSource {
   /** The backup ID. */
   id: string;
   clusterId: string;
@@ -66,8 +66,8 @@ const lengthMax = 2 ** 18;
 export class KeySource {
   private constructor(
     private readonly catalog: BackupCatalog,
-    private readonly instant: Instant,
-    private readonly store: StoreAt,
+    private readonly instant: RecoveryPointRef,
+    private readonly store: PointInTimeReader,
     private readonly task: KeyReaderTask,
     private readonly partitions: readonly number[],
     private readonly wall: () => number,
@@ -92,18 +92,18 @@ export class KeySource {
       ? openTargetAt(task.target)
       : openTarget(task.target));
     const catalog = await BackupCatalog.open(target);
-    const needed = ({ backup }: Instant) => partitionsOf(backup.manifest, Buffer.from(task.prefix));
+    const needed = ({ backup }: RecoveryPointRef) => partitionsOf(backup.manifest, Buffer.from(task.prefix));
     const instant = await catalog.selectIntact(requestOf(task), async (point) => {
       if (task.checksFirst !== true) return;
       await catalog.checkKeys(point);
       await catalog.checkFiles(point, needed(point));
     });
     const partitions = needed(instant);
-    const store = await StoreAt.open(target, formatInstant(instant), task.workFolder, { partitions });
+    const store = await PointInTimeReader.open(target, formatRecoveryPoint(instant), task.workFolder, { partitions });
     return new KeySource(catalog, instant, store, task, partitions, wall);
   }
 
-  get found(): FoundSource {
+  get found(): SelectedSource {
     const { id, clusterId, mark } = this.store.manifest;
     const instantMs = mark === null ? null : this.store.instantMs;
     const [folder, hasLog] = [this.instant.backup.folder, this.instant.mark !== null];
@@ -119,7 +119,7 @@ export class KeySource {
     try {
       yield* this.readParts();
     } catch (error) {
-      const explained = this.catalog.explain(error, requestOf(this.task), formatInstant(this.instant));
+      const explained = this.catalog.explain(error, requestOf(this.task), formatRecoveryPoint(this.instant));
       throw toReaderFailure(await explained.catch((cause: unknown) => cause));
     }
   }
@@ -137,7 +137,7 @@ export class KeySource {
         ended: () => void (ended += 1),
       };
       try {
-        let rows: ReturnedRow[] = [];
+        let rows: RestoredRow[] = [];
         let length = 0;
         for (const row of returnedRows(source, wanted)) {
           rows.push(row);
@@ -160,7 +160,7 @@ export class KeySource {
 }
 
 function toReaderFailure(cause: unknown): KeyReaderFailure {
-  const isTransient = cause instanceof TargetFailure && cause.kind !== 'missing';
+  const isTransient = cause instanceof TargetError && cause.kind !== 'missing';
   return new KeyReaderFailure((cause as Error).message, isTransient, { cause });
 }
 
@@ -170,7 +170,7 @@ function requestOf({
   backup,
   atMs,
   isFullRestore = false,
-}: KeyReaderTask): WantedInstant {
+}: KeyReaderTask): RecoveryTarget {
   return {
     store,
     defaultStore,
@@ -186,7 +186,7 @@ function requestOf({
  */
 function partitionsOf({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
   const all = partitions.map(({ partition }) => partition);
-  if (!hasTag(prefix)) return all;
+  if (!hasHashTag(prefix)) return all;
   const only = partitionOf(prefix, partitionCount);
   return all.filter((partition) => partition === only);
 }

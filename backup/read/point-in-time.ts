@@ -3,20 +3,20 @@
  * restore reads through this module.
  */
 import type Database from 'better-sqlite3';
-import type { WantedInstant } from '../../core/backup/choose-backup.js';
-import type { LogMark } from '../../core/backup/log-mark.js';
+import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../core/backup/log-mark.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import * as restorable from '../../core/backup/restorable.js';
 import { BackupCatalog } from './backup-catalog.js';
 import { BackupReader } from './backup-reader.js';
-import { closeFolded, foldLog } from './compacted-log.js';
-import { findMarks, marksAfter, requireMark } from './restore-points.js';
+import { closeCompactedLog, compactLog } from './compacted-log.js';
+import { listRestorePoints, restorePointsAfterBackup, requireRestorePoint } from './restore-points.js';
 import type { RestoredPartition } from './restored-partition.js';
-import type { Target } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
-export type { WantedInstant };
+export type { RecoveryTarget };
 
-export interface StoreAtOptions {
+export interface PointInTimeReaderOptions {
   /** Partitions that will be read. Defaults to all. */
   partitions?: readonly number[];
   /** Retention time of idempotency records, in milliseconds. Defaults to one hour. */
@@ -25,36 +25,36 @@ export interface StoreAtOptions {
 
 const usualRememberMs = 3_600_000;
 
-export class StoreAt {
+export class PointInTimeReader {
   private folded: Promise<Database.Database> | null = null;
 
   private constructor(
     private readonly reader: BackupReader,
     /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
-    private readonly mark: LogMark | null,
-    private readonly fold: (to: LogMark) => Promise<Database.Database>,
+    private readonly mark: RestorePoint | null,
+    private readonly fold: (to: RestorePoint) => Promise<Database.Database>,
   ) {}
 
   /**
-   * Opens the recovery point `instant`, as written by `formatInstant`. @throws DamagedBackup, TargetFailure
+   * Opens the recovery point `instant`, as written by `formatRecoveryPoint`. @throws CorruptBackupError, TargetError
    */
   static async open(
-    target: Target,
+    target: BackupTarget,
     instant: string,
     workFolder: string,
-    { partitions, rememberMs = usualRememberMs }: StoreAtOptions = {},
-  ): Promise<StoreAt> {
-    const { folder, mark: name } = restorable.parseInstant(instant);
+    { partitions, rememberMs = usualRememberMs }: PointInTimeReaderOptions = {},
+  ): Promise<PointInTimeReader> {
+    const { folder, mark: name } = restorable.parseRecoveryPoint(instant);
     const reader = await BackupReader.open(target, folder, workFolder);
     const { manifest: backup } = reader;
-    const life = restorable.lifeOf(folder);
-    const read = (mark: { name: string }) => requireMark(target, mark);
+    const life = restorable.parentTimelineDirectory(folder);
+    const read = (mark: { name: string }) => requireRestorePoint(target, mark);
     const chain =
-      name === null ? [] : await marksAfter(backup, { name }, await findMarks(target, life), read);
+      name === null ? [] : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, life), read);
     const marks = chain.map(({ content }) => content);
-    return new StoreAt(reader, marks[0] ?? null, (to) => {
+    return new PointInTimeReader(reader, marks[0] ?? null, (to) => {
       const wanted = partitions === undefined ? null : new Set(partitions);
-      return foldLog(target, { folder: life, to, marks, backup, partitions: wanted, rememberMs }, workFolder);
+      return compactLog(target, { folder: life, to, marks, backup, partitions: wanted, rememberMs }, workFolder);
     });
   }
 
@@ -76,7 +76,7 @@ export class StoreAt {
   /**
    * Opens a partition. The caller must close it, which deletes its downloaded row files.
    *
-   * @throws DamagedBackup, TargetFailure
+   * @throws CorruptBackupError, TargetError
    */
   async partition(partition: number): Promise<RestoredPartition> {
     const { mark } = this;
@@ -88,7 +88,7 @@ export class StoreAt {
   }
 
   async close(): Promise<void> {
-    await this.folded?.then(closeFolded, () => undefined);
+    await this.folded?.then(closeCompactedLog, () => undefined);
     await this.reader.close();
   }
 }
@@ -96,14 +96,14 @@ export class StoreAt {
 /**
  * Selects a recovery point, checks its files and opens it.
  *
- * @throws RefusedSelection, DamagedBackup, TargetFailure
+ * @throws BackupSelectionError, CorruptBackupError, TargetError
  */
-export async function openStoreAt(
-  target: Target,
-  wanted: WantedInstant,
+export async function openPointInTime(
+  target: BackupTarget,
+  wanted: RecoveryTarget,
   workFolder: string,
-  options: StoreAtOptions = {},
-): Promise<StoreAt> {
+  options: PointInTimeReaderOptions = {},
+): Promise<PointInTimeReader> {
   const instant = await (await BackupCatalog.open(target)).selectIntact(wanted);
-  return StoreAt.open(target, restorable.formatInstant(instant), workFolder, options);
+  return PointInTimeReader.open(target, restorable.formatRecoveryPoint(instant), workFolder, options);
 }

@@ -1,7 +1,7 @@
 /** Prefetches items with bounded concurrency. */
 
 /** Yields the result of `begin` for each item in order, while up to `count` later items are in flight. */
-export async function* inAdvance<Item, Result>(
+export async function* prefetch<Item, Result>(
   items: readonly Item[],
   count: number,
   begin: (item: Item) => Promise<Result>,

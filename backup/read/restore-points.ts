@@ -1,18 +1,18 @@
 /** Reads the restore points in the log archive of one timeline. */
-import { isOfTimeline, isWithinBackup, parseLogMark, reachesMark } from '../../core/backup/log-mark.js';
-import type { LogMark } from '../../core/backup/log-mark.js';
-import { BadManifest } from '../../core/backup/manifest.js';
+import { belongsToTimeline, isCoveredByBackup, parseRestorePoint, coversRestorePoint } from '../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../core/backup/log-mark.js';
+import { InvalidMetadataError } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { logFolder, parseLogMarkName } from '../../core/backup/names.js';
-import type { LogStretch, NamedMark } from '../../core/backup/restorable.js';
-import { backupFormatProblem } from '../../core/ring/data-format.js';
-import { DamagedBackup } from './downloaded-files.js';
-import { inAdvance } from './prefetch.js';
-import { readWhole, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { logArchiveDirectory, parseRestorePointFileName } from '../../core/backup/names.js';
+import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/restorable.js';
+import { checkBackupFormat } from '../../core/ring/data-format.js';
+import { CorruptBackupError } from './downloaded-files.js';
+import { prefetch } from './prefetch.js';
+import { readEntireFile, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
-export interface ReadMark extends NamedMark {
-  content: LogMark;
+export interface LoadedRestorePoint extends RestorePointFile {
+  content: RestorePoint;
 }
 
 const readAtOnce = 16;
@@ -20,80 +20,80 @@ const readAtOnce = 16;
 const stretchesMax = 1_000;
 
 /** Returns the number and time in a restore point's file name, or null for any other file. */
-export function namedMark(name: string): NamedMark | null {
-  const parsed = parseLogMarkName(name);
+export function parseRestorePointFile(name: string): RestorePointFile | null {
+  const parsed = parseRestorePointFileName(name);
   const wallMs = Date.parse(parsed?.isoTime ?? '');
   return parsed === null || Number.isNaN(wallMs) ? null : { name, number: parsed.number, wallMs };
 }
 
 /** Sorts restore points in place, oldest first. */
-export function inMarkOrder(marks: NamedMark[]): NamedMark[] {
+export function sortRestorePoints(marks: RestorePointFile[]): RestorePointFile[] {
   return marks.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
 }
 
-/** Lists the restore points of a timeline directory, oldest first. @throws TargetFailure */
-export async function findMarks(target: Target, folder: string): Promise<NamedMark[]> {
-  const found: NamedMark[] = [];
-  for await (const { name } of target.list(`${logFolder(folder)}/marks/`)) {
-    const mark = namedMark(name);
+/** Lists the restore points of a timeline directory, oldest first. @throws TargetError */
+export async function listRestorePoints(target: BackupTarget, folder: string): Promise<RestorePointFile[]> {
+  const found: RestorePointFile[] = [];
+  for await (const { name } of target.list(`${logArchiveDirectory(folder)}/marks/`)) {
+    const mark = parseRestorePointFile(name);
     if (mark !== null) found.push(mark);
   }
-  return inMarkOrder(found);
+  return sortRestorePoints(found);
 }
 
-/** Reads a restore point and checks that it matches its file name. @throws BadManifest, TargetFailure */
-export async function readMark(target: Target, { name }: Pick<NamedMark, 'name'>): Promise<LogMark> {
-  const mark = parseLogMark((await readWhole(target, name)).toString());
-  const named = namedMark(name);
+/** Reads a restore point and checks that it matches its file name. @throws InvalidMetadataError, TargetError */
+export async function readRestorePoint(target: BackupTarget, { name }: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> {
+  const mark = parseRestorePoint((await readEntireFile(target, name)).toString());
+  const named = parseRestorePointFile(name);
   if (named?.number === mark.number && named.wallMs === Math.trunc(mark.wallMs)) return mark;
-  throw new BadManifest('The mark does not match its file name.');
+  throw new InvalidMetadataError('The mark does not match its file name.');
 }
 
 /**
- * Like {@link readMark}, but throws `DamagedBackup` if the restore point is missing or corrupt.
+ * Like {@link readRestorePoint}, but throws `CorruptBackupError` if the restore point is missing or corrupt.
  *
- * @throws DamagedBackup, TargetFailure
+ * @throws CorruptBackupError, TargetError
  */
-export async function requireMark(target: Target, { name }: Pick<NamedMark, 'name'>): Promise<LogMark> {
+export async function requireRestorePoint(target: BackupTarget, { name }: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> {
   try {
-    return await readMark(target, { name });
+    return await readRestorePoint(target, { name });
   } catch (error) {
-    if (error instanceof BadManifest) throw new DamagedBackup(`${name}: ${error.message}`, { cause: error });
-    if (error instanceof TargetFailure && error.kind === 'missing')
-      throw new DamagedBackup(`The mark ${name} is missing.`, { cause: error });
+    if (error instanceof InvalidMetadataError) throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
+    if (error instanceof TargetError && error.kind === 'missing')
+      throw new CorruptBackupError(`The mark ${name} is missing.`, { cause: error });
     throw error;
   }
 }
 
 /**
- * Returns the contiguous log ranges of a timeline directory. See {@link stretchesIn}. @throws TargetFailure
+ * Returns the contiguous log ranges of a timeline directory. See {@link contiguousLogRanges}. @throws TargetError
  */
-export async function findStretches(target: Target, folder: string): Promise<LogStretch[]> {
-  return stretchesIn(target, folder, await findMarks(target, folder));
+export async function findLogRanges(target: BackupTarget, folder: string): Promise<ContiguousLogRange[]> {
+  return contiguousLogRanges(target, folder, await listRestorePoints(target, folder));
 }
 
 /**
  * Returns the contiguous log ranges, newest first. Each ends at its last readable restore point, so callers
- * that select a recovery point must compare it with `marks`, as `choosePoint` does.
+ * that select a recovery point must compare it with `marks`, as `selectRecoveryPoint` does.
  *
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function stretchesIn(
-  target: Target,
+export async function contiguousLogRanges(
+  target: BackupTarget,
   folder: string,
-  marks: readonly NamedMark[],
-): Promise<LogStretch[]> {
+  marks: readonly RestorePointFile[],
+): Promise<ContiguousLogRange[]> {
   const left = [...marks];
-  const stretches: LogStretch[] = [];
+  const stretches: ContiguousLogRange[] = [];
   while (stretches.length < stretchesMax) {
     const newest = left.at(-1);
     if (newest === undefined) break;
     try {
-      const last = await requireMark(target, newest);
+      const last = await requireRestorePoint(target, newest);
       const begins = left.findIndex(({ number }) => number >= last.first);
       stretches.push({ folder, marks: left.splice(begins), last });
     } catch (error) {
-      if (!(error instanceof DamagedBackup)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
       left.pop();
     }
   }
@@ -104,15 +104,15 @@ export async function stretchesIn(
  * Reads consecutive restore points, newest first.
  *
  * @param marks - Oldest first. A number occurs twice if its write was retried.
- * @throws DamagedBackup if a restore point is corrupt or a number is missing; TargetFailure
+ * @throws CorruptBackupError if a restore point is corrupt or a number is missing; TargetError
  */
-export async function* marksBackwards(
-  marks: readonly NamedMark[],
-  read: (mark: NamedMark) => Promise<LogMark>,
-): AsyncGenerator<ReadMark, void, undefined> {
-  let later: ReadMark | undefined;
-  const readOne = async (mark: NamedMark) => ({ ...mark, content: await read(mark) });
-  for await (const mark of inAdvance([...marks].reverse(), readAtOnce, readOne)) {
+export async function* readRestorePointsBackward(
+  marks: readonly RestorePointFile[],
+  read: (mark: RestorePointFile) => Promise<RestorePoint>,
+): AsyncGenerator<LoadedRestorePoint, void, undefined> {
+  let later: LoadedRestorePoint | undefined;
+  const readOne = async (mark: RestorePointFile) => ({ ...mark, content: await read(mark) });
+  for await (const mark of prefetch([...marks].reverse(), readAtOnce, readOne)) {
     if (later !== undefined && mark.number < later.number - 1 && later.number > later.content.first)
       throw missingBefore(later);
     later = mark;
@@ -120,41 +120,41 @@ export async function* marksBackwards(
   }
 }
 
-function missingBefore({ name }: NamedMark): DamagedBackup {
-  return new DamagedBackup(`The mark that precedes ${name} is missing.`);
+function missingBefore({ name }: RestorePointFile): CorruptBackupError {
+  return new CorruptBackupError(`The mark that precedes ${name} is missing.`);
 }
 
 /**
  * Returns the restore points whose files roll a backup forward to `to`, newest first.
  *
  * @param named - All restore points of the timeline, oldest first.
- * @throws DamagedBackup if one of them is missing, corrupt or from another timeline; TargetFailure
+ * @throws CorruptBackupError if one of them is missing, corrupt or from another timeline; TargetError
  */
-export async function marksAfter(
+export async function restorePointsAfterBackup(
   backup: Manifest,
-  to: Pick<NamedMark, 'name'>,
-  named: readonly NamedMark[],
-  read: (mark: Pick<NamedMark, 'name'>) => Promise<LogMark>,
-): Promise<ReadMark[]> {
+  to: Pick<RestorePointFile, 'name'>,
+  named: readonly RestorePointFile[],
+  read: (mark: Pick<RestorePointFile, 'name'>) => Promise<RestorePoint>,
+): Promise<LoadedRestorePoint[]> {
   const last = await read(to);
-  const problem = backupFormatProblem(to.name, last);
-  if (problem !== null) throw new DamagedBackup(problem);
-  if (!reachesMark(backup, last))
-    throw new DamagedBackup(`The log does not lead from backup ${backup.id} to ${to.name}.`);
+  const problem = checkBackupFormat(to.name, last);
+  if (problem !== null) throw new CorruptBackupError(problem);
+  if (!coversRestorePoint(backup, last))
+    throw new CorruptBackupError(`The log does not lead from backup ${backup.id} to ${to.name}.`);
   const own = named.slice(0, named.findIndex(({ name }) => name === to.name) + 1);
-  const marks: ReadMark[] = [];
-  for await (const mark of marksBackwards(
+  const marks: LoadedRestorePoint[] = [];
+  for await (const mark of readRestorePointsBackward(
     own.filter(({ number }) => number >= last.first),
     read,
   )) {
-    if (!isOfTimeline(mark.content, backup))
-      throw new DamagedBackup(`The mark ${mark.name} belongs to another cluster or timeline.`);
+    if (!belongsToTimeline(mark.content, backup))
+      throw new CorruptBackupError(`The mark ${mark.name} belongs to another cluster or timeline.`);
     marks.push(mark);
     // This restore point is still needed: its files may extend beyond its positions.
-    if (isWithinBackup(mark.content, backup)) return marks;
+    if (isCoveredByBackup(mark.content, backup)) return marks;
   }
   const oldest = marks.at(-1);
-  if (oldest === undefined) throw new DamagedBackup(`The mark ${to.name} is missing.`);
+  if (oldest === undefined) throw new CorruptBackupError(`The mark ${to.name} is missing.`);
   if (oldest.number > last.first) throw missingBefore(oldest);
   return marks;
 }

@@ -4,13 +4,13 @@
  * row, a later put or a deletion.
  */
 import Database from 'better-sqlite3';
-import type { MarkedPosition } from '../../core/backup/mark.js';
-import { placeBehindAll } from '../../core/protocol/key-range.js';
+import type { CutPosition } from '../../core/backup/mark.js';
+import { keyspaceEnd } from '../../core/protocol/key-range.js';
 import type { KeyRange } from '../../core/protocol/key-range.js';
-import type { StoredReply, StoredRow } from '../../platform/row-checksum.js';
-import { replyChecksum, rowChecksum } from '../../platform/row-checksum.js';
-import { DamagedBackup } from './downloaded-files.js';
-import { isSound, JoinedRows } from '../format/bulk-row-reader.js';
+import type { StoredIdempotencyRecord, StoredRow } from '../../platform/row-checksum.js';
+import { idempotencyRecordChecksum, rowChecksum } from '../../platform/row-checksum.js';
+import { CorruptBackupError } from './downloaded-files.js';
+import { hasValidChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
 
 type ChangeColumns = [
   key: Uint8Array,
@@ -50,10 +50,10 @@ export class RestoredPartition {
    * @param parts - The partition's row files, in order.
    * @param tails - The tail files of all workers that archived the partition.
    * @param closed - Called by `close` to release the row files.
-   * @throws DamagedBackup if entries between the rows and the cut are missing.
+   * @throws CorruptBackupError if entries between the rows and the cut are missing.
    */
   constructor(
-    { partition, epoch, seq }: MarkedPosition,
+    { partition, epoch, seq }: CutPosition,
     private readonly parts: readonly Database.Database[],
     private readonly tails: readonly Database.Database[],
     private readonly closed: () => void,
@@ -64,7 +64,7 @@ export class RestoredPartition {
     const positions = parts.map((part) => this.about(part));
     const [first] = positions;
     if (first === undefined || positions.some((position) => position.seq > seq))
-      throw new DamagedBackup(`The rows of partition ${partition} are missing, or newer than the backup.`);
+      throw new CorruptBackupError(`The rows of partition ${partition} are missing, or newer than the backup.`);
     this.baseSeq = first.seq;
     this.proveWhole();
     // An unnamed SQLite database spills to disk when it grows, and is deleted when it is closed.
@@ -82,7 +82,7 @@ export class RestoredPartition {
       .raw()
       .get();
     if (found?.[0] !== this.partition)
-      throw new DamagedBackup(`A file of partition ${this.partition} holds another partition.`);
+      throw new CorruptBackupError(`A file of partition ${this.partition} holds another partition.`);
     return { seq: found[1], logTime: found[2] };
   }
 
@@ -97,7 +97,7 @@ export class RestoredPartition {
     for (const [after, last] of ranges) if (after <= through) through = Math.max(through, last);
     if (through < this.seq) {
       const missing = `${through + 1} to ${this.seq}`;
-      throw new DamagedBackup(`Of partition ${this.partition} the positions ${missing} are missing.`);
+      throw new CorruptBackupError(`Of partition ${this.partition} the positions ${missing} are missing.`);
     }
   }
 
@@ -135,20 +135,20 @@ export class RestoredPartition {
   }
 
   /**
-   * Yields each key in the range once: by default all keys, including internal ones. @throws DamagedBackup
+   * Yields each key in the range once: by default all keys, including internal ones. @throws CorruptBackupError
    */
   *rows({ start, end }: KeyRange = allNames): Iterable<StoredRow> {
     const { partition } = this;
-    const range = [start, end ?? placeBehindAll] as const;
+    const range = [start, end ?? keyspaceEnd] as const;
     const isChanged = this.newest.prepare<[Uint8Array]>('SELECT 1 FROM newest WHERE key = ?');
     const hasChanges = this.newest.prepare('SELECT 1 FROM newest LIMIT 1').get() !== undefined;
     for (const part of this.parts) {
-      for (const found of new JoinedRows(part).range({ start, end })) {
+      for (const found of new BulkRowReader(part).range({ start, end })) {
         const { epoch, seq, contentType, checksum, keyBytes, content } = found;
         const key = content.subarray(0, keyBytes);
         if (hasChanges && isChanged.get(key) !== undefined) continue;
-        if (!isSound(partition, found))
-          throw new DamagedBackup(`A row of partition ${partition} does not match its checksum.`);
+        if (!hasValidChecksum(partition, found))
+          throw new CorruptBackupError(`A row of partition ${partition} does not match its checksum.`);
         yield { key, epoch, seq, contentType, value: content.subarray(keyBytes), checksum };
       }
     }
@@ -165,7 +165,7 @@ export class RestoredPartition {
   }
 
   /** Yields the idempotency records, including expired ones, which the table evicts later. */
-  *replies(): Iterable<StoredReply> {
+  *replies(): Iterable<StoredIdempotencyRecord> {
     const [first] = this.parts;
     const before = first?.prepare<[], ReplyColumns>(`SELECT ${replyColumns} FROM replies ORDER BY seq`).raw();
     let lastSeq = 0;
@@ -189,11 +189,11 @@ export class RestoredPartition {
     }
   }
 
-  private replyOf(columns: ReplyColumns): StoredReply {
+  private replyOf(columns: ReplyColumns): StoredIdempotencyRecord {
     const [seq, epoch, idempotencyKey, kind, created, digest, logTime, result] = columns;
     const plain = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
     const reply = result === null ? plain : { ...plain, result: Buffer.from(result).toString('latin1') };
-    return { ...reply, checksum: replyChecksum(this.partition, reply) };
+    return { ...reply, checksum: idempotencyRecordChecksum(this.partition, reply) };
   }
 
   close(): void {

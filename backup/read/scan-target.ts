@@ -1,16 +1,16 @@
 /** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
-import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import * as names from '../../core/backup/names.js';
-import { lifeOf } from '../../core/backup/restorable.js';
-import type { NamedMark } from '../../core/backup/restorable.js';
+import { parentTimelineDirectory } from '../../core/backup/restorable.js';
+import type { RestorePointFile } from '../../core/backup/restorable.js';
 import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
 import { readPointer } from '../format/latest-pointer.js';
-import { inMarkOrder, namedMark } from './restore-points.js';
-import { readWhole, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { sortRestorePoints, parseRestorePointFile } from './restore-points.js';
+import { readEntireFile, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 export interface ScannedTarget extends TargetContents {
   backups: StoredBackup[];
@@ -25,21 +25,21 @@ type Listing = Map<string, Set<string>>;
  * Lists the target and reads all manifests and pointers.
  *
  * @param prefix - Limits the scan to names with this prefix.
- * @throws {@link TargetFailure} if the target cannot be read.
+ * @throws {@link TargetError} if the target cannot be read.
  */
-export async function scanTarget(target: Target, prefix = ''): Promise<ScannedTarget> {
+export async function scanTarget(target: BackupTarget, prefix = ''): Promise<ScannedTarget> {
   const listing: Listing = new Map();
   for await (const { name } of target.list(prefix)) addFile(listing, name);
   const warnings: string[] = [];
   const pointedTo = await followPointers(target, listing, warnings);
   const backups: StoredBackup[] = [];
   const unreadable: UnreadableBackup[] = [];
-  const marks = new Map<string, NamedMark[]>();
+  const marks = new Map<string, RestorePointFile[]>();
   for (const [folder, files] of listing) {
-    const found = [...files].flatMap((name) => namedMark(`${folder}/${name}`) ?? []);
-    const isLog = found.length > 0 && folder === `${names.logFolder(lifeOf(folder))}/marks`;
-    const isBackup = files.has(names.manifestName) && looksLikeBackup(folder, files);
-    if (!isBackup && !files.has(names.expiredName) && [...files].some(names.isDataFileName))
+    const found = [...files].flatMap((name) => parseRestorePointFile(`${folder}/${name}`) ?? []);
+    const isLog = found.length > 0 && folder === `${names.logArchiveDirectory(parentTimelineDirectory(folder))}/marks`;
+    const isBackup = files.has(names.manifestFileName) && looksLikeBackup(folder, files);
+    if (!isBackup && !files.has(names.expiredManifestFileName) && [...files].some(names.isDataFileName))
       warnings.push(
         `skipped ${folder}: it has no manifest, so the backup is running, was interrupted or is damaged`,
       );
@@ -47,7 +47,7 @@ export async function scanTarget(target: Target, prefix = ''): Promise<ScannedTa
     if (folder !== '.' && !names.isSafePath(folder)) {
       warnings.push(`skipped ${folder}: directory names may contain only letters, digits, "_", "." and "-"`);
     } else if (isLog) {
-      marks.set(lifeOf(folder), inMarkOrder(found));
+      marks.set(parentTimelineDirectory(folder), sortRestorePoints(found));
     } else {
       const backup = await readBackup(target, folder, files, pointedTo.has(folder));
       if (backup !== null && 'manifest' in backup) backups.push(backup);
@@ -64,20 +64,20 @@ function addFile(listing: Listing, name: string): void {
 }
 
 /** Adds the files that pointers reference to the listing, and returns their directories. */
-async function followPointers(target: Target, listing: Listing, warnings: string[]): Promise<Set<string>> {
+async function followPointers(target: BackupTarget, listing: Listing, warnings: string[]): Promise<Set<string>> {
   const folders = new Set<string>();
   for (const [timeline, files] of [...listing]) {
     for (const kind of ['backup', 'mark'] as const) {
-      const pointer = names.pathIn(timeline, names.pointerNames[kind]);
-      if (!files.has(names.pointerNames[kind]) || !names.isSafePath(pointer)) continue;
+      const pointer = names.joinTargetPath(timeline, names.pointerFileNames[kind]);
+      if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
       const name = await readPointer(target, pointer);
       if (name === null) {
         warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind} cannot be detected`);
         continue;
       }
-      const folder = names.pathIn(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
+      const folder = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
       if (isOutdated(listing, kind, folder, name)) continue;
-      const file = kind === 'backup' ? names.manifestName : name;
+      const file = kind === 'backup' ? names.manifestFileName : name;
       // A running cluster may have written several files since the directory was listed.
       if (listing.get(folder)?.has(file) !== true)
         for await (const found of target.list(`${folder}/`)) addFile(listing, found.name);
@@ -92,9 +92,9 @@ async function followPointers(target: Target, listing: Listing, warnings: string
 function isOutdated(listing: Listing, kind: 'backup' | 'mark', folder: string, name: string): boolean {
   if (kind === 'mark')
     return [...(listing.get(folder) ?? [])].some((other) => other > name && other.endsWith('.json'));
-  if (listing.get(folder)?.has(names.expiredName) === true) return true;
+  if (listing.get(folder)?.has(names.expiredManifestFileName) === true) return true;
   return [...listing].some(
-    ([other, files]) => dirname(other) === dirname(folder) && other > folder && files.has(names.manifestName),
+    ([other, files]) => dirname(other) === dirname(folder) && other > folder && files.has(names.manifestFileName),
   );
 }
 
@@ -110,24 +110,24 @@ function isCertainlyBackup(folder: string, files: ReadonlySet<string>): boolean 
 
 /** Returns null if retention deleted the backup after it was listed. */
 async function readBackup(
-  target: Target,
+  target: BackupTarget,
   folder: string,
   files: ReadonlySet<string>,
   isPointedTo: boolean,
 ): Promise<StoredBackup | UnreadableBackup | null> {
-  const file = names.pathIn(folder, names.manifestName);
+  const file = names.joinTargetPath(folder, names.manifestFileName);
   const unreadable = (reason: string) => ({
     folder,
     begunAtMs: timeOfId(basename(folder)),
     reason: `${file}: ${reason}`,
   });
   try {
-    const manifest = parseManifest((await readWhole(target, file)).toString());
+    const manifest = parseManifest((await readEntireFile(target, file)).toString());
     if (!isMisplaced(folder, files, manifest)) return { folder, manifest };
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
-    if (error instanceof BadManifest) return unreadable(error.message);
-    if (!(error instanceof TargetFailure) || error.kind !== 'missing') throw error;
+    if (error instanceof InvalidMetadataError) return unreadable(error.message);
+    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
     return isPointedTo ? unreadable('The manifest of the newest backup is missing.') : null;
   }
 }
@@ -136,7 +136,7 @@ async function readBackup(
 function isMisplaced(folder: string, files: ReadonlySet<string>, manifest: Manifest): boolean {
   const isOriginal =
     basename(folder) === manifest.id &&
-    `/${folder}`.includes(`/${names.storeFolder(manifest.clusterId, manifest.life, '')}`);
+    `/${folder}`.includes(`/${names.timelineDirectory(manifest.clusterId, manifest.life, '')}`);
   return !isOriginal && manifest.files.length > 0 && !manifest.files.some(({ name }) => files.has(name));
 }
 

@@ -1,13 +1,13 @@
 /** Reads the state of the log archive for retention, and deletes the files that are no longer needed. */
-import { reachesMark } from '../../core/backup/log-mark.js';
+import { coversRestorePoint } from '../../core/backup/log-mark.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { logFolder } from '../../core/backup/names.js';
-import { logNeededFromMs, planLogDeletion } from '../../core/backup/retention.js';
-import type { ArchivedRanges, KeptBackup } from '../../core/backup/retention.js';
-import { findStretches } from '../read/restore-points.js';
-import type { StoredFile, Target } from '../targets/target.js';
+import { logArchiveDirectory } from '../../core/backup/names.js';
+import { logRetentionCutoffMs, planLogDeletion } from '../../core/backup/retention.js';
+import type { ArchivedRanges, RetentionCandidate } from '../../core/backup/retention.js';
+import { findLogRanges } from '../read/restore-points.js';
+import type { StoredFile, BackupTarget } from '../targets/target.js';
 
-export interface ListedLog extends ArchivedRanges {
+export interface LogArchiveListing extends ArchivedRanges {
   files: StoredFile[];
 }
 
@@ -16,22 +16,22 @@ export interface ListedLog extends ArchivedRanges {
  *
  * @param folder - The directory of one cluster incarnation.
  * @param backups - The backups in that directory.
- * @throws TargetFailure
+ * @throws TargetError
  */
 export async function listLog(
-  target: Target,
+  target: BackupTarget,
   folder: string,
   backups: readonly Manifest[],
   wallMs: number,
-): Promise<ListedLog> {
+): Promise<LogArchiveListing> {
   const files: StoredFile[] = [];
   let newestMs = 0;
-  for await (const file of target.list(`${logFolder(folder)}/`)) {
+  for await (const file of target.list(`${logArchiveDirectory(folder)}/`)) {
     files.push(file);
     newestMs = Math.max(newestMs, file.changedAtMs);
   }
-  const ranges = (await findStretches(target, folder)).map(({ last }) => {
-    const bases = backups.filter((backup) => reachesMark(backup, last));
+  const ranges = (await findLogRanges(target, folder)).map(({ last }) => {
+    const bases = backups.filter((backup) => coversRestorePoint(backup, last));
     return { toMs: last.wallMs, baseIds: new Set(bases.map(({ id }) => id)) };
   });
   return { files, ranges, endMs: files.length === 0 ? wallMs : Math.min(wallMs, newestMs) };
@@ -41,14 +41,14 @@ export async function listLog(
  * Deletes the files that no restore point of the last `logMs` milliseconds needs.
  *
  * @param backups - The backups that are retained.
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function tidyLog(
-  target: Target,
-  log: ListedLog,
-  backups: readonly KeptBackup[],
+export async function pruneLogArchive(
+  target: BackupTarget,
+  log: LogArchiveListing,
+  backups: readonly RetentionCandidate[],
   logMs: number,
 ): Promise<void> {
-  for (const name of planLogDeletion(log.files, logNeededFromMs(backups, logMs, log)))
+  for (const name of planLogDeletion(log.files, logRetentionCutoffMs(backups, logMs, log)))
     await target.delete(name);
 }

@@ -7,10 +7,10 @@ import type { Stats } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { isSafePath, mayContainBackups, pathIn } from '../../core/backup/names.js';
+import { isSafePath, mayContainBackups, joinTargetPath } from '../../core/backup/names.js';
 import { randomId } from '../../platform/random.js';
-import { TargetFailure } from './target.js';
-import type { StoredFile, Target } from './target.js';
+import { TargetError } from './target.js';
+import type { StoredFile, BackupTarget } from './target.js';
 
 /** Name suffix of files that are still being written. */
 const unfinishedMark = '.unfinished-';
@@ -29,7 +29,7 @@ const lasting = new Set([
   'EINVAL',
 ]);
 
-export class FolderTarget implements Target {
+export class DirectoryTarget implements BackupTarget {
   readonly description: string;
   private readonly folder: string;
 
@@ -94,7 +94,7 @@ export class FolderTarget implements Target {
       try {
         const entries = await readdir(path.join(this.folder, folder), { withFileTypes: true });
         for (const entry of entries) {
-          const name = pathIn(folder, entry.name);
+          const name = joinTargetPath(folder, entry.name);
           if (!name.startsWith(prefix)) continue;
           if (entry.isDirectory()) pending.push(name);
           const found = entry.isFile() ? await statIfPresent(path.join(this.folder, name)) : null;
@@ -123,7 +123,7 @@ export class FolderTarget implements Target {
   }
 
   private fileOf(name: string): string {
-    if (!isSafePath(name)) throw new TargetFailure('refused', `'${name}' cannot be the name of a file`);
+    if (!isSafePath(name)) throw new TargetError('refused', `'${name}' cannot be the name of a file`);
     return path.join(this.folder, ...name.split('/'));
   }
 }
@@ -136,9 +136,9 @@ function statIfPresent(file: string): Promise<Stats | null> {
   });
 }
 
-function failureOf(error: unknown, what: string): TargetFailure {
-  if (error instanceof TargetFailure) return error;
+function failureOf(error: unknown, what: string): TargetError {
+  if (error instanceof TargetError) return error;
   const { code = '', message } = error as NodeJS.ErrnoException;
   const kind = code === 'ENOENT' ? 'missing' : lasting.has(code) ? 'refused' : 'unreachable';
-  return new TargetFailure(kind, `${what}: ${message}`, { cause: error });
+  return new TargetError(kind, `${what}: ${message}`, { cause: error });
 }

@@ -2,16 +2,16 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { identitiesIn, isRecipient } from '../../platform/age.js';
-import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetFailure } from './target.js';
-import type { BackupKeys, StoredFile, Target } from './target.js';
+import { parseAgeIdentities, isRecipient } from '../../platform/age.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { TargetError } from './target.js';
+import type { BackupKeys, StoredFile, BackupTarget } from './target.js';
 
-export class KeyedTarget implements Target {
+export class EncryptedTarget implements BackupTarget {
   readonly description: string;
 
   constructor(
-    private readonly target: Target,
+    private readonly target: BackupTarget,
     readonly keys: BackupKeys,
   ) {
     this.description = target.description;
@@ -37,19 +37,19 @@ export class KeyedTarget implements Target {
 /**
  * Validates the public keys in `recipients`, and loads the private keys that the environment specifies.
  *
- * @throws TargetFailure if a public key is invalid or a private key cannot be read.
+ * @throws TargetError if a public key is invalid or a private key cannot be read.
  */
-export function keysFor(
+export function loadBackupKeys(
   recipients: readonly string[],
   environment: NodeJS.ProcessEnv = process.env,
 ): BackupKeys {
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
   const wrong = recipients.find((text) => !isRecipient(text));
   if (wrong !== undefined)
-    throw new TargetFailure('refused', `${wrong} is no public key of age, such as age1…`);
+    throw new TargetError('refused', `${wrong} is no public key of age, such as age1…`);
   return {
     recipients,
-    identities: readIdentities(environment[identityVariable] ?? ''),
+    identities: readIdentities(environment[decryptionKeyVariable] ?? ''),
   };
 }
 
@@ -57,13 +57,13 @@ export function keysFor(
 function readIdentities(source: string): string[] {
   if (source === '') return [];
   try {
-    if (/^AGE-SECRET-KEY-/i.test(source)) return identitiesIn(source);
-    if (!statSync(source).isDirectory()) return identitiesIn(readFileSync(source, 'utf8'));
+    if (/^AGE-SECRET-KEY-/i.test(source)) return parseAgeIdentities(source);
+    if (!statSync(source).isDirectory()) return parseAgeIdentities(readFileSync(source, 'utf8'));
     // Skip the dot files that Kubernetes adds to a mounted Secret.
     const names = readdirSync(source).filter((name) => !name.startsWith('.'));
-    return names.flatMap((name) => identitiesIn(readFileSync(path.join(source, name), 'utf8')));
+    return names.flatMap((name) => parseAgeIdentities(readFileSync(path.join(source, name), 'utf8')));
   } catch (error) {
-    const reason = `the private key of the backups cannot be read (${identityVariable})`;
-    throw new TargetFailure('refused', `${reason}: ${(error as Error).message}`, { cause: error });
+    const reason = `the private key of the backups cannot be read (${decryptionKeyVariable})`;
+    throw new TargetError('refused', `${reason}: ${(error as Error).message}`, { cause: error });
   }
 }

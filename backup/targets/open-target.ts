@@ -1,10 +1,10 @@
 /** Creates a backup target from its specification. The large S3 client is loaded only when needed. */
-import { parseTarget, targetSpecOf } from '../../core/backup/target-spec.js';
+import { parseTarget, validateTargetSpec } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import { ClaimTarget, inheritedClusterKeys } from './pvc-target.js';
-import { FolderTarget } from './directory-target.js';
-import { KeyedTarget, keysFor } from './encrypted-target.js';
-import type { Target } from './target.js';
+import { PvcTarget, inheritedClusterKeys } from './pvc-target.js';
+import { DirectoryTarget } from './directory-target.js';
+import { EncryptedTarget, loadBackupKeys } from './encrypted-target.js';
+import type { BackupTarget } from './target.js';
 
 /** The location of a backup target is malformed. */
 export class InvalidTarget extends Error {
@@ -16,7 +16,7 @@ export class InvalidTarget extends Error {
  *
  * @throws {@link InvalidTarget} if the location is malformed.
  */
-export async function openTargetAt(location: string): Promise<Target> {
+export async function openTargetAt(location: string): Promise<BackupTarget> {
   const spec = parseTarget(location);
   if (spec !== null) return openTarget(spec);
   throw new InvalidTarget(`'${location}' is neither a directory nor an address such as s3://BUCKET/PREFIX`);
@@ -27,21 +27,21 @@ export async function openTargetAt(location: string): Promise<Target> {
  *
  * @throws {@link InvalidTarget} if the specification is malformed.
  */
-export async function openSerializedTarget(json: string): Promise<Target> {
-  const spec = targetSpecOf(JSON.parse(json));
+export async function openSerializedTarget(json: string): Promise<BackupTarget> {
+  const spec = validateTargetSpec(JSON.parse(json));
   if (spec !== null) return openTarget(spec);
   throw new InvalidTarget('the target is malformed');
 }
 
-/** Opens the target, together with its encryption keys. @throws TargetFailure if a key is invalid. */
-export async function openTarget(spec: TargetSpec): Promise<Target> {
-  const keys = keysFor(spec.recipients ?? []);
-  return new KeyedTarget(await openPlace(spec), keys);
+/** Opens the target, together with its encryption keys. @throws TargetError if a key is invalid. */
+export async function openTarget(spec: TargetSpec): Promise<BackupTarget> {
+  const keys = loadBackupKeys(spec.recipients ?? []);
+  return new EncryptedTarget(await openPlace(spec), keys);
 }
 
-async function openPlace(spec: TargetSpec): Promise<Target> {
-  if ('folder' in spec) return new FolderTarget(spec.folder);
-  if ('claim' in spec) return new ClaimTarget(spec.claim, inheritedClusterKeys());
+async function openPlace(spec: TargetSpec): Promise<BackupTarget> {
+  if ('folder' in spec) return new DirectoryTarget(spec.folder);
+  if ('claim' in spec) return new PvcTarget(spec.claim, inheritedClusterKeys());
   const { S3Target } = await import('./s3-target.js');
   return new S3Target(spec.s3);
 }

@@ -13,9 +13,9 @@ import type { Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
 import { accept } from '../../platform/stream/carrier.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
-import type { FolderTarget } from './directory-target.js';
-import { TargetFailure } from './target.js';
-import type { FailureKind, StoredFile } from './target.js';
+import type { DirectoryTarget } from './directory-target.js';
+import { TargetError } from './target.js';
+import type { TargetErrorKind, StoredFile } from './target.js';
 
 const handshakeMs = 10_000;
 /** Maximum upload size. A backup file has at most 64 MiB, plus encryption overhead. */
@@ -23,15 +23,15 @@ const bytesMax = 128 * 1024 * 1024;
 /** Request timeout. A slow disk can delay uploads beyond the Node.js default of five minutes. */
 const requestMs = 3_600_000;
 
-const statusOf: Record<FailureKind, number> = { missing: 404, refused: 403, unreachable: 503 };
+const statusOf: Record<TargetErrorKind, number> = { missing: 404, refused: 403, unreachable: 503 };
 
 /** Maps an HTTP error status from this server to the kind of target failure. */
-export function kindOfStatus(status: number): FailureKind {
+export function failureKindForStatus(status: number): TargetErrorKind {
   if (status === statusOf.missing) return 'missing';
   return status >= 500 ? 'unreachable' : 'refused';
 }
 
-export function createClaimServer(folder: FolderTarget, keys: ClusterKeys): Server {
+export function createPvcServer(folder: DirectoryTarget, keys: ClusterKeys): Server {
   const options = { requestTimeout: requestMs };
   const server = createServer(options, (request, response) => void serve(folder, request, response));
   return createNetServer((socket) => {
@@ -41,7 +41,7 @@ export function createClaimServer(folder: FolderTarget, keys: ClusterKeys): Serv
 }
 
 async function serve(
-  folder: FolderTarget,
+  folder: DirectoryTarget,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -52,13 +52,13 @@ async function serve(
     if (response.headersSent) return void response.destroy();
     // Drain the request first, or a client that is still uploading would see a reset instead of the error.
     await finished(request.resume()).catch(() => undefined);
-    const kind = error instanceof TargetFailure ? error.kind : 'unreachable';
+    const kind = error instanceof TargetError ? error.kind : 'unreachable';
     response.writeHead(statusOf[kind]).end((error as Error).message);
   }
 }
 
 async function answer(
-  folder: FolderTarget,
+  folder: DirectoryTarget,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -76,7 +76,7 @@ async function answer(
       response.end(JSON.stringify(await listOf(folder, searchParams.get('prefix') ?? '')));
       return;
     default:
-      throw new TargetFailure('refused', 'it takes PUT, GET and DELETE');
+      throw new TargetError('refused', 'it takes PUT, GET and DELETE');
   }
   response.writeHead(204).end();
 }
@@ -90,12 +90,12 @@ async function* partsOf(request: IncomingMessage): AsyncGenerator<Buffer> {
   const parts = request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
   for await (const part of parts) {
     length += part.length;
-    if (length > bytesMax) throw new TargetFailure('refused', 'the file is too large');
+    if (length > bytesMax) throw new TargetError('refused', 'the file is too large');
     yield part;
   }
 }
 
-async function listOf(folder: FolderTarget, prefix: string): Promise<StoredFile[]> {
+async function listOf(folder: DirectoryTarget, prefix: string): Promise<StoredFile[]> {
   const files: StoredFile[] = [];
   for await (const file of folder.list(prefix)) files.push(file);
   return files;

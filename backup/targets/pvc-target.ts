@@ -9,13 +9,13 @@ import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isSafePath } from '../../core/backup/names.js';
 import { describeTarget } from '../../core/backup/target-spec.js';
-import type { ClaimPlace } from '../../core/backup/target-spec.js';
+import type { PvcLocation } from '../../core/backup/target-spec.js';
 import { dial } from '../../platform/stream/carrier.js';
 import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { KeyFile } from '../../platform/stream/key-file.js';
-import { kindOfStatus } from './pvc-server.js';
-import { TargetFailure } from './target.js';
-import type { StoredFile, Target } from './target.js';
+import { failureKindForStatus } from './pvc-server.js';
+import { TargetError } from './target.js';
+import type { StoredFile, BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */
 const silenceMs = 30_000;
@@ -26,20 +26,20 @@ const firstPauseMs = 500;
 /**
  * Reads the cluster key from the file that the parent worker specifies in the environment.
  *
- * @throws {@link TargetFailure} if no key file is set.
+ * @throws {@link TargetError} if no key file is set.
  */
 export function inheritedClusterKeys(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
   const file = environment.KVORUM_CLUSTER_KEY_FILE ?? '';
   if (file !== '') return new KeyFile(file);
-  throw new TargetFailure('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');
+  throw new TargetError('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');
 }
 
-export class ClaimTarget implements Target {
+export class PvcTarget implements BackupTarget {
   readonly description: string;
   private readonly folder: string;
 
   constructor(
-    private readonly place: ClaimPlace,
+    private readonly place: PvcLocation,
     private readonly clusterKeys: ClusterKeys,
   ) {
     this.description = describeTarget({ claim: place });
@@ -73,11 +73,11 @@ export class ClaimTarget implements Target {
    */
   private pathOf(name: string): string {
     const whole = this.folder + name;
-    if (!isSafePath(whole)) throw new TargetFailure('refused', `'${whole}' cannot be the name of a file`);
+    if (!isSafePath(whole)) throw new TargetError('refused', `'${whole}' cannot be the name of a file`);
     return `/${whole}`;
   }
 
-  /** Yields the response body, and converts an interrupted read into a `TargetFailure`. */
+  /** Yields the response body, and converts an interrupted read into a `TargetError`. */
   private async *partsOf(answer: IncomingMessage): AsyncGenerator<Buffer> {
     try {
       for await (const part of answer) yield part as Buffer;
@@ -86,9 +86,9 @@ export class ClaimTarget implements Target {
     }
   }
 
-  private unreachable(error: unknown): TargetFailure {
+  private unreachable(error: unknown): TargetError {
     const reason = `${this.description} cannot be reached: ${(error as Error).message}`;
-    return new TargetFailure('unreachable', reason, { cause: error });
+    return new TargetError('unreachable', reason, { cause: error });
   }
 
   private async ask(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
@@ -96,7 +96,7 @@ export class ClaimTarget implements Target {
       try {
         return await this.askOnce(method, pathname, content);
       } catch (error) {
-        const failure = error instanceof TargetFailure ? error : this.unreachable(error);
+        const failure = error instanceof TargetError ? error : this.unreachable(error);
         if (failure.kind !== 'unreachable' || tries >= triesMax) throw failure;
         await pause(firstPauseMs * 2 ** (tries - 1));
       }
@@ -117,7 +117,7 @@ export class ClaimTarget implements Target {
       const { statusCode = 0 } = answer;
       if (statusCode < 300) return answer;
       const reason = await readAll(answer);
-      throw new TargetFailure(kindOfStatus(statusCode), `${this.description}: ${reason}`);
+      throw new TargetError(failureKindForStatus(statusCode), `${this.description}: ${reason}`);
     }
     throw this.unreachable(cause);
   }

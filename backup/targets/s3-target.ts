@@ -14,10 +14,10 @@ import {
 } from '@aws-sdk/client-s3';
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { describeTarget } from '../../core/backup/target-spec.js';
-import type { S3Place } from '../../core/backup/target-spec.js';
+import type { S3Location } from '../../core/backup/target-spec.js';
 import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetFailure } from './target.js';
-import type { FailureKind, StoredFile, Target } from './target.js';
+import { TargetError } from './target.js';
+import type { TargetErrorKind, StoredFile, BackupTarget } from './target.js';
 
 const connectMs = 5_000;
 /** Socket idle timeout. */
@@ -31,13 +31,13 @@ const lasting = new Set([
   ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],
 ]);
 
-export class S3Target implements Target {
+export class S3Target implements BackupTarget {
   readonly description: string;
   private client: S3Client;
   private readonly bucket: string;
   private readonly prefix: string;
 
-  constructor(private readonly place: S3Place) {
+  constructor(private readonly place: S3Location) {
     // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
     const { bucket, prefix } = place;
@@ -75,7 +75,7 @@ export class S3Target implements Target {
     );
     const { Body: body } = found;
     if (body === undefined)
-      throw new TargetFailure('unreachable', `${this.description}: ${name} has no content`);
+      throw new TargetError('unreachable', `${this.description}: ${name} has no content`);
     const parts = readParts(body as Readable, `${this.description}: reading ${name}`);
     return Readable.from(parts, { objectMode: false });
   }
@@ -117,7 +117,7 @@ export class S3Target implements Target {
   }
 }
 
-/** Yields the response body, and converts an interrupted read into a `TargetFailure`. */
+/** Yields the response body, and converts an interrupted read into a `TargetError`. */
 async function* readParts(body: Readable, what: string): AsyncIterable<Buffer> {
   try {
     for await (const part of body) yield part as Buffer;
@@ -126,13 +126,13 @@ async function* readParts(body: Readable, what: string): AsyncIterable<Buffer> {
   }
 }
 
-function failureOf(error: unknown, what: string): TargetFailure {
+function failureOf(error: unknown, what: string): TargetError {
   const { name, message } = error as Error;
   const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
   const isMissing = name === 'NoSuchKey' || (status === 404 && name !== 'NoSuchBucket');
   const isLasting = lasting.has(name) || status === 401 || status === 403;
-  const kind: FailureKind = isMissing ? 'missing' : isLasting ? 'refused' : 'unreachable';
-  return new TargetFailure(kind, `${what}: ${message === '' ? name : message}`, { cause: error });
+  const kind: TargetErrorKind = isMissing ? 'missing' : isLasting ? 'refused' : 'unreachable';
+  return new TargetError(kind, `${what}: ${message === '' ? name : message}`, { cause: error });
 }
 
 /**

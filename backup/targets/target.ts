@@ -20,7 +20,7 @@ export interface BackupKeys {
   identities: readonly string[];
 }
 
-export interface Target {
+export interface BackupTarget {
   /** Human-readable location of the target. */
   readonly description: string;
   /** Encryption keys for `data-files.ts`. If absent, nothing is encrypted. */
@@ -37,13 +37,13 @@ export interface Target {
 /**
  * `missing`: no such file. `refused`: an administrator must intervene. `unreachable`: a retry may succeed.
  */
-export type FailureKind = 'missing' | 'refused' | 'unreachable';
+export type TargetErrorKind = 'missing' | 'refused' | 'unreachable';
 
-export class TargetFailure extends Error {
-  override readonly name = 'TargetFailure';
+export class TargetError extends Error {
+  override readonly name = 'TargetError';
 
   constructor(
-    readonly kind: FailureKind,
+    readonly kind: TargetErrorKind,
     message: string,
     options: ErrorOptions = {},
   ) {
@@ -51,18 +51,18 @@ export class TargetFailure extends Error {
   }
 }
 
-export async function readWhole(target: Target, name: string): Promise<Buffer> {
+export async function readEntireFile(target: BackupTarget, name: string): Promise<Buffer> {
   const parts: Buffer[] = [];
   for await (const part of await target.get(name)) parts.push(part as Buffer);
   return Buffer.concat(parts);
 }
 
-export function sha256Of(content: Uint8Array): string {
+export function sha256Hex(content: Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
 
 /** Returns the SHA-256 hash of a stored file, streaming its content. */
-export async function storedSha256(target: Target, name: string): Promise<string> {
+export async function storedSha256(target: BackupTarget, name: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const part of await target.get(name)) hash.update(part as Buffer);
   return hash.digest('hex');
@@ -77,15 +77,15 @@ const firstPauseMs = 500;
  *
  * @returns The SHA-256 hash, in hexadecimal.
  */
-export async function putChecked(target: Target, name: string, content: Uint8Array): Promise<string> {
-  const sha256 = sha256Of(content);
+export async function putAndVerify(target: BackupTarget, name: string, content: Uint8Array): Promise<string> {
+  const sha256 = sha256Hex(content);
   for (let tries = 1; ; tries += 1) {
     try {
       await target.put(name, content);
       if ((await storedSha256(target, name)) === sha256) return sha256;
-      throw new TargetFailure('unreachable', `${target.description} gives ${name} back with other content`);
+      throw new TargetError('unreachable', `${target.description} gives ${name} back with other content`);
     } catch (error) {
-      const mayPass = error instanceof TargetFailure && error.kind !== 'refused';
+      const mayPass = error instanceof TargetError && error.kind !== 'refused';
       if (!mayPass || tries >= triesMax) throw error;
       await pause(firstPauseMs * 2 ** (tries - 1));
     }

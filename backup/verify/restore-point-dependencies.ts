@@ -1,24 +1,24 @@
 /** Checks that the files on which a new restore point depends still exist in the target. */
-import type { LogReportOf } from '../../core/backup/log-message.js';
-import { BadManifest, parseManifest } from '../../core/backup/manifest.js';
-import { backupFolder, logFolder, logMarkPrefix, manifestName } from '../../core/backup/names.js';
+import type { LogArchiveReportOf } from '../../core/backup/log-message.js';
+import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
+import { backupDirectory, logArchiveDirectory, restorePointFilePrefix, manifestFileName } from '../../core/backup/names.js';
 import { isEncrypted } from '../format/data-files.js';
-import { readWhole, TargetFailure } from '../targets/target.js';
-import type { Target } from '../targets/target.js';
+import { readEntireFile, TargetError } from '../targets/target.js';
+import type { BackupTarget } from '../targets/target.js';
 
 /**
  * Returns whether the restore point with this number exists.
  *
  * @param lastWritten - Name of the caller's last restore point. If it has this number, no listing is needed.
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function hasMark(
-  target: Target,
+export async function hasRestorePoint(
+  target: BackupTarget,
   folder: string,
   number: number,
   lastWritten: string,
 ): Promise<boolean> {
-  const prefix = `${logFolder(folder)}/${logMarkPrefix(number)}`;
+  const prefix = `${logArchiveDirectory(folder)}/${restorePointFilePrefix(number)}`;
   if (lastWritten.startsWith(prefix)) return (await readIfPresent(target, lastWritten)) !== null;
   for await (const { name } of target.list(prefix)) if (name.endsWith('.json')) return true;
   return false;
@@ -27,14 +27,14 @@ export async function hasMark(
 /**
  * Returns why a backup cannot serve as the base of new restore points, or null if it can.
  *
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function baseProblem(
-  target: Target,
+export async function checkBaseBackup(
+  target: BackupTarget,
   folder: string,
   id: string,
-): Promise<LogReportOf<'unusableBase'>['problem'] | null> {
-  const content = await readIfPresent(target, `${backupFolder(folder, id)}/${manifestName}`);
+): Promise<LogArchiveReportOf<'unusableBase'>['problem'] | null> {
+  const content = await readIfPresent(target, `${backupDirectory(folder, id)}/${manifestFileName}`);
   if (content === null) return 'missing';
   try {
     const { files, recipients } = parseManifest(content.toString());
@@ -43,16 +43,16 @@ export async function baseProblem(
     const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
     return normalized(recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
   } catch (error) {
-    if (error instanceof BadManifest) return 'missing';
+    if (error instanceof InvalidMetadataError) return 'missing';
     throw error;
   }
 }
 
-async function readIfPresent(target: Target, name: string): Promise<Buffer | null> {
+async function readIfPresent(target: BackupTarget, name: string): Promise<Buffer | null> {
   try {
-    return await readWhole(target, name);
+    return await readEntireFile(target, name);
   } catch (error) {
-    if (error instanceof TargetFailure && error.kind === 'missing') return null;
+    if (error instanceof TargetError && error.kind === 'missing') return null;
     throw error;
   }
 }

@@ -1,18 +1,18 @@
 /** Checks a backup before a local restore creates its data directory. */
 import { missingPartitionsWarning } from '../../core/backup/manifest.js';
-import { parseWanted } from '../../core/backup/wanted-restore.js';
-import { BackupCatalog, timeText } from '../read/backup-catalog.js';
+import { parseRestoreSpec } from '../../core/backup/wanted-restore.js';
+import { BackupCatalog, formatTimestamp } from '../read/backup-catalog.js';
 import { openTarget } from '../targets/open-target.js';
 
 /**
  * Selects the recovery point of a restore, checks its keys and files, and returns its description.
  *
- * @param request - A `WantedRestore` as JSON.
+ * @param request - A `RestoreSpec` as JSON.
  * @param warn - Receives findings that do not prevent the restore.
  * @throws Error with a message for the user if no intact recovery point matches, or the target is unreadable.
  */
 export async function preflightRestore(request: string, warn: (warning: string) => void): Promise<string> {
-  const wanted = parseWanted(request);
+  const wanted = parseRestoreSpec(request);
   if (wanted === null) throw new Error('the restore request is malformed');
   const catalog = await BackupCatalog.open(await openTarget(wanted.target));
   for (const warning of catalog.warnings) warn(warning);
@@ -24,7 +24,7 @@ export async function preflightRestore(request: string, warn: (warning: string) 
   const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(wanted, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;
-  const instant = cut === null ? 'of no one instant' : `as it was at ${timeText(wallMs)}`;
+  const instant = cut === null ? 'of no one instant' : `as it was at ${formatTimestamp(wallMs)}`;
   const log = mark === null ? '' : ' and the log after it';
   return `${id}${log}: the store ${clusterId}, ${instant}, from ${backup.folder}`;
 }

@@ -2,20 +2,20 @@
  * Verification of a backup target. It selects and reads recovery points with the code that a restore uses.
  * Without the private key of an encrypted backup, it compares the same files with their hashes.
  */
-import { backupsOf, clustersOf, instantOfBackup } from '../../core/backup/choose-backup.js';
-import type { WantedInstant } from '../../core/backup/choose-backup.js';
-import { bytesOf, missingPartitions } from '../../core/backup/manifest.js';
-import { formatInstant, lastBefore, restorableRanges } from '../../core/backup/restorable.js';
-import type { Instant, RestorableRange } from '../../core/backup/restorable.js';
+import { listReadableBackups, listClusterIds, backupRecoveryPoint } from '../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import { totalBackupBytes, missingPartitions } from '../../core/backup/manifest.js';
+import { formatRecoveryPoint, lastRecoveryPointBefore, listRecoveryWindows } from '../../core/backup/restorable.js';
+import type { RecoveryPointRef, RecoveryWindow } from '../../core/backup/restorable.js';
 import type { Timeline } from '../../core/backup/timelines.js';
-import { BackupCatalog, RefusedSelection } from '../read/backup-catalog.js';
+import { BackupCatalog, BackupSelectionError } from '../read/backup-catalog.js';
 import { isEncrypted } from '../format/data-files.js';
-import { DamagedBackup } from '../read/downloaded-files.js';
-import { findMarks, marksBackwards } from '../read/restore-points.js';
-import { StoreAt } from '../read/point-in-time.js';
-import type { Target } from '../targets/target.js';
+import { CorruptBackupError } from '../read/downloaded-files.js';
+import { listRestorePoints, readRestorePointsBackward } from '../read/restore-points.js';
+import { PointInTimeReader } from '../read/point-in-time.js';
+import type { BackupTarget } from '../targets/target.js';
 
-export interface Verified {
+export interface VerifiedBackup {
   id: string;
   clusterId: string;
   outcome: 'good' | 'partial';
@@ -29,13 +29,13 @@ export interface Verified {
   bytes: number;
 }
 
-export interface VerifyOptions extends WantedInstant {
+export interface VerifyOptions extends RecoveryTarget {
   /** Also verifies all other recovery points: of every cluster, unless one is selected. */
   all: boolean;
   /** A private directory for decrypted files. */
   workFolder: string;
   /** Called for each recovery point that passed. */
-  onVerified?: (verified: Verified) => void;
+  onVerified?: (verified: VerifiedBackup) => void;
 }
 
 export interface VerifyReport {
@@ -44,7 +44,7 @@ export interface VerifyReport {
   /** Findings that do not prevent a restore. */
   warnings: string[];
   /** Recovery ranges whose files were all checked, by cluster or timeline. */
-  ranges: { store: string; ranges: RestorableRange[] }[];
+  ranges: { store: string; ranges: RecoveryWindow[] }[];
   /** The number of backups of the selected cluster that were not checked. */
   unchecked: number;
 }
@@ -55,9 +55,9 @@ const attemptsMax = 3;
  * Verifies the recovery point that a restore with the same options selects. A failed verification of all
  * points is repeated if retention has pruned the log in the meantime.
  *
- * @throws TargetFailure
+ * @throws TargetError
  */
-export async function verifyTarget(target: Target, options: VerifyOptions): Promise<VerifyReport> {
+export async function verifyTarget(target: BackupTarget, options: VerifyOptions): Promise<VerifyReport> {
   for (let attempt = 1; ; attempt += 1) {
     const catalog = await BackupCatalog.open(target);
     const report = await verifyCatalog(catalog, options);
@@ -70,7 +70,7 @@ export async function verifyTarget(target: Target, options: VerifyOptions): Prom
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
   for (const { folder, marks } of timelines) {
     if (marks.length === 0) continue;
-    const [oldest] = await findMarks(target, folder);
+    const [oldest] = await listRestorePoints(target, folder);
     if (oldest !== undefined && oldest.name !== marks[0]?.name) return true;
   }
   return false;
@@ -78,7 +78,7 @@ async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean>
 
 async function verifyCatalog(catalog: BackupCatalog, options: VerifyOptions): Promise<VerifyReport> {
   const verification = new Verification(catalog, options);
-  const clusters = clustersOf(catalog.timelines);
+  const clusters = listClusterIds(catalog.timelines);
   const isEveryCluster = options.all && options.store === '' && options.backup === '' && clusters.length > 1;
   for (const store of isEveryCluster ? clusters : [options.store])
     await verification.run({ ...options, store });
@@ -97,32 +97,32 @@ class Verification {
     this.report = { problems: [], warnings: [...catalog.warnings], ranges: [], unchecked: 0 };
   }
 
-  async run(wanted: WantedInstant): Promise<void> {
+  async run(wanted: RecoveryTarget): Promise<void> {
     try {
       const { timelines } = this.catalog.scope(wanted);
       const selected = await this.verifySelected(wanted);
       const isLatest = wanted.at === undefined && wanted.backup === '';
       if (isLatest || this.options.all)
         for (const { reason } of timelines.flatMap(({ unreadable }) => unreadable)) this.problem(reason);
-      const store = clustersOf(timelines).join();
+      const store = listClusterIds(timelines).join();
       if (this.options.all) {
         this.report.ranges.push({ store, ranges: await this.verifyAll(timelines) });
       } else if (selected !== null) {
-        const [newest, ...older] = backupsOf(timelines);
+        const [newest, ...older] = listReadableBackups(timelines);
         if (isLatest && newest?.manifest.outcome === 'partial')
           this.report.warnings.push(`the newest backup, ${newest.manifest.id}, is partial and is not used`);
         this.report.ranges.push({ store, ranges: [rangeOf(selected)] });
         this.report.unchecked += older.length;
       }
     } catch (error) {
-      if (!(error instanceof RefusedSelection)) throw error;
+      if (!(error instanceof BackupSelectionError)) throw error;
       this.problem(error.message);
     }
   }
 
   /** Returns the selected point if it is intact. */
-  private async verifySelected(wanted: WantedInstant): Promise<Instant | null> {
-    let selected: Instant | null = null;
+  private async verifySelected(wanted: RecoveryTarget): Promise<RecoveryPointRef | null> {
+    let selected: RecoveryPointRef | null = null;
     await this.recording(async () => {
       await this.catalog.selectIntact(wanted, async (instant) => {
         const { id, outcome } = instant.backup.manifest;
@@ -137,17 +137,17 @@ class Verification {
    * Verifies every restore point, and each backup with the log up to the next backup. Returns the intact
    * ranges.
    */
-  private async verifyAll(timelines: readonly Timeline[]): Promise<RestorableRange[]> {
-    const passed: Instant[] = [];
+  private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
+    const passed: RecoveryPointRef[] = [];
     const stretches = await this.catalog.stretchesOf(timelines);
     for (const { backups, marks } of timelines) {
       await this.recording(async () => {
-        for await (const _ of marksBackwards(marks, this.catalog.readMark)) continue;
+        for await (const _ of readRestorePointsBackward(marks, this.catalog.readMark)) continue;
       });
       let limitMs = Infinity;
       for (const backup of backups) {
-        const alone = instantOfBackup(backup);
-        const instant = lastBefore([backup], stretches, limitMs) ?? alone;
+        const alone = backupRecoveryPoint(backup);
+        const instant = lastRecoveryPointBefore([backup], stretches, limitMs) ?? alone;
         if (backup.manifest.outcome === 'good') limitMs = alone.wallMs - 1;
         else
           this.report.warnings.push(`backup ${backup.manifest.id} is partial and is restored only by name`);
@@ -156,13 +156,13 @@ class Verification {
         });
       }
     }
-    if (this.report.problems.length === 0) return restorableRanges(backupsOf(timelines), stretches);
+    if (this.report.problems.length === 0) return listRecoveryWindows(listReadableBackups(timelines), stretches);
     return passed.map(rangeOf).sort((a, b) => a.toMs - b.toMs);
   }
 
-  /** Returns whether the point is intact and consistent. @throws DamagedBackup, once per point */
-  private async verify(instant: Instant): Promise<boolean> {
-    const key = formatInstant(instant);
+  /** Returns whether the point is intact and consistent. @throws CorruptBackupError, once per point */
+  private async verify(instant: RecoveryPointRef): Promise<boolean> {
+    const key = formatRecoveryPoint(instant);
     const known = this.results.get(key);
     if (known !== undefined) return known;
     this.results.set(key, false);
@@ -176,7 +176,7 @@ class Verification {
     try {
       await check();
     } catch (error) {
-      if (!(error instanceof DamagedBackup)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
       this.problem(error.message);
     }
   }
@@ -186,12 +186,12 @@ class Verification {
   }
 }
 
-function rangeOf({ backup, wallMs }: Instant): RestorableRange {
-  return { fromMs: instantOfBackup(backup).wallMs, toMs: wallMs };
+function rangeOf({ backup, wallMs }: RecoveryPointRef): RecoveryWindow {
+  return { fromMs: backupRecoveryPoint(backup).wallMs, toMs: wallMs };
 }
 
-/** Reads or hashes all files of one recovery point. @throws DamagedBackup, TargetFailure */
-async function verifyBackup(catalog: BackupCatalog, instant: Instant, workFolder: string): Promise<Verified> {
+/** Reads or hashes all files of one recovery point. @throws CorruptBackupError, TargetError */
+async function verifyBackup(catalog: BackupCatalog, instant: RecoveryPointRef, workFolder: string): Promise<VerifiedBackup> {
   const { target } = catalog;
   const { manifest } = instant.backup;
   const { id, clusterId, outcome, mark, partitions } = manifest;
@@ -208,16 +208,16 @@ async function verifyBackup(catalog: BackupCatalog, instant: Instant, workFolder
     partitions: partitions.length,
     missingPartitions: missingPartitions(manifest),
     keys: isLocked ? null : await countKeys(target, instant, workFolder),
-    bytes: bytesOf(manifest),
+    bytes: totalBackupBytes(manifest),
   };
 }
 
 /** Reads every row and idempotency record as a restore does, and returns the number of keys. */
-async function countKeys(target: Target, instant: Instant, workFolder: string): Promise<number> {
+async function countKeys(target: BackupTarget, instant: RecoveryPointRef, workFolder: string): Promise<number> {
   const { outcome, partitionCount, partitions } = instant.backup.manifest;
   const wanted =
     outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);
-  const reader = await StoreAt.open(target, formatInstant(instant), workFolder);
+  const reader = await PointInTimeReader.open(target, formatRecoveryPoint(instant), workFolder);
   let keys = 0;
   try {
     for (const partition of wanted) {

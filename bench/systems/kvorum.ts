@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
 import { partitionOf } from '../../core/ring/hash.js';
-import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import { hashToken, generateToken } from '../../platform/access/static-token.js';
 import type { Harness } from '../harness/harness.js';
 import { roundRobin } from '../harness/helpers.js';
 import type { ProcessGroup } from '../harness/process-group.js';
@@ -203,10 +203,10 @@ export const kvorumTls: System = {
   endpoints: ['kvorum-tls'],
   async start(harness, port) {
     const { name } = this;
-    const token = newToken();
+    const token = generateToken();
     const policyFile = harness.path('access-policy.yaml');
     const spec = {
-      subjects: [{ tokenSha256: hashOfToken(token) }],
+      subjects: [{ tokenSha256: hashToken(token) }],
       rules: [{ keys: ['*'], verbs: ['read', 'write'] }],
     };
     const policy = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess', metadata: { name }, spec };

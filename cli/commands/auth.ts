@@ -4,24 +4,24 @@
 import { Argument } from 'commander';
 import type { Command } from 'commander';
 import { whoami } from '../../client/index.js';
-import { hashOfToken, newToken } from '../../platform/access/static-token.js';
-import type { Ending } from '../exit-codes.js';
+import { hashToken, generateToken } from '../../platform/access/static-token.js';
+import type { CommandOutcome } from '../exit-codes.js';
 import { writeData, writeJson } from '../output.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import type { Run } from './definition.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import type { CommandRunner } from './definition.js';
 
 /** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */
-async function makeToken({ output }: StoreOptions): Promise<Ending> {
-  const token = newToken();
-  const tokenSha256 = hashOfToken(token);
+async function makeToken({ output }: ConnectionOptions): Promise<CommandOutcome> {
+  const token = generateToken();
+  const tokenSha256 = hashToken(token);
   if (output === 'json') await writeJson({ token, tokenSha256 });
   else await writeData(`${token}\ntokenSha256: '${tokenSha256}'\n`);
   return 'done';
 }
 
-async function whoAmI(options: StoreOptions): Promise<Ending> {
-  const identity = await whoami(storeOf(options));
+async function whoAmI(options: ConnectionOptions): Promise<CommandOutcome> {
+  const identity = await whoami(createClient(options));
   if (options.output === 'json') await writeJson(identity);
   else {
     const rules = identity.rules.map(
@@ -33,12 +33,12 @@ async function whoAmI(options: StoreOptions): Promise<Ending> {
 }
 
 /** Registers `whoami` and `token`. */
-export function addAuthCommands(program: Command, run: Run): void {
+export function addAuthCommands(program: Command, run: CommandRunner): void {
   program
     .command('whoami')
     .description('show your authenticated identity and permissions')
     .action((_options, command: Command) =>
-      run(false, () => whoAmI(command.optsWithGlobals<StoreOptions>())),
+      run(false, () => whoAmI(command.optsWithGlobals<ConnectionOptions>())),
     );
   program
     .command('token')
@@ -47,6 +47,6 @@ export function addAuthCommands(program: Command, run: Run): void {
       new Argument('<new>', 'print a new token, and its hash for the access policy file').choices(['new']),
     )
     .action((_new, _options, command: Command) =>
-      run(false, () => makeToken(command.optsWithGlobals<StoreOptions>())),
+      run(false, () => makeToken(command.optsWithGlobals<ConnectionOptions>())),
     );
 }

@@ -4,23 +4,23 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { Verified } from '../../backup/index.js';
+import type { VerifiedBackup } from '../../backup/index.js';
 import { AccessError, InvalidRequestError, UnavailableError } from '../../client/index.js';
-import { proveFolder } from '../../platform/access/folder-proof.js';
-import { identityProblem, passIdentityOn } from '../../platform/configuration/backup-identity-setting.js';
-import { readableJson } from '../../platform/http/readable-json.js';
+import { createWriteAccessProof } from '../../platform/access/folder-proof.js';
+import { checkNoInlinePrivateKey, exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { withPrivateFolder } from '../../platform/private-folder.js';
 import { runCommand } from '../subprocess.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { say, writeData, writeJson } from '../output.js';
-import { endpointsOf, tokenOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { printNotice, writeData, writeJson } from '../output.js';
+import { endpointsOf, readToken } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
 import { parseResponse } from '../connection/legacy-responses.js';
 import { sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 interface BackupCommandOptions extends ControllerOptions {
   to?: string;
@@ -46,7 +46,7 @@ const askMs = 5_000;
 const silenceMs = 30_000;
 const testProgram = path.resolve(import.meta.dirname, '../../launcher/test-restore.js');
 
-async function backup(options: BackupCommandOptions): Promise<Ending> {
+async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   if (options.place !== undefined)
     throw new UsageError('in Kubernetes a KvorumBackup makes one: kubectl explain kvorumbackup.spec');
   const controller = await findController(options);
@@ -58,18 +58,18 @@ async function backup(options: BackupCommandOptions): Promise<Ending> {
   if (options.output === 'json') await writeJson(ended);
   else if (phase !== 'Failed') await writeData(`${id}\n`);
   if (phase === 'Completed') {
-    say(
+    printNotice(
       `good: the store as it was at ${new Date(recoveryPointMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
     );
-    if (options.to !== undefined) say(`to see that it can be read: kvorum verify ${options.to}`);
+    if (options.to !== undefined) printNotice(`to see that it can be read: kvorum verify ${options.to}`);
     return 'done';
   }
-  say(phase === 'Partial' ? `partial, restored only where it is named: ${reason}` : `failed: ${reason}`);
+  printNotice(phase === 'Partial' ? `partial, restored only where it is named: ${reason}` : `failed: ${reason}`);
   return phase === 'Partial' ? 'no' : 'notApplied';
 }
 
 /** Returns the backup target configured with `start --backup-target`, or null if there is none. */
-export async function usualPlace(controller: string): Promise<string | null> {
+export async function defaultBackupTarget(controller: string): Promise<string | null> {
   return (await ask<{ target: string | null }>(controller + backupsPath)).target;
 }
 
@@ -89,7 +89,7 @@ async function begin(controller: string, options: BackupCommandOptions): Promise
   if (/^\w+:\/\//.test(to))
     throw new UsageError('--to takes a folder; others are set by start --backup-target');
   const folder = path.resolve(to);
-  const proof = await proveFolder(folder).catch((error: unknown) => {
+  const proof = await createWriteAccessProof(folder).catch((error: unknown) => {
     throw new UsageError(`${folder} cannot be written to: ${(error as Error).message}`, { cause: error });
   });
   try {
@@ -100,8 +100,8 @@ async function begin(controller: string, options: BackupCommandOptions): Promise
 }
 
 /** Returns the `Authorization` header, if there is a token. The controller's port does not support TLS. */
-function credentialsFor(controller: string, options: StoreOptions): Record<string, string> {
-  const token = tokenOf();
+function credentialsFor(controller: string, options: ConnectionOptions): Record<string, string> {
+  const token = readToken();
   if (token === undefined) return {};
   const url = new URL(controller);
   const usesTls = endpointsOf(options).some((endpoint) => endpoint.startsWith('https:'));
@@ -167,11 +167,11 @@ async function ask<Answer>(url: string, body?: object, credentials = {}): Promis
 }
 
 /** Returns whether `name` is a backup target (an S3 URL or a directory) rather than an export file. */
-export function isBackupPlace(name: string): boolean {
+export function isBackupTarget(name: string): boolean {
   return name.startsWith('s3://') || (statSync(name, { throwIfNoEntry: false })?.isDirectory() ?? false);
 }
 
-export interface VerifyBackupOptions extends StoreOptions {
+export interface VerifyBackupOptions extends ConnectionOptions {
   all?: true;
   restore?: true;
   sourceCluster?: string;
@@ -181,32 +181,32 @@ export interface VerifyBackupOptions extends StoreOptions {
   backupIdentity?: string;
 }
 
-export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<Ending | number> {
+export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<CommandOutcome | number> {
   const library = await import('../../backup/index.js');
-  const exposed = identityProblem();
+  const exposed = checkNoInlinePrivateKey();
   if (exposed !== '') throw new UsageError(exposed);
-  passIdentityOn(options.backupIdentity ?? '');
+  exportDecryptionKey(options.backupIdentity ?? '');
   if (options.restore === true && options.all !== true) return runTestRestore(place, options);
   const target = await library.openTargetAt(place).catch((error: unknown) => {
     throw error instanceof library.InvalidTarget ? new UsageError(error.message, { cause: error }) : error;
   });
   const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
-  const onVerified = (verified: Verified) =>
-    process.stdout.write(output === 'json' ? readableJson(verified) : `${describeVerified(verified)}\n`);
+  const onVerified = (verified: VerifiedBackup) =>
+    process.stdout.write(output === 'json' ? formatReadableJson(verified) : `${describeVerified(verified)}\n`);
   const selection = { store, backup, all, ...(at === undefined ? {} : { at }) };
   const { problems, warnings, ranges, unchecked } = await withPrivateFolder(
     tmpdir(),
     'kvorum-verify-',
     (workFolder) => library.verifyTarget(target, { ...selection, workFolder, onVerified }),
   );
-  for (const warning of warnings) say(`warning: ${warning}`);
+  for (const warning of warnings) printNotice(`warning: ${warning}`);
   for (const one of ranges)
-    say(
-      `verified recovery points of cluster ${one.store}: ${library.rangesText(one.ranges, library.timeText)}`,
+    printNotice(
+      `verified recovery points of cluster ${one.store}: ${library.formatRecoveryWindows(one.ranges, library.formatTimestamp)}`,
     );
   if (unchecked > 0)
-    say(`other backups not checked: ${unchecked}. Use --all to verify every recovery point.`);
-  for (const problem of problems) say(`verification failed: ${problem}`);
+    printNotice(`other backups not checked: ${unchecked}. Use --all to verify every recovery point.`);
+  for (const problem of problems) printNotice(`verification failed: ${problem}`);
   if (problems.length > 0) return 'no';
   return options.restore === true ? runTestRestore(place, options) : 'done';
 }
@@ -220,7 +220,7 @@ function describeVerified({
   bytes,
   partitions,
   missingPartitions,
-}: Verified): string {
+}: VerifiedBackup): string {
   const size = `${partitions} partitions, ${(bytes / 1e6).toFixed(1)} MB`;
   const locked = '; all hashes match, but decryption was not tested because no private key was given';
   const what = keys === null ? size + locked : `${keys} keys in ${size}`;
@@ -247,7 +247,7 @@ async function runTestRestore(place: string, options: VerifyBackupOptions): Prom
 }
 
 /** Registers `backup`. */
-export function addBackupCommand(program: Command, run: Run): void {
+export function addBackupCommand(program: Command, run: CommandRunner): void {
   program
     .command('backup')
     .description('create a consistent full backup of the cluster')

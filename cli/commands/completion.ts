@@ -3,11 +3,11 @@ import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { UsageError } from '../exit-codes.js';
 import { writeData } from '../output.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
-export const completionQuestion = '__complete';
+export const completionCommandName = '__complete';
 
 interface Choices {
   /** For each command, its name and aliases and the words that can follow it. */
@@ -60,7 +60,7 @@ function kubectlCompletion(program: Command, typed: readonly string[]): string {
 /** Collects the completion words. `launched` holds the options of commands that run as separate programs. */
 function choicesOf(program: Command, launched: Record<string, string[]>): Choices {
   const shared = longOptions(program);
-  const shown = program.commands.filter((command) => command.name() !== completionQuestion);
+  const shown = program.commands.filter((command) => command.name() !== completionCommandName);
   const commands = shown.map((command) => {
     const name = command.name();
     const own = [...longOptions(command), ...(name === 'completion' ? shells : [])];
@@ -107,7 +107,7 @@ compdef _kvorum kvorum
 }
 
 /** Registers `completion` and the hidden command that serves kubectl's completion requests. */
-export function addCompletionCommands(program: Command, run: Run): void {
+export function addCompletionCommands(program: Command, run: CommandRunner): void {
   const print = (text: () => string | Promise<string>) =>
     run(false, async () => {
       await writeData(await text());
@@ -119,7 +119,7 @@ export function addCompletionCommands(program: Command, run: Run): void {
     .argument('<SHELL>', shells.join(' or '))
     .action((shell: string) => print(() => completionScript(program, shell)));
   program
-    .command(completionQuestion, { hidden: true })
+    .command(completionCommandName, { hidden: true })
     .argument('[WORDS...]')
     .action((words: string[]) => print(() => kubectlCompletion(program, words)));
 }

@@ -1,13 +1,13 @@
 /** Types, argument parsers and help texts that the command definitions share. */
 import { InvalidArgumentError } from 'commander';
 import { parseDurationMs, parseInteger, SettingError } from '../../platform/configuration/setting.js';
-import type { Ending } from '../exit-codes.js';
+import type { CommandOutcome } from '../exit-codes.js';
 
 /**
  * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
  * numeric result is the exit code of a child process.
  */
-export type Run = (isWrite: boolean, work: () => Promise<Ending | number>) => Promise<void>;
+export type CommandRunner = (isWrite: boolean, work: () => Promise<CommandOutcome | number>) => Promise<void>;
 
 /** Help texts of the arguments and options that several commands have. */
 export const sharedHelp = {

@@ -3,16 +3,16 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { history as versionsOf, KvorumError, undo as takeBack } from '../../client/index.js';
 import type { UndoResult } from '../../client/index.js';
-import { archivedVersions, isOlder, putBack } from '../archived-versions.js';
+import { archivedVersions, isOlderVersion, restoreArchivedVersion } from '../archived-versions.js';
 import type { ArchiveOptions } from '../archived-versions.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { writing } from './keys.js';
-import { say, writeData, writeJson } from '../output.js';
-import { storeOf } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { runWrite } from './keys.js';
+import { printNotice, writeData, writeJson } from '../output.js';
+import { createClient } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
 import { parseDuration, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 interface HistoryCommandOptions extends ArchiveOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */
@@ -27,11 +27,11 @@ interface UndoCommandOptions extends HistoryCommandOptions {
 }
 
 /** Prints a key's versions as they arrive, because the history can be long. */
-async function history(key: string, options: HistoryCommandOptions): Promise<Ending> {
-  const checked = argumentText(key);
+async function history(key: string, options: HistoryCommandOptions): Promise<CommandOutcome> {
+  const checked = validateArgumentText(key);
   let found = 0;
   let oldest = '';
-  for await (const row of versionsOf(storeOf(options), checked)) {
+  for await (const row of versionsOf(createClient(options), checked)) {
     found += 1;
     oldest = row.version;
     const what = row.deleted ? 'deleted' : `${row.bytes} bytes`;
@@ -41,22 +41,22 @@ async function history(key: string, options: HistoryCommandOptions): Promise<End
   for await (const row of options.archive === undefined
     ? []
     : archivedVersions(options.archive, checked, options)) {
-    if (oldest !== '' && !isOlder(row.version, oldest)) continue;
+    if (oldest !== '' && !isOlderVersion(row.version, oldest)) continue;
     found += 1;
     const what = row.deleted ? 'deleted' : `${row.bytes} bytes`;
     if (options.output === 'json') await writeJson(row);
     else await writeData(`${row.version.padEnd(20)}  ${what.padEnd(16)}  ${row.time}\n`);
   }
   if (found > 0) return 'done';
-  say(`the store remembers no change of ${JSON.stringify(key)}`);
+  printNotice(`the store remembers no change of ${JSON.stringify(key)}`);
   return 'no';
 }
 
-async function undo(key: string, options: UndoCommandOptions): Promise<Ending> {
-  const checked = argumentText(key);
-  const undone = await writing(() => takeBackFrom(checked, options));
+async function undo(key: string, options: UndoCommandOptions): Promise<CommandOutcome> {
+  const checked = validateArgumentText(key);
+  const undone = await runWrite(() => takeBackFrom(checked, options));
   if (options.output === 'json') await writeJson(undone);
-  else say(undone.restored === undefined ? 'the key is absent again' : `back to ${undone.restored}`);
+  else printNotice(undone.restored === undefined ? 'the key is absent again' : `back to ${undone.restored}`);
   return 'done';
 }
 
@@ -64,7 +64,7 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
   const { to, archive } = options;
   const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.owner };
   try {
-    return await takeBack(storeOf(options), key, { to, ...expiry });
+    return await takeBack(createClient(options), key, { to, ...expiry });
   } catch (error) {
     const isGone = error instanceof KvorumError && error.code === 'history-compacted';
     if (!isGone || archive === undefined) throw error;
@@ -77,12 +77,12 @@ async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<U
     for await (const version of archivedVersions(archive, key, options, to)) found.push(version);
     const [wanted] = found;
     if (wanted === undefined) throw error;
-    return putBack((type) => storeOf(options, type), key, wanted, expiry);
+    return restoreArchivedVersion((type) => createClient(options, type), key, wanted, expiry);
   }
 }
 
 /** Registers `history` and `undo`. */
-export function addHistoryCommands(program: Command, run: Run): void {
+export function addHistoryCommands(program: Command, run: CommandRunner): void {
   const archiveHelp = 'backup target from whose log archive compacted versions are read';
   program
     .command('history')

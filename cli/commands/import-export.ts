@@ -2,23 +2,23 @@
 import type { Command } from 'commander';
 import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../../client/index.js';
 import type { Difference, ImportResult } from '../../client/index.js';
-import type { Ending } from '../exit-codes.js';
+import type { CommandOutcome } from '../exit-codes.js';
 import { readInput, Spool } from '../input-file.js';
-import { say, writeData, writeJson } from '../output.js';
-import { longPatience } from '../connection/bulk-timeout.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
-import { isBackupPlace, verifyBackups } from './backup.js';
+import { printNotice, writeData, writeJson } from '../output.js';
+import { bulkRequestTimeoutMs } from '../connection/bulk-timeout.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
+import { isBackupTarget, verifyBackups } from './backup.js';
 import type { VerifyBackupOptions } from './backup.js';
 import { parseTimestamp, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
-interface ExportCommandOptions extends StoreOptions {
+interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;
 }
 
-interface ImportCommandOptions extends StoreOptions {
+interface ImportCommandOptions extends ConnectionOptions {
   partial?: true;
 }
 
@@ -27,38 +27,38 @@ interface VerifyCommandOptions extends ImportCommandOptions {
 }
 
 /** Writes an export to stdout. */
-async function runExport(prefix: string, options: ExportCommandOptions): Promise<Ending> {
-  const wanted = { prefix: argumentText(prefix), omitExpiring: options.omitExpiring };
-  const timeoutMs = await longPatience(options);
-  for await (const text of exportKeys(storeOf(options), { ...wanted, timeoutMs })) await writeData(text);
+async function runExport(prefix: string, options: ExportCommandOptions): Promise<CommandOutcome> {
+  const wanted = { prefix: validateArgumentText(prefix), omitExpiring: options.omitExpiring };
+  const timeoutMs = await bulkRequestTimeoutMs(options);
+  for await (const text of exportKeys(createClient(options), { ...wanted, timeoutMs })) await writeData(text);
   return 'done';
 }
 
 /** Validates a file while copying it, and then imports the copy. Nothing of an invalid file is stored. */
-async function runImport(name: string, options: ImportCommandOptions): Promise<Ending> {
+async function runImport(name: string, options: ImportCommandOptions): Promise<CommandOutcome> {
   const { partial } = options;
   const spool = await Spool.create();
   try {
     await verifyExport(spool.record(readInput(name)), { partial });
-    const timeoutMs = await longPatience(options);
-    await reportImport(await importKeys(storeOf(options), spool.replay(), { partial, timeoutMs }), options);
+    const timeoutMs = await bulkRequestTimeoutMs(options);
+    await reportImport(await importKeys(createClient(options), spool.replay(), { partial, timeoutMs }), options);
     return 'done';
   } catch (error) {
     if (!isInvalidExport(error)) throw error;
-    say(`${name}: ${error.message} Nothing was stored.`);
+    printNotice(`${name}: ${error.message} Nothing was stored.`);
     return 'no';
   } finally {
     await spool.close();
   }
 }
 
-async function reportImport(result: ImportResult, options: StoreOptions): Promise<void> {
+async function reportImport(result: ImportResult, options: ConnectionOptions): Promise<void> {
   const { rows, expired, ownerMissing, conflicts } = result;
   if (options.output === 'json') return writeJson({ rows, expired, ownerMissing, conflicts });
-  say(`${rows} rows are stored`);
-  if (expired > 0) say(`${expired} rows were skipped because they have expired`);
-  if (ownerMissing > 0) say(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
-  if (conflicts > 0) say(`${conflicts} rows were skipped because their condition did not hold`);
+  printNotice(`${rows} rows are stored`);
+  if (expired > 0) printNotice(`${expired} rows were skipped because they have expired`);
+  if (ownerMissing > 0) printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
+  if (conflicts > 0) printNotice(`${conflicts} rows were skipped because their condition did not hold`);
 }
 
 const differenceTexts: Record<Difference, string> = {
@@ -68,24 +68,24 @@ const differenceTexts: Record<Difference, string> = {
 };
 
 /** Validates a file. With `--live`, also compares it with the cluster. */
-async function runVerify(name: string, options: VerifyCommandOptions): Promise<Ending> {
-  const live = options.live && { against: storeOf(options), timeoutMs: await longPatience(options) };
+async function runVerify(name: string, options: VerifyCommandOptions): Promise<CommandOutcome> {
+  const live = options.live && { against: createClient(options), timeoutMs: await bulkRequestTimeoutMs(options) };
   try {
     const result = await verifyExport(readInput(name), {
       ...live,
       partial: options.partial,
-      onDifference: (key, difference) => say(`${JSON.stringify(key)} ${differenceTexts[difference]}`),
+      onDifference: (key, difference) => printNotice(`${JSON.stringify(key)} ${differenceTexts[difference]}`),
     });
     const { rows, expired, different } = result;
     const counts = [`${rows} rows`];
     if (expired > 0) counts.push(`${expired} expired`);
     if (live !== undefined) counts.push(`${different} differ from the cluster`);
     if (options.output === 'json') await writeJson(result);
-    else say(`${name} is valid: ${counts.join(', ')}`);
+    else printNotice(`${name} is valid: ${counts.join(', ')}`);
     return different > 0 ? 'no' : 'done';
   } catch (error) {
     if (!isInvalidExport(error)) throw error;
-    say(`${name}: ${error.message}`);
+    printNotice(`${name}: ${error.message}`);
     return 'no';
   }
 }
@@ -95,7 +95,7 @@ function isInvalidExport(error: unknown): error is InvalidRequestError {
 }
 
 /** Registers `export`, `import` and `verify`. */
-export function addImportExportCommands(program: Command, run: Run): void {
+export function addImportExportCommands(program: Command, run: CommandRunner): void {
   const partialHelp = 'accept a file that lacks the final line of an export';
   program
     .command('export')
@@ -129,7 +129,7 @@ export function addImportExportCommands(program: Command, run: Run): void {
     .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
     .action((source: string, _options, command: Command) =>
       run(false, () =>
-        isBackupPlace(source)
+        isBackupTarget(source)
           ? verifyBackups(source, command.optsWithGlobals<VerifyBackupOptions>())
           : runVerify(source, command.optsWithGlobals<VerifyCommandOptions>()),
       ),

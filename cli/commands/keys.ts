@@ -4,15 +4,15 @@ import type { Command } from 'commander';
 import { deleteKeys } from '../../client/index.js';
 import type { Entry } from '../../client/index.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { patiently, say, writeData, writeJson } from '../output.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText, readValue } from '../value-input.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { withSlowNotice, printNotice, writeData, writeJson } from '../output.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText, readValue } from '../value-input.js';
 import { parseDuration, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
-interface PutCommandOptions extends StoreOptions {
+interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;
   ifMatch?: string;
   contentType?: string;
@@ -21,24 +21,24 @@ interface PutCommandOptions extends StoreOptions {
   owner?: string;
 }
 
-interface GetCommandOptions extends StoreOptions {
+interface GetCommandOptions extends ConnectionOptions {
   atVersion?: string;
 }
 
-interface RmCommandOptions extends Pick<PutCommandOptions, 'ifMatch'>, StoreOptions {
+interface RmCommandOptions extends Pick<PutCommandOptions, 'ifMatch'>, ConnectionOptions {
   recursive?: true;
 }
 
 const newline = 10;
 const mediaType = /^[\x21-\x7e][\x20-\x7e]{0,254}$/;
 
-async function get(key: string, options: GetCommandOptions): Promise<Ending> {
-  const store = storeOf(options);
-  const checked = argumentText(key);
-  const entry = await patiently(() => store.get(checked, { version: options.atVersion }));
+async function get(key: string, options: GetCommandOptions): Promise<CommandOutcome> {
+  const store = createClient(options);
+  const checked = validateArgumentText(key);
+  const entry = await withSlowNotice(() => store.get(checked, { version: options.atVersion }));
   if (entry === undefined) return noSuchKey(key, options.atVersion);
   if (options.output === 'json') {
-    await writeJson(jsonOf(entry));
+    await writeJson(entryToJson(entry));
   } else {
     await writeData(entry.value);
     // On a terminal only, add a newline so that the prompt does not follow the value on the same line.
@@ -47,45 +47,45 @@ async function get(key: string, options: GetCommandOptions): Promise<Ending> {
   return 'done';
 }
 
-async function put(key: string, source: string | undefined, options: PutCommandOptions): Promise<Ending> {
+async function put(key: string, source: string | undefined, options: PutCommandOptions): Promise<CommandOutcome> {
   const { ifAbsent, ifMatch, contentType: type } = options;
-  checkType(type);
-  const checked = argumentText(key);
+  checkContentType(type);
+  const checked = validateArgumentText(key);
   const { bytes, contentType } = await readValue(source);
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
   const condition = { ttl, owner: options.owner, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
-  const store = storeOf(options, type ?? contentType);
-  const receipt = await writing(() => store.put(checked, bytes, condition));
+  const store = createClient(options, type ?? contentType);
+  const receipt = await runWrite(() => store.put(checked, bytes, condition));
   if (options.output === 'json') await writeJson(receipt);
   return 'done';
 }
 
-export function checkType(type: string | undefined): void {
+export function checkContentType(type: string | undefined): void {
   if (type !== undefined && !mediaType.test(type))
     throw new UsageError(`--content-type '${type}' is not a valid media type`);
 }
 
-async function rm(key: string, options: RmCommandOptions): Promise<Ending> {
+async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcome> {
   const { ifMatch } = options;
-  const checked = argumentText(key);
+  const checked = validateArgumentText(key);
   if (options.recursive === true) return rmAll(checked, options);
   const condition = ifMatch === undefined ? {} : { ifMatch };
-  const receipt = await writing(() => storeOf(options).delete(checked, condition));
+  const receipt = await runWrite(() => createClient(options).delete(checked, condition));
   if (receipt === undefined) return noSuchKey(key);
   if (options.output === 'json') await writeJson(receipt);
   return 'done';
 }
 
-async function rmAll(prefix: string, options: StoreOptions): Promise<Ending> {
-  const deleted = await writing(() => deleteKeys(storeOf(options), { prefix }));
+async function rmAll(prefix: string, options: ConnectionOptions): Promise<CommandOutcome> {
+  const deleted = await runWrite(() => deleteKeys(createClient(options), { prefix }));
   if (options.output === 'json') await writeJson({ deleted });
   else await writeData(`${deleted}\n`);
   return deleted === 0 ? 'no' : 'done';
 }
 
-function noSuchKey(key: string, version?: string): Ending {
+function noSuchKey(key: string, version?: string): CommandOutcome {
   const where = version === undefined ? '' : ` with a value in version ${version}`;
-  say(`there is no key ${JSON.stringify(key)}${where}`);
+  printNotice(`there is no key ${JSON.stringify(key)}${where}`);
   return 'no';
 }
 
@@ -93,7 +93,7 @@ function noSuchKey(key: string, version?: string): Ending {
  * Returns the JSON form of an entry. Values that are not UTF-8 use `valueBase64`, so the two cannot be
  * confused.
  */
-export function jsonOf({ key, value, version }: Entry<Uint8Array>): object {
+export function entryToJson({ key, value, version }: Entry<Uint8Array>): object {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
     return { key, value: text, version };
@@ -106,21 +106,21 @@ export function jsonOf({ key, value, version }: Entry<Uint8Array>): object {
  * Runs a write. On Ctrl-C, warns that the outcome is unknown and re-raises SIGINT, so that a calling script
  * stops too.
  */
-export async function writing<Result>(write: () => Promise<Result>): Promise<Result> {
+export async function runWrite<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {
-    say('interrupted: the write may have been applied, or may still be');
+    printNotice('interrupted: the write may have been applied, or may still be');
     process.kill(process.pid, 'SIGINT');
   };
   process.once('SIGINT', interrupted);
   try {
-    return await patiently(write);
+    return await withSlowNotice(write);
   } finally {
     process.off('SIGINT', interrupted);
   }
 }
 
 /** Registers `get`, `put` and `rm`. */
-export function addKeyCommands(program: Command, run: Run): void {
+export function addKeyCommands(program: Command, run: CommandRunner): void {
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
   program
     .command('get')

@@ -4,13 +4,13 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { withLock } from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
 import { parseDuration } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
-interface LockOptions extends StoreOptions {
+interface LockOptions extends ConnectionOptions {
   /** TTL of the lock, in milliseconds. */
   ttl: number;
 }
@@ -23,8 +23,8 @@ async function lock(key: string, command: readonly string[], options: LockOption
     holder: `${hostname()} ${process.pid}`,
   };
   const { code } = await withLock(
-    storeOf(options),
-    argumentText(key),
+    createClient(options),
+    validateArgumentText(key),
     ({ signal, token, remainingMs }) =>
       runCommand(command, {
         environment: { KVORUM_LOCK_TOKEN: token },
@@ -36,7 +36,7 @@ async function lock(key: string, command: readonly string[], options: LockOption
 }
 
 /** Registers `lock`. */
-export function addLockCommand(program: Command, run: Run): void {
+export function addLockCommand(program: Command, run: CommandRunner): void {
   program
     .command('lock')
     .description('run a command while holding a distributed lock, and exit with its exit code')

@@ -3,25 +3,25 @@ import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { ask, storeOf as partsOf } from '../../client/json-call.js';
+import { requestJson, unwrapCollection as partsOf } from '../../client/json-call.js';
 import { increment, listKeys } from '../../client/index.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
+import type { CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
-import { patiently, writeData, writeJson } from '../output.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
+import { withSlowNotice, writeData, writeJson } from '../output.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
 import { parseDuration, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
-interface LsOptions extends StoreOptions {
+interface LsOptions extends ConnectionOptions {
   recursive?: true;
   long?: true;
   reverse?: true;
 }
 
-interface IncrOptions extends StoreOptions {
+interface IncrOptions extends ConnectionOptions {
   min?: number;
   max?: number;
   /** TTL of a newly created counter, in milliseconds. */
@@ -29,10 +29,10 @@ interface IncrOptions extends StoreOptions {
 }
 
 /** Prints keys as they arrive, because there may be millions. */
-async function ls(prefix: string, options: LsOptions): Promise<Ending> {
+async function ls(prefix: string, options: LsOptions): Promise<CommandOutcome> {
   const { output, recursive = false, long = false, reverse } = options;
   const delimiter = recursive ? undefined : '/';
-  for await (const row of listKeys(storeOf(options), { prefix: argumentText(prefix), delimiter, reverse })) {
+  for await (const row of listKeys(createClient(options), { prefix: validateArgumentText(prefix), delimiter, reverse })) {
     const { key, version } = row;
     if (output === 'json') await writeJson(version === undefined ? { prefix: key } : row);
     else await writeData(long ? `${(version ?? '').padEnd(20)}  ${key}\n` : `${key}\n`);
@@ -40,21 +40,21 @@ async function ls(prefix: string, options: LsOptions): Promise<Ending> {
   return 'done';
 }
 
-async function incr(key: string, by: number, options: IncrOptions): Promise<Ending> {
+async function incr(key: string, by: number, options: IncrOptions): Promise<CommandOutcome> {
   const { min, max, output } = options;
   const ttl = options.ttl === undefined ? undefined : options.ttl / 1_000;
-  const checked = argumentText(key);
-  const value = await patiently(() => increment(storeOf(options), checked, by, { min, max, ttl }));
+  const checked = validateArgumentText(key);
+  const value = await withSlowNotice(() => increment(createClient(options), checked, by, { min, max, ttl }));
   if (output === 'json') await writeJson({ key, value });
   else await writeData(`${value}\n`);
   return 'done';
 }
 
 /** Sends the JSON in `file` to `/v1/txn` and prints the response. */
-async function txn(file: string, options: StoreOptions): Promise<Ending> {
+async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const content = jsonIn(await contentOf(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
-  await writeJson(await patiently(() => ask<object>(partsOf(storeOf(options)), call)));
+  await writeJson(await withSlowNotice(() => requestJson<object>(partsOf(createClient(options)), call)));
   return 'done';
 }
 
@@ -75,7 +75,7 @@ function jsonIn(source: string, file: string): object {
 }
 
 /** Registers `ls`, `incr` and `txn`. */
-export function addMultiKeyCommands(program: Command, run: Run): void {
+export function addMultiKeyCommands(program: Command, run: CommandRunner): void {
   program
     .command('ls')
     .alias('keys')
@@ -107,7 +107,7 @@ export function addMultiKeyCommands(program: Command, run: Run): void {
     .description('run an atomic transaction on keys with the same {tag}')
     .argument('<FILE>', 'JSON file with the request body of /v1/txn, or - for stdin')
     .action((file: string, _options, command: Command) =>
-      run(true, () => txn(file, command.optsWithGlobals<StoreOptions>())),
+      run(true, () => txn(file, command.optsWithGlobals<ConnectionOptions>())),
     );
 }
 

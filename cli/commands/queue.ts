@@ -4,23 +4,23 @@ import type { Command } from 'commander';
 import * as client from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { checkType, jsonOf, writing } from './keys.js';
-import { say, writeData, writeJson } from '../output.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { checkContentType, entryToJson, runWrite } from './keys.js';
+import { printNotice, writeData, writeJson } from '../output.js';
 import { integerUpTo, parseDuration, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText, readValue } from '../value-input.js';
+import type { CommandRunner } from './definition.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText, readValue } from '../value-input.js';
 
-interface EnqueueOptions extends StoreOptions {
+interface EnqueueOptions extends ConnectionOptions {
   contentType?: string;
   /** In milliseconds. */
   delay?: number;
 }
 
 /** All times are in milliseconds. */
-interface ConsumeOptions extends StoreOptions {
+interface ConsumeOptions extends ConnectionOptions {
   ttl: number;
   maxAttempts?: number;
   retryAfter?: number;
@@ -32,7 +32,7 @@ const defaultClaimMs = 30_000;
 const queueText = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
 
 /** Registers the queue commands. */
-export function addQueueCommands(program: Command, run: Run): void {
+export function addQueueCommands(program: Command, run: CommandRunner): void {
   program
     .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
@@ -80,7 +80,7 @@ export function addQueueCommands(program: Command, run: Run): void {
     .description('list the keys of dead-lettered jobs; -o json adds their values')
     .argument('<QUEUE>', queueText)
     .action((queue: string, _options, command: Command) =>
-      run(false, () => listDeadLetters(queue, command.optsWithGlobals<StoreOptions>())),
+      run(false, () => listDeadLetters(queue, command.optsWithGlobals<ConnectionOptions>())),
     );
   program
     .command('redrive')
@@ -88,7 +88,7 @@ export function addQueueCommands(program: Command, run: Run): void {
     .argument('<QUEUE>', queueText)
     .argument('[KEY]', 'key of the job, as listed by `dead-letters` (default: all)')
     .action((queue: string, key: string | undefined, _options, command: Command) =>
-      run(true, () => redrive(queue, key, command.optsWithGlobals<StoreOptions>())),
+      run(true, () => redrive(queue, key, command.optsWithGlobals<ConnectionOptions>())),
     );
 }
 
@@ -96,12 +96,12 @@ function seconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
 
-async function enqueue(queue: string, source: string | undefined, options: EnqueueOptions): Promise<Ending> {
-  checkType(options.contentType);
-  const checked = argumentText(queue);
+async function enqueue(queue: string, source: string | undefined, options: EnqueueOptions): Promise<CommandOutcome> {
+  checkContentType(options.contentType);
+  const checked = validateArgumentText(queue);
   const { bytes, contentType } = await readValue(source);
-  const store = storeOf(options, options.contentType ?? contentType);
-  const receipt = await writing(() =>
+  const store = createClient(options, options.contentType ?? contentType);
+  const receipt = await runWrite(() =>
     client.enqueue(store, checked, bytes, { delay: seconds(options.delay) }),
   );
   if (options.output === 'json') await writeJson(receipt);
@@ -113,8 +113,8 @@ async function enqueue(queue: string, source: string | undefined, options: Enque
  * Runs until the CLI receives a signal, which is forwarded to the command. With `--until-empty`, it also
  * exits when the queue is empty or the cluster is unreachable.
  */
-async function consume(queue: string, command: readonly string[], options: ConsumeOptions): Promise<Ending> {
-  const store = storeOf(options);
+async function consume(queue: string, command: readonly string[], options: ConsumeOptions): Promise<CommandOutcome> {
+  const store = createClient(options);
   const stopping = new AbortController();
   let told: NodeJS.Signals | undefined;
   let fatal: Error | undefined;
@@ -147,13 +147,13 @@ async function consume(queue: string, command: readonly string[], options: Consu
     if (job !== undefined) {
       if (options.untilEmpty === true) failed.add(job.key);
       const next = job.deadLettered ? '; moved to the dead-letter queue' : '';
-      say(`job ${job.key} failed in attempt ${job.attempt}: ${message}${next}`);
+      printNotice(`job ${job.key} failed in attempt ${job.attempt}: ${message}${next}`);
     } else if (options.untilEmpty === true) {
       fatal = started === 0 ? (error as Error) : partlyDone(error as Error);
       stopping.abort();
-    } else say(message);
+    } else printNotice(message);
   };
-  await client.consume(store, argumentText(queue), perform, {
+  await client.consume(store, validateArgumentText(queue), perform, {
     ttl: seconds(options.ttl),
     maxAttempts: options.maxAttempts,
     retryAfter: seconds(options.retryAfter),
@@ -165,7 +165,7 @@ async function consume(queue: string, command: readonly string[], options: Consu
   if (fatal !== undefined) throw fatal;
   if (told !== undefined) process.kill(process.pid, told);
   if (failed.size === 0) return 'done';
-  say(`${failed.size} job(s) failed; list dead-lettered jobs with: kvorum dead-letters '${queue}'`);
+  printNotice(`${failed.size} job(s) failed; list dead-lettered jobs with: kvorum dead-letters '${queue}'`);
   return 'no';
 }
 
@@ -175,25 +175,25 @@ function partlyDone(cause: Error): client.UnknownOutcomeError {
   return new client.UnknownOutcomeError(message, { code, applied: 'unknown', cause });
 }
 
-async function listDeadLetters(queue: string, options: StoreOptions): Promise<Ending> {
-  const store = storeOf(options);
-  for await (const { key, originalKey } of client.deadLetters(store, argumentText(queue))) {
+async function listDeadLetters(queue: string, options: ConnectionOptions): Promise<CommandOutcome> {
+  const store = createClient(options);
+  for await (const { key, originalKey } of client.deadLetters(store, validateArgumentText(queue))) {
     if (options.output !== 'json') {
       await writeData(`${key}\n`);
       continue;
     }
     const entry = await store.get(key);
-    if (entry !== undefined) await writeJson({ ...jsonOf(entry), originalKey });
+    if (entry !== undefined) await writeJson({ ...entryToJson(entry), originalKey });
   }
   return 'done';
 }
 
-async function redrive(queue: string, key: string | undefined, options: StoreOptions): Promise<Ending> {
-  const only = key === undefined ? undefined : argumentText(key);
-  const result = await client.redrive(storeOf(options), argumentText(queue), { key: only });
+async function redrive(queue: string, key: string | undefined, options: ConnectionOptions): Promise<CommandOutcome> {
+  const only = key === undefined ? undefined : validateArgumentText(key);
+  const result = await client.redrive(createClient(options), validateArgumentText(queue), { key: only });
   if (options.output === 'json') await writeJson(result);
-  else say(`moved ${result.redriven} job(s) back to ${queue}`);
-  for (const skipped of result.skipped) say(`cannot redrive ${skipped}: its original key is in use`);
+  else printNotice(`moved ${result.redriven} job(s) back to ${queue}`);
+  for (const skipped of result.skipped) printNotice(`cannot redrive ${skipped}: its original key is in use`);
   const isAbsent = key !== undefined && result.redriven === 0;
   return result.skipped.length > 0 || isAbsent ? 'no' : 'done';
 }

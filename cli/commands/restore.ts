@@ -8,22 +8,22 @@ import type { Command } from 'commander';
 import type { BatchResult, KeyRestoreTotals } from '../../backup/index.js';
 import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/index.js';
 import type { ImportResult } from '../../client/index.js';
-import { identityProblem, passIdentityOn } from '../../platform/configuration/backup-identity-setting.js';
-import { privateFolder } from '../../platform/private-folder.js';
-import { restoredTexts } from '../../platform/restore-summary.js';
-import { runningClusterId, usualPlace } from './backup.js';
+import { checkNoInlinePrivateKey, exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { createPrivateDirectory } from '../../platform/private-folder.js';
+import { formatRestoreSummary } from '../../platform/restore-summary.js';
+import { runningClusterId, defaultBackupTarget } from './backup.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { say, writeJson } from '../output.js';
-import { longPatience } from '../connection/bulk-timeout.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { printNotice, writeJson } from '../output.js';
+import { bulkRequestTimeoutMs } from '../connection/bulk-timeout.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
 import { parseTimestamp, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
-interface RestoreKeysOptions extends StoreOptions {
+interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;
   /** Recovery target time, in Unix milliseconds. */
   at?: number;
@@ -34,33 +34,33 @@ interface RestoreKeysOptions extends StoreOptions {
   dryRun?: true;
 }
 
-async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<Ending> {
+async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<CommandOutcome> {
   if (prefix === undefined)
     throw new UsageError(
       `which keys? kvorum restore users/ brings back those that begin so, '' all; --data-dir makes a new store`,
     );
   const library = await import('../../backup/index.js');
-  const exposed = identityProblem();
+  const exposed = checkNoInlinePrivateKey();
   if (exposed !== '') throw new UsageError(exposed);
-  passIdentityOn(options.backupIdentity ?? '');
+  exportDecryptionKey(options.backupIdentity ?? '');
   const from = options.from ?? (await placeOf(options));
   const { at: atMs = null, backup = '', sourceCluster: store = '', onConflict, dryRun, output } = options;
-  const into = storeOf(options);
+  const into = createClient(options);
   const defaultStore = store === '' ? await runningClusterId(options) : '';
-  const selection = { target: from, store, defaultStore, backup, atMs, prefix: argumentText(prefix) };
+  const selection = { target: from, store, defaultStore, backup, atMs, prefix: validateArgumentText(prefix) };
   const task = {
     ...selection,
     from: 0,
     checksFirst: true,
-    workFolder: privateFolder(tmpdir(), 'kvorum-keys-'),
+    workFolder: createPrivateDirectory(tmpdir(), 'kvorum-keys-'),
   };
   let written = 0;
   try {
     const source = await library.KeySource.open(task, () => Date.now());
     const { id, clusterId, instantMs, partitions } = source.found;
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
-    const timeoutMs = await longPatience(options);
-    say(
+    const timeoutMs = await bulkRequestTimeoutMs(options);
+    printNotice(
       `from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`} (cluster ${clusterId})`,
     );
     const totals = await library.restoreKeys(source.parts(), {
@@ -79,7 +79,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     if (error instanceof KvorumError && written > 0) throw interruption(error, error.code, written);
     if (!(error instanceof library.KeyReaderFailure)) throw error;
     if (written > 0) throw interruption(error, 'archive-unreadable', written);
-    say(error.message);
+    printNotice(error.message);
     return 'notApplied';
   }
 }
@@ -90,7 +90,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
  */
 async function placeOf(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);
-  const place = controller === null ? null : await usualPlace(controller).catch(() => null);
+  const place = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
   const isHere = controller !== null && isLoopback(new URL(controller));
   if (place !== null && (isHere || place.startsWith('s3://'))) return place;
   throw new UsageError('say where the backups are: --from FOLDER, or --from s3://BUCKET/PREFIX');
@@ -128,14 +128,14 @@ function printSummary(
   { counts, samples }: KeyRestoreTotals,
   prefix: string,
   options: RestoreKeysOptions,
-): Ending {
+): CommandOutcome {
   const { dryRun = false, onConflict } = options;
   const changed = [...samples.created, ...samples.replaced];
-  const texts = restoredTexts(counts, { changed, kept: samples.kept }, dryRun);
-  for (const text of texts) say(text);
-  if (counts.kept > 0 && onConflict === 'skip') say('--on-conflict overwrite gives them the old value');
+  const texts = formatRestoreSummary(counts, { changed, kept: samples.kept }, dryRun);
+  for (const text of texts) printNotice(text);
+  if (counts.kept > 0 && onConflict === 'skip') printNotice('--on-conflict overwrite gives them the old value');
   if (texts.length > 0) return 'done';
-  say(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
+  printNotice(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
   return 'no';
 }
 
@@ -152,7 +152,7 @@ To restore a whole backup into a new local cluster:
     --replication-factor <N>    number of replicas per partition (default: one per worker, up to 3)`;
 
 /** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
-export function addRestoreCommand(program: Command, run: Run): void {
+export function addRestoreCommand(program: Command, run: CommandRunner): void {
   program
     .command('restore')
     .description('restore keys from a backup; with --data-dir, restore a whole cluster')

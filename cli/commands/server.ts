@@ -4,12 +4,12 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { UsageError } from '../exit-codes.js';
 import { runCommand } from '../subprocess.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/take-back.js');
 
 /** Registers `start` and `unquarantine`. */
-export function addServerCommands(program: Command, run: Run): void {
+export function addServerCommands(program: Command, run: CommandRunner): void {
   // `main.ts` passes `kvorum start` to the launcher. This action runs only if options precede the command.
   program
     .command('start')

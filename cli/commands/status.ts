@@ -2,32 +2,32 @@
 import type { Command } from 'commander';
 import { KvorumError, UnavailableError, UnsupportedError } from '../../client/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
-import { usualController } from '../connection/controller-discovery.js';
+import { defaultControllerUrl } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
-import type { Ending } from '../exit-codes.js';
+import type { CommandOutcome } from '../exit-codes.js';
 import {
-  backupFindings,
-  controllerAway,
-  explainFindings,
-  isUsable,
+  diagnoseBackups,
+  controllerUnreachableDiagnostic,
+  diagnoseKey,
+  isClusterAvailable,
   isWritable,
-  statusFindings,
+  diagnoseStatus,
 } from '../diagnostics.js';
-import type { ExplainView, Finding, RestartsView, StatusView } from '../diagnostics.js';
-import type { StorePlace } from '../connection/kubernetes/cluster-discovery.js';
-import { tableOf, writeData, writeJson } from '../output.js';
-import { endpointsOf, fetchOf, isUsualStore, urlOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
-import { readControllerView, readView } from '../connection/status-client.js';
+import type { ExplainResponse, Diagnostic, RestartSafetyResponse, StatusResponse } from '../diagnostics.js';
+import type { ClusterConnection } from '../connection/kubernetes/cluster-discovery.js';
+import { formatTable, writeData, writeJson } from '../output.js';
+import { endpointsOf, createFetch, isDefaultCluster, normalizeUrl } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
+import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
 import { sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 const statusPath = '/v1/status';
 
-async function status(options: ControllerOptions): Promise<Ending> {
+async function status(options: ControllerOptions): Promise<CommandOutcome> {
   const { view, findings: found, restarts } = await readStatus(options);
-  const findings = [...found, ...(restarts === null ? [] : backupFindings(restarts, view))];
+  const findings = [...found, ...(restarts === null ? [] : diagnoseBackups(restarts, view))];
   if (options.output === 'json') {
     const known = restarts === null ? {} : { restarts: restarts.workers, backup: restarts.backup };
     await writeJson({ ...view, findings, ...known });
@@ -41,43 +41,43 @@ async function status(options: ControllerOptions): Promise<Ending> {
     const { backup } = restarts ?? {};
     const newest = backup?.state === 'good' ? `${backup.message}\n` : '';
     const summary = restarts === null ? '' : `\n${restarts.summary}\n${newest}`;
-    const table = `${tableOf([titles, ...rows])}${summary}`;
+    const table = `${formatTable([titles, ...rows])}${summary}`;
     await writeData(
       `${view.message ?? view.phase}, as ${view.reportedBy} sees it\n\n${table}${textOf(findings)}`,
     );
   }
-  return isUsable(view) ? 'done' : 'no';
+  return isClusterAvailable(view) ? 'done' : 'no';
 }
 
 interface Seen {
-  view: StatusView;
-  findings: Finding[];
+  view: StatusResponse;
+  findings: Diagnostic[];
   /** Restart safety report, or null if the controller did not provide one. */
-  restarts: RestartsView | null;
+  restarts: RestartSafetyResponse | null;
 }
 
 /** Reads the status from the controller, which has more detail, or from a worker if it is down or unknown. */
 async function readStatus(options: ControllerOptions): Promise<Seen> {
   // Reserve half of the timeout for the workers, in case the controller does not respond.
   const timeout = options.timeout / 2;
-  const given = options.controller ?? (isUsualStore(options) ? usualController : undefined);
-  const findings: Finding[] = [];
+  const given = options.controller ?? (isDefaultCluster(options) ? defaultControllerUrl : undefined);
+  const findings: Diagnostic[] = [];
   if (given !== undefined) {
-    const controller = urlOf(given);
+    const controller = normalizeUrl(given);
     try {
-      const fetch = fetchOf(options);
-      const { view } = await readControllerView<StatusView>([controller], statusPath, timeout, fetch);
+      const fetch = createFetch(options);
+      const { view } = await fetchControllerStatus<StatusResponse>([controller], statusPath, timeout, fetch);
       const restarts = await readRestarts(() => Promise.resolve([controller]), timeout, fetch);
-      return { view, findings: statusFindings(view), restarts };
+      return { view, findings: diagnoseStatus(view), restarts };
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
-      findings.push(controllerAway(controller));
+      findings.push(controllerUnreachableDiagnostic(controller));
     }
   }
   const { place } = options;
-  const { view } = await readView<StatusView>(endpointsOf(options), statusPath, timeout, fetchOf(options));
+  const { view } = await fetchStatus<StatusResponse>(endpointsOf(options), statusPath, timeout, createFetch(options));
   const restarts = place === undefined ? null : await readRestarts(place.controllers, timeout, place.fetch);
-  return { view, findings: [...findings, ...statusFindings(view).map(asTyped(place))], restarts };
+  return { view, findings: [...findings, ...diagnoseStatus(view).map(asTyped(place))], restarts };
 }
 
 /** Reads the restart safety report, trying each controller because only the active one serves it. */
@@ -85,9 +85,9 @@ async function readRestarts(
   controllers: () => Promise<string[]>,
   timeout: number,
   fetch?: AgentFetch,
-): Promise<RestartsView | null> {
+): Promise<RestartSafetyResponse | null> {
   const read = async (path: string) =>
-    (await readControllerView<RestartsView>(await controllers(), path, timeout, fetch)).view;
+    (await fetchControllerStatus<RestartSafetyResponse>(await controllers(), path, timeout, fetch)).view;
   try {
     return await read('/v1/restart-safety').catch((error: unknown) => {
       // The path of release 0.2.0.
@@ -101,11 +101,11 @@ async function readRestarts(
   }
 }
 
-async function explain(key: string, options: StoreOptions): Promise<Ending> {
-  const target = `/v1/explain?key=${encodeURIComponent(argumentText(key))}`;
+async function explain(key: string, options: ConnectionOptions): Promise<CommandOutcome> {
+  const target = `/v1/explain?key=${encodeURIComponent(validateArgumentText(key))}`;
   const { place, timeout } = options;
-  const { view } = await readView<ExplainView>(endpointsOf(options), target, timeout, fetchOf(options));
-  const findings = explainFindings(view).map(asTyped(place));
+  const { view } = await fetchStatus<ExplainResponse>(endpointsOf(options), target, timeout, createFetch(options));
+  const findings = diagnoseKey(view).map(asTyped(place));
   if (options.output === 'json') {
     await writeJson({ ...view, findings });
   } else {
@@ -113,7 +113,7 @@ async function explain(key: string, options: StoreOptions): Promise<Ending> {
       ...[id, url, id === view.primary ? 'primary' : 'backup', reachable ? 'yes' : 'NO'],
       lag === undefined ? '' : String(lag),
     ]);
-    const table = tableOf([['COPY', 'URL', 'ROLE', 'REACHABLE', 'ENTRIES BEHIND'], ...rows]);
+    const table = formatTable([['COPY', 'URL', 'ROLE', 'REACHABLE', 'ENTRIES BEHIND'], ...rows]);
     const place = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.reportedBy} sees it`;
     await writeData(`${place}\n\n${table}${textOf(findings)}`);
   }
@@ -121,18 +121,18 @@ async function explain(key: string, options: StoreOptions): Promise<Ending> {
 }
 
 /** Returns a function that adapts a finding's suggested command to target the same cluster. */
-function asTyped(place: StorePlace | undefined): (finding: Finding) => Finding {
+function asTyped(place: ClusterConnection | undefined): (finding: Diagnostic) => Diagnostic {
   return (finding) => (place === undefined ? finding : { ...finding, next: place.typed(finding.next) });
 }
 
-function textOf(findings: readonly Finding[]): string {
+function textOf(findings: readonly Diagnostic[]): string {
   return findings
     .map(({ fails, awaits, next }) => `\nfails:  ${fails}\nawaits: ${awaits}\nnext:   ${next}\n`)
     .join('');
 }
 
 /** Registers `status` and `explain`. */
-export function addStatusCommands(program: Command, run: Run): void {
+export function addStatusCommands(program: Command, run: CommandRunner): void {
   program
     .command('status')
     .description('show the health of the cluster, and suggest a next step for each problem')
@@ -145,6 +145,6 @@ export function addStatusCommands(program: Command, run: Run): void {
     .description('show the partition, replicas and availability of a key')
     .argument('<KEY>', sharedHelp.key)
     .action((key: string, _options, command: Command) =>
-      run(false, () => explain(key, command.optsWithGlobals<StoreOptions>())),
+      run(false, () => explain(key, command.optsWithGlobals<ConnectionOptions>())),
     );
 }

@@ -7,13 +7,13 @@ import { AccessError } from '../../client/index.js';
 import { findController } from '../connection/controller-discovery.js';
 import type { ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError } from '../exit-codes.js';
-import type { Ending } from '../exit-codes.js';
-import { say, writeData, writeJson } from '../output.js';
-import { PageProxy } from '../ui-proxy.js';
-import { endpointsOf, fetchOf, tokenOf } from '../connection/connection-options.js';
-import { ownFetch, readView } from '../connection/status-client.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { printNotice, writeData, writeJson } from '../output.js';
+import { UiProxy } from '../ui-proxy.js';
+import { endpointsOf, createFetch, readToken } from '../connection/connection-options.js';
+import { directFetch, fetchStatus } from '../connection/status-client.js';
 import { integerUpTo, sharedHelp } from './definition.js';
-import type { Run } from './definition.js';
+import type { CommandRunner } from './definition.js';
 
 interface UiOptions extends ControllerOptions {
   port?: number;
@@ -21,15 +21,15 @@ interface UiOptions extends ControllerOptions {
 }
 
 /** Runs the proxy until the process is interrupted. */
-async function ui(options: UiOptions): Promise<Ending> {
+async function ui(options: UiOptions): Promise<CommandOutcome> {
   const { place, timeout, port = 0 } = options;
   const workers = endpointsOf(options);
-  const fetch = fetchOf(options) ?? ownFetch;
+  const fetch = createFetch(options) ?? directFetch;
   await expectStore(workers, timeout, fetch);
   const controller = await findController(options);
   const local = controller === null ? [] : [controller];
   const controllers = place?.controllers ?? (() => Promise.resolve(local));
-  const proxy = new PageProxy({ workers, controllers, fetch, token: tokenOf() });
+  const proxy = new UiProxy({ workers, controllers, fetch, token: readToken() });
   await proxy.listen(port).catch((cause: unknown) => {
     throw new UsageError(`port ${port} cannot be used: ${String(cause)}`, { cause });
   });
@@ -37,7 +37,7 @@ async function ui(options: UiOptions): Promise<Ending> {
   if (options.output === 'json') await writeJson({ address });
   else await writeData(`${address}\n`);
   if (options.open) openBrowser(proxy.singleUseAddress);
-  say('Ctrl-C ends it; nobody else on this machine gets in without that address');
+  printNotice('Ctrl-C ends it; nobody else on this machine gets in without that address');
   return new Promise(() => undefined);
 }
 
@@ -48,10 +48,10 @@ async function ui(options: UiOptions): Promise<Ending> {
 async function expectStore(
   workers: readonly string[],
   timeout: number,
-  fetch: typeof ownFetch,
+  fetch: typeof directFetch,
 ): Promise<void> {
   try {
-    await readView(workers, '/v1/whoami', timeout, fetch);
+    await fetchStatus(workers, '/v1/whoami', timeout, fetch);
   } catch (error) {
     if (!(error instanceof AccessError)) throw error;
   }
@@ -73,7 +73,7 @@ function openBrowser(address: string): void {
 }
 
 /** Registers `ui`. */
-export function addUiCommand(program: Command, run: Run): void {
+export function addUiCommand(program: Command, run: CommandRunner): void {
   program
     .command('ui')
     .description('open the status page and the data browser through a local proxy')

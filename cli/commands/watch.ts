@@ -3,16 +3,16 @@ import type { Command } from 'commander';
 import { watch as changesOf } from '../../client/index.js';
 import type { Change } from '../../client/index.js';
 import { runCommand } from '../subprocess.js';
-import type { Ending } from '../exit-codes.js';
-import { KeptFolder } from '../directory-mirror.js';
-import { jsonOf } from './keys.js';
-import { say, writeData, writeJson } from '../output.js';
-import { storeOf } from '../connection/connection-options.js';
-import type { StoreOptions } from '../connection/connection-options.js';
-import { argumentText } from '../value-input.js';
-import type { Run } from './definition.js';
+import type { CommandOutcome } from '../exit-codes.js';
+import { DirectoryMirror } from '../directory-mirror.js';
+import { entryToJson } from './keys.js';
+import { printNotice, writeData, writeJson } from '../output.js';
+import { createClient } from '../connection/connection-options.js';
+import type { ConnectionOptions } from '../connection/connection-options.js';
+import { validateArgumentText } from '../value-input.js';
+import type { CommandRunner } from './definition.js';
 
-interface WatchCommandOptions extends StoreOptions {
+interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
   initial?: true;
 }
@@ -26,13 +26,13 @@ async function watch(
   prefix: string,
   command: readonly string[],
   options: WatchCommandOptions,
-): Promise<Ending> {
+): Promise<CommandOutcome> {
   const { syncDir, output } = options;
-  const folder = syncDir === undefined ? undefined : await KeptFolder.open(syncDir, prefix);
-  const wanted = { prefix: argumentText(prefix), initial: folder !== undefined || options.initial === true };
+  const folder = syncDir === undefined ? undefined : await DirectoryMirror.open(syncDir, prefix);
+  const wanted = { prefix: validateArgumentText(prefix), initial: folder !== undefined || options.initial === true };
   const timeoutMs = Math.max(patienceMs, options.timeout);
   let isLive = !wanted.initial;
-  for await (const change of changesOf(storeOf(options), { ...wanted, timeoutMs })) {
+  for await (const change of changesOf(createClient(options), { ...wanted, timeoutMs })) {
     await folder?.take(change);
     if (command.length === 0 && (folder === undefined || output === 'json')) await tell(change, output);
     if (change.type === 'synced') isLive = true;
@@ -43,13 +43,13 @@ async function watch(
   return 'done';
 }
 
-async function tell(change: Change<Uint8Array>, output: StoreOptions['output']): Promise<void> {
+async function tell(change: Change<Uint8Array>, output: ConnectionOptions['output']): Promise<void> {
   if (output === 'json') {
-    return writeJson(change.type === 'put' ? { type: 'put', ...jsonOf(change) } : change);
+    return writeJson(change.type === 'put' ? { type: 'put', ...entryToJson(change) } : change);
   }
   if (change.type === 'put') return writeData(`put ${change.key} ${shown(change.value)}\n`);
   if (change.type === 'delete') return writeData(`${change.expired ? 'expire' : 'delete'} ${change.key}\n`);
-  if (change.type === 'reset') say('the change history was compacted; listing all keys again');
+  if (change.type === 'reset') printNotice('the change history was compacted; listing all keys again');
 }
 
 /** Formats a value as a single, truncated line. */
@@ -70,11 +70,11 @@ async function run(command: readonly string[], change: Change<Uint8Array>): Prom
   const { code, told } = await runCommand(command, { environment: { KVORUM_CHANGE: type, ...named } });
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (told !== undefined) process.kill(process.pid, told);
-  if (code !== 0) say(`${command[0]} ended with ${code}`);
+  if (code !== 0) printNotice(`${command[0]} ended with ${code}`);
 }
 
 /** Registers `watch`. */
-export function addWatchCommand(program: Command, run: Run): void {
+export function addWatchCommand(program: Command, run: CommandRunner): void {
   program
     .command('watch')
     .description('print changes, sync them to a directory, or run a command for each')

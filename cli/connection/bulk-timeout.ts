@@ -3,8 +3,8 @@
  * `--timeout`. Later requests tolerate longer outages, because aborting would waste the work already done.
  */
 import { whoami } from '../../client/index.js';
-import { storeOf } from './connection-options.js';
-import type { StoreOptions } from './connection-options.js';
+import { createClient } from './connection-options.js';
+import type { ConnectionOptions } from './connection-options.js';
 
 const patienceMs = 50_000;
 
@@ -12,7 +12,7 @@ const patienceMs = 50_000;
  * Checks connectivity and returns the per-request timeout in milliseconds. Throws `KvorumError` if the check
  * fails.
  */
-export async function longPatience(options: StoreOptions): Promise<number> {
-  await whoami(storeOf(options));
+export async function bulkRequestTimeoutMs(options: ConnectionOptions): Promise<number> {
+  await whoami(createClient(options));
   return Math.max(patienceMs, options.timeout);
 }

@@ -4,22 +4,22 @@ import type { Codec, Collection } from '../../client/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { fetchWithCa } from './custom-ca-fetch.js';
 import { UsageError } from '../exit-codes.js';
-import type { StorePlace } from './kubernetes/cluster-discovery.js';
+import type { ClusterConnection } from './kubernetes/cluster-discovery.js';
 
-export interface StoreOptions {
+export interface ConnectionOptions {
   endpoint?: string;
   /** Path of the CA certificate that signed the cluster's serving certificate. */
   ca?: string;
   timeout: number;
   output: 'text' | 'json';
   /** Connection details of a cluster in Kubernetes. Set by `--kube`. */
-  place?: StorePlace;
+  place?: ClusterConnection;
 }
 
 /** Default endpoints: all workers of `npm start`, because any one may be down. */
 const onThisMachine = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
 
-type Address = Pick<StoreOptions, 'endpoint' | 'place'>;
+type Address = Pick<ConnectionOptions, 'endpoint' | 'place'>;
 
 /**
  * Returns the worker URLs from the first available source: `--kube`, `--endpoint`, `KVORUM_URL`, or the local
@@ -28,16 +28,16 @@ type Address = Pick<StoreOptions, 'endpoint' | 'place'>;
 export function endpointsOf({ endpoint, place }: Address): string[] {
   if (place !== undefined) return place.endpoints;
   const given = endpoint ?? environmentText('KVORUM_URL') ?? onThisMachine;
-  return given.split(',').map(urlOf);
+  return given.split(',').map(normalizeUrl);
 }
 
 /** Returns whether no cluster was specified, so that the local default applies. */
-export function isUsualStore({ endpoint, place }: Address): boolean {
+export function isDefaultCluster({ endpoint, place }: Address): boolean {
   return place === undefined && endpoint === undefined && environmentText('KVORUM_URL') === undefined;
 }
 
 /** Normalizes an address to a URL, defaulting to `http://`. Throws `UsageError` if it is invalid. */
-export function urlOf(address: string): string {
+export function normalizeUrl(address: string): string {
   const trimmed = address.trim().replace(/\/+$/, '');
   const url = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
   if (/^https?:/.test(url) && URL.canParse(url)) return url;
@@ -47,22 +47,22 @@ export function urlOf(address: string): string {
 /**
  * Returns the token from `KVORUM_TOKEN`. There is no flag for it, because `ps` shows arguments to all users.
  */
-export function tokenOf(): string | undefined {
+export function readToken(): string | undefined {
   const token = environmentText('KVORUM_TOKEN');
   if (token === undefined || /^[ -~]*\s*$/.test(token)) return token;
   throw new UsageError('KVORUM_TOKEN is not ASCII, so it cannot be sent');
 }
 
 /** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
-export function fetchOf({ place, ca = environmentText('KVORUM_CA') }: StoreOptions): AgentFetch | undefined {
+export function createFetch({ place, ca = environmentText('KVORUM_CA') }: ConnectionOptions): AgentFetch | undefined {
   if (place !== undefined) return place.fetch;
   return ca === undefined ? undefined : fetchWithCa(ca);
 }
 
 /** Returns a client for raw byte values, which writes them with `contentType` if given. */
-export function storeOf(options: StoreOptions, contentType?: string): Collection<Uint8Array> {
+export function createClient(options: ConnectionOptions, contentType?: string): Collection<Uint8Array> {
   const codec: Codec<Uint8Array> = contentType === undefined ? bytes : { ...bytes, contentType };
-  const connection = { timeoutMs: options.timeout, token: tokenOf(), fetch: fetchOf(options) };
+  const connection = { timeoutMs: options.timeout, token: readToken(), fetch: createFetch(options) };
   return connect(endpointsOf(options), connection).collection('', codec);
 }
 

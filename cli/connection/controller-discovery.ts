@@ -4,25 +4,25 @@
  * must list that worker to be accepted.
  */
 import type { AgentFetch } from './http-agent-fetch.js';
-import type { StatusView } from '../diagnostics.js';
-import { endpointsOf, fetchOf, isUsualStore, urlOf } from './connection-options.js';
-import type { StoreOptions } from './connection-options.js';
-import { ownFetch, readControllerView } from './status-client.js';
+import type { StatusResponse } from '../diagnostics.js';
+import { endpointsOf, createFetch, isDefaultCluster, normalizeUrl } from './connection-options.js';
+import type { ConnectionOptions } from './connection-options.js';
+import { directFetch, fetchControllerStatus } from './status-client.js';
 
-export interface ControllerOptions extends StoreOptions {
+export interface ControllerOptions extends ConnectionOptions {
   controller?: string;
 }
 
 /** Default controller URL of a local cluster. */
-export const usualController = 'http://localhost:7400';
+export const defaultControllerUrl = 'http://localhost:7400';
 const askMs = 2_000;
 
 /** Returns the controller URL, or null if it cannot be determined. */
 export async function findController(options: ControllerOptions): Promise<string | null> {
-  if (options.controller !== undefined) return urlOf(options.controller);
+  if (options.controller !== undefined) return normalizeUrl(options.controller);
   if (options.place !== undefined) return null;
-  if (isUsualStore(options)) return usualController;
-  const fetch = fetchOf(options) ?? ownFetch;
+  if (isDefaultCluster(options)) return defaultControllerUrl;
+  const fetch = createFetch(options) ?? directFetch;
   for (const worker of endpointsOf(options)) {
     const named = await namedBy(worker, fetch).catch(() => null);
     if (named !== null) return (await isControllerOf(worker, named)) ? named : null;
@@ -46,7 +46,7 @@ async function namedBy(worker: string, fetch: AgentFetch): Promise<string | null
 async function isControllerOf(worker: string, controller: string): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const { view } = await readControllerView<StatusView>([controller], '/v1/status', askMs);
+    const { view } = await fetchControllerStatus<StatusResponse>([controller], '/v1/status', askMs);
     return view.workers.some(({ url }) => new URL(url).port === port);
   } catch {
     return false;

@@ -5,13 +5,13 @@ import { readFileSync } from 'node:fs';
 import { request as requestPlain } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { fetchThrough } from './http-agent-fetch.js';
+import { createAgentFetch } from './http-agent-fetch.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { UsageError } from '../exit-codes.js';
 
 export function fetchWithCa(file: string): AgentFetch {
   const agent = new Agent({ keepAlive: true, ca: readCa(file) });
-  return fetchThrough((url, options) =>
+  return createAgentFetch((url, options) =>
     url.protocol === 'https:' ? request(url, { ...options, agent }) : requestPlain(url, options),
   );
 }

@@ -9,7 +9,7 @@ export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;
 const bodilessStatuses = new Set([204, 205, 304]);
 
 /** Request options passed to the function that opens the connection. */
-export interface Asked {
+export interface ConnectionRequest {
   method: string;
   headers: Record<string, string>;
   signal: AbortSignal;
@@ -21,8 +21,8 @@ export interface Asked {
  * @param begin - Starts the HTTP request.
  * @param answerOf - Converts a connection error to a synthetic response, or returns null to reject.
  */
-export function fetchThrough(
-  begin: (url: URL, asked: Asked) => ClientRequest,
+export function createAgentFetch(
+  begin: (url: URL, asked: ConnectionRequest) => ClientRequest,
   answerOf: (error: Error) => Response | null = () => null,
 ): AgentFetch {
   return (url, { method, headers, body, signal }) =>

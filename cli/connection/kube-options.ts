@@ -5,19 +5,19 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { KvorumError, UnavailableError } from '../../client/index.js';
-import { completionQuestion } from '../commands/completion.js';
+import { completionCommandName } from '../commands/completion.js';
 import { UsageError } from '../exit-codes.js';
-import type { PlaceOptions } from './kubernetes/cluster-discovery.js';
-import { say } from '../output.js';
-import type { StoreOptions } from './connection-options.js';
+import type { ClusterSelectionOptions } from './kubernetes/cluster-discovery.js';
+import { printNotice } from '../output.js';
+import type { ConnectionOptions } from './connection-options.js';
 
-interface KubeOptions extends PlaceOptions, StoreOptions {
+interface KubeOptions extends ClusterSelectionOptions, ConnectionOptions {
   kube?: true;
 }
 
 const refinements = ['context', 'namespace', 'cluster'] as const;
 /** Commands that skip cluster discovery. */
-const localCommands = new Set(['start', 'unquarantine', 'restore', 'completion', completionQuestion]);
+const localCommands = new Set(['start', 'unquarantine', 'restore', 'completion', completionCommandName]);
 
 export function addKubeOptions(program: Command): void {
   const kube = new Option('--kube', 'connect to a cluster in Kubernetes; implied by `kubectl kvorum`');
@@ -42,9 +42,9 @@ async function find(program: Command, options: KubeOptions): Promise<void> {
   const begunAt = performance.now();
   try {
     // Imported lazily, because the Kubernetes client is large.
-    const { findStore } = await import('./kubernetes/cluster-discovery.js');
-    const place = await findStore(options, options.timeout);
-    say(place.name);
+    const { findCluster } = await import('./kubernetes/cluster-discovery.js');
+    const place = await findCluster(options, options.timeout);
+    printNotice(place.name);
     program.setOptionValue('place', place);
   } catch (cause) {
     if (cause instanceof UsageError || cause instanceof KvorumError) throw cause;

@@ -2,10 +2,10 @@
 import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } from '../../client/index.js';
 import type { KvorumError } from '../../client/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
-import { tokenOf } from './connection-options.js';
+import { readToken } from './connection-options.js';
 import { parseResponse } from './legacy-responses.js';
 
-export interface Seen<View> {
+export interface StatusReadResult<View> {
   url: string;
   view: View;
 }
@@ -17,22 +17,22 @@ const askMsMax = 3_000;
  * Reads a status endpoint of the controller without sending `KVORUM_TOKEN`: these endpoints are public, and
  * the controller's port does not support TLS.
  */
-export function readControllerView<View>(
+export function fetchControllerStatus<View>(
   urls: readonly string[],
   target: string,
   timeoutMs: number,
-  fetch: AgentFetch = ownFetch,
-): Promise<Seen<View>> {
-  return readView(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
+  fetch: AgentFetch = directFetch,
+): Promise<StatusReadResult<View>> {
+  return fetchStatus(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
 }
 
 /** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */
-export async function readView<View>(
+export async function fetchStatus<View>(
   urls: readonly string[],
   target: string,
   timeoutMs: number,
-  fetch: AgentFetch = ownFetch,
-): Promise<Seen<View>> {
+  fetch: AgentFetch = directFetch,
+): Promise<StatusReadResult<View>> {
   let failure: KvorumError | undefined;
   const endsAt = performance.now() + timeoutMs;
   for (const url of urls) {
@@ -47,10 +47,10 @@ export async function readView<View>(
 
 const notAnswered = { code: 'no-response', applied: 'nothing' } as const;
 
-export const ownFetch: AgentFetch = (url, init) => fetch(url, init);
+export const directFetch: AgentFetch = (url, init) => fetch(url, init);
 
 async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promise<View | KvorumError> {
-  const token = tokenOf();
+  const token = readToken();
   const headers: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
   let status: number;
   let view: unknown;

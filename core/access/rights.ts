@@ -2,49 +2,49 @@
  * Permission checks. Access rules only allow, and they are additive. For each verb, they are merged into a
  * sorted list of disjoint, non-adjacent key ranges, so a range is allowed exactly if one of them contains it.
  */
-import { placeAfter } from '../protocol/key-range.js';
+import { positionAfterKey } from '../protocol/key-range.js';
 import type { KeyRange } from '../protocol/key-range.js';
 
-export const verbs = ['read', 'write', 'delete', 'view'] as const;
+export const accessVerbs = ['read', 'write', 'delete', 'view'] as const;
 /**
  * An action that a rule can allow. `view` covers cluster status and involves no key; the other verbs apply to
  * keys.
  */
-export type Verb = (typeof verbs)[number];
+export type AccessVerb = (typeof accessVerbs)[number];
 
 /**
  * A permission that a request requires. `keys` is the key or range that it changes or reveals, or null for
  * `view`.
  */
-export interface Need {
-  verb: Verb;
+export interface RequiredPermission {
+  verb: AccessVerb;
   keys: Uint8Array | KeyRange | null;
 }
 
 /** An access rule, which allows `verbs` on `keys`. */
-export interface Rule {
-  verbs: readonly Verb[];
+export interface PermissionRule {
+  verbs: readonly AccessVerb[];
   keys: readonly KeyRange[];
 }
 
 /** The combined permissions that a set of access rules grants. */
-export class Rights {
-  private readonly allowed: ReadonlyMap<Verb, readonly KeyRange[]>;
+export class Permissions {
+  private readonly allowed: ReadonlyMap<AccessVerb, readonly KeyRange[]>;
   private readonly mayView: boolean;
 
-  constructor(rules: readonly Rule[]) {
-    const of = (verb: Verb) => rules.filter((rule) => rule.verbs.includes(verb));
-    this.allowed = new Map(verbs.map((verb) => [verb, joined(of(verb).flatMap(({ keys }) => keys))]));
+  constructor(rules: readonly PermissionRule[]) {
+    const of = (verb: AccessVerb) => rules.filter((rule) => rule.verbs.includes(verb));
+    this.allowed = new Map(accessVerbs.map((verb) => [verb, joined(of(verb).flatMap(({ keys }) => keys))]));
     this.mayView = of('view').length > 0;
   }
 
   /** Returns the first required permission that is missing, or null if all are granted. */
-  lacking(needs: readonly Need[]): Need | null {
+  lacking(needs: readonly RequiredPermission[]): RequiredPermission | null {
     for (const need of needs) if (!this.allows(need)) return need;
     return null;
   }
 
-  private allows({ verb, keys }: Need): boolean {
+  private allows({ verb, keys }: RequiredPermission): boolean {
     if (keys === null) return verb === 'view' && this.mayView;
     const isKey = keys instanceof Uint8Array;
     const start = isKey ? keys : keys.start;
@@ -86,7 +86,7 @@ function joined(ranges: readonly KeyRange[]): KeyRange[] {
 
 /** Returns the range that contains exactly one key. */
 export function rangeOfKey(key: Uint8Array): KeyRange {
-  return { start: key, end: placeAfter(key) };
+  return { start: key, end: positionAfterKey(key) };
 }
 
 /** Compares byte arrays lexicographically, which is the order of keys. */

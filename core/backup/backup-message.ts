@@ -4,16 +4,16 @@
  * A backup session is bound to one controller connection. When the connection closes, the worker discards its
  * session state and the controller reassigns its partitions to other workers.
  */
-import { identifier, messageBytesMax, partition } from '../protocol/message-fields.js';
-import { ascii, bytes, list, optional, position, struct, tagged, time, u32, word } from '../protocol/wire.js';
+import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/message-fields.js';
+import { ascii, bytes, list, optional, positionCodec, struct, taggedUnion, timeCodec, u32, stringEnum } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 const partitionsMax = 65_536;
 const filesMax = 1_000_000;
-const partitions = list(partition, partitionsMax);
+const partitions = list(partitionCodec, partitionsMax);
 const place = {
   /** ID of the backup session, which belongs to one controller. */
-  run: identifier,
+  run: identifierCodec,
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
   /** Directory of this cluster incarnation, relative to the target. */
@@ -24,12 +24,12 @@ const id = ascii(64);
 
 const file = struct({
   name: ascii(255),
-  kind: word(['partition', 'tail']),
+  kind: stringEnum(['partition', 'tail']),
   partitions,
-  bytes: position,
+  bytes: positionCodec,
   sha256: ascii(64),
-  rows: position,
-  seq: position,
+  rows: positionCodec,
+  seq: positionCodec,
 });
 
 /** Command to write the rows of these partitions, and every entry committed in them from now on. */
@@ -39,69 +39,69 @@ const archive = struct({ ...place, id, partitions });
  * replica. A `seq` of 0 means the replica's current position.
  */
 const finish = struct({
-  run: identifier,
+  run: identifierCodec,
   round: u32,
-  items: list(struct({ partition, seq: position }), partitionsMax),
+  items: list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax),
 });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
 const publish = struct({ ...place, id, manifest: bytes(messageBytesMax) });
 /** Command to end the session and discard its state. */
-const end = struct({ run: identifier });
+const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
 const survey = struct({
   ...place,
-  wallMs: time,
+  wallMs: timeCodec,
   /** The ID of the backup in progress; '' if there is none. */
   busy: id,
   keep: optional(struct(counts)),
   /** Length of the point-in-time recovery window; null leaves the log archive untouched. */
-  logMs: optional(time),
+  logMs: optional(timeCodec),
 });
 /** Applies a `RetentionPolicy`, then responds like `survey`. Requires the `rpo` capability. */
 const prune = struct({
   ...place,
-  wallMs: time,
+  wallMs: timeCodec,
   busy: id,
-  logMs: optional(time),
+  logMs: optional(timeCodec),
   keep: struct({
     ...counts,
     groups: list(struct({ ids: list(id, filesMax), keep: optional(struct(counts)) }), filesMax),
   }),
 });
 
-export const backupOrderCodec = tagged({ archive, finish, publish, end, survey, prune });
-export type BackupOrder = Decoded<typeof backupOrderCodec>;
-export type BackupOrderOf<T extends BackupOrder['type']> = Extract<BackupOrder, { type: T }>;
+export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, survey, prune });
+export type BackupCommand = Decoded<typeof backupCommandCodec>;
+export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
 /** Reports that all rows of a partition are written, and lists the files that contain them. */
-const archived = struct({ run: identifier, partition, files: list(file, filesMax) });
+const archived = struct({ run: identifierCodec, partition: partitionCodec, files: list(file, filesMax) });
 /** Reports that these partitions failed and must be read again, by this worker or another. */
-const lost = struct({ run: identifier, partitions, reason: ascii(512) });
+const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /** Response to `finish`: the positions up to which entries are written, and all files that contain them. */
 const finished = struct({
-  run: identifier,
+  run: identifierCodec,
   round: u32,
-  items: list(struct({ partition, epoch: position, seq: position }), partitionsMax),
+  items: list(struct({ partition: partitionCodec, epoch: positionCodec, seq: positionCodec }), partitionsMax),
   files: list(file, filesMax),
 });
 /** Response to `publish`. `reason` explains why the manifest was not written, and is '' on success. */
-const published = struct({ run: identifier, reason: ascii(512) });
+const published = struct({ run: identifierCodec, reason: ascii(512) });
 /**
  * Response to `survey` and `prune`: the latest backups. `reason` explains a failure, and is '' on success.
  */
 const surveyed = struct({
-  run: identifier,
+  run: identifierCodec,
   reason: ascii(512),
   backups: list(
     struct({
       id,
-      outcome: word(['good', 'partial']),
-      begunAtMs: time,
-      endedAtMs: time,
-      keepUntilMs: time,
-      markMs: optional(time),
-      bytes: position,
+      outcome: stringEnum(['good', 'partial']),
+      begunAtMs: timeCodec,
+      endedAtMs: timeCodec,
+      keepUntilMs: timeCodec,
+      markMs: optional(timeCodec),
+      bytes: positionCodec,
     }),
     10_000,
   ),
@@ -109,7 +109,7 @@ const surveyed = struct({
   expired: list(id, 10_000),
 });
 
-export const backupReportCodec = tagged({ archived, lost, finished, published, surveyed });
+export const backupReportCodec = taggedUnion({ archived, lost, finished, published, surveyed });
 export type BackupReport = Decoded<typeof backupReportCodec>;
 export type BackupReportOf<T extends BackupReport['type']> = Extract<BackupReport, { type: T }>;
 export type BackupSummary = BackupReportOf<'surveyed'>['backups'][number];
@@ -117,6 +117,6 @@ export type BackupSummary = BackupReportOf<'surveyed'>['backups'][number];
 const reasonMax = 512;
 
 /** Makes `reason` fit into a report: replaces all but printable ASCII with `?` and truncates it. */
-export function reasonText(reason: string): string {
+export function sanitizeReason(reason: string): string {
   return reason.replace(/[^ -~]/g, '?').slice(0, reasonMax);
 }

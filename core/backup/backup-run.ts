@@ -6,28 +6,28 @@
  *       ^                               |                   |                                     \--> Partial
  *       +-- worker disconnects, or its log has a gap -------+           deadline, publish error: --> Failed
  *
- * `Completed`, `Partial` and `Failed` are final. Late reports are ignored, and the next backup starts from
+ * `Completed`, `Partial` and `FailedAttempt` are final. Late reports are ignored, and the next backup starts from
  * scratch.
  */
 import type { WorkerId } from '../ring/ring-record.js';
-import { highestCount } from '../ring/epoch-values.js';
-import { holds } from '../rules.js';
-import { reasonText } from './backup-message.js';
-import type { BackupOrder, BackupReport, BackupReportOf } from './backup-message.js';
-import { bytesOf, encodeManifest, manifestFormat } from './manifest.js';
+import { highestRingCounter } from '../ring/epoch-values.js';
+import { isRuleEnabled } from '../rules.js';
+import { sanitizeReason } from './backup-message.js';
+import type { BackupCommand, BackupReport, BackupReportOf } from './backup-message.js';
+import { totalBackupBytes, encodeManifest, manifestFormat } from './manifest.js';
 import type { BackupFile, Manifest } from './manifest.js';
-import type { Mark, MarkedPosition } from './mark.js';
-import { candidatesFor, shareOut } from './sources.js';
-import type { SourceFacts } from './sources.js';
+import type { ConsistentCut, CutPosition } from './mark.js';
+import { listSourceCandidates, assignBackupSources } from './sources.js';
+import type { SourceSelectionInput } from './sources.js';
 
 /** Takes a consistent cut. `begin` starts or restarts it, and `tick` must then be called on every tick. */
-export interface MarkTaker {
+export interface ConsistentCutProvider {
   begin(now: number): void;
-  tick(now: number): Mark | 'waiting' | { refused: string };
+  tick(now: number): ConsistentCut | 'waiting' | { refused: string };
 }
 
-export interface BackupRunOptions {
-  /** Backup ID. See `backupIdOf`. */
+export interface BackupMachineOptions {
+  /** Backup ID. See `formatBackupId`. */
   id: string;
   /** Unique ID of this backup session. */
   run: string;
@@ -43,7 +43,7 @@ export interface BackupRunOptions {
   encryption?: Pick<Manifest, 'recipients'>;
   /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
   deadline: number;
-  mark: MarkTaker;
+  mark: ConsistentCutProvider;
 }
 
 export type BackupPhase = 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
@@ -64,9 +64,9 @@ export interface BackupProgress {
 }
 
 /** A backup command and the worker to send it to. */
-export interface SentOrder {
+export interface AddressedBackupCommand {
   worker: WorkerId;
-  order: BackupOrder;
+  order: BackupCommand;
 }
 
 interface Part {
@@ -79,7 +79,7 @@ interface Part {
   /** Monotonic time of the first failure, or null if there was none. */
   failingSince: number | null;
   files: BackupFile[];
-  position: MarkedPosition | null;
+  position: CutPosition | null;
   /** Whether the worker dropped the partition after finishing it, so its files cannot reach a later cut. */
   isCut: boolean;
 }
@@ -103,13 +103,13 @@ const pauseMsMax = 60_000;
 const finishMs = 600_000;
 
 /** Coordinates one full backup from the first assignment to the manifest. */
-export class BackupRun {
+export class BackupMachine {
   private readonly parts: Part[];
   private phase: BackupPhase = 'Running';
   private reason = '';
   private endedAtMs = 0;
   private marking = false;
-  private mark: Mark | null = null;
+  private mark: ConsistentCut | null = null;
   /** Reason why the backup will have no consistent cut, or '' while one is still possible. */
   private noMark = '';
   /** Whether the `finish` commands for the current cut have been sent. */
@@ -122,10 +122,10 @@ export class BackupRun {
   private readonly tails = new Map<WorkerId, BackupFile[]>();
   /** All workers that were sent a command in this session. */
   private readonly involved = new Set<WorkerId>();
-  private orders: SentOrder[] = [];
+  private orders: AddressedBackupCommand[] = [];
 
   constructor(
-    private readonly options: BackupRunOptions,
+    private readonly options: BackupMachineOptions,
     partitionCount: number,
     now: number,
   ) {
@@ -147,7 +147,7 @@ export class BackupRun {
       markMs: this.mark?.wallMs ?? null,
       partitions: this.parts.length,
       archived: this.parts.filter(({ state }) => state === 'archived' || state === 'finished').length,
-      bytes: bytesOf({ files }),
+      bytes: totalBackupBytes({ files }),
     };
   }
 
@@ -156,14 +156,14 @@ export class BackupRun {
    *
    * @param facts - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, wallMs: number, facts: SourceFacts | null): SentOrder[] {
+  tick(now: number, wallMs: number, facts: SourceSelectionInput | null): AddressedBackupCommand[] {
     if (this.isOver) return [];
     if (now >= this.options.deadline) this.end('Failed', this.lateReason(), wallMs);
     else if (facts !== null) this.advance(now, wallMs, facts);
     return this.orders.splice(0);
   }
 
-  private advance(now: number, wallMs: number, facts: SourceFacts): void {
+  private advance(now: number, wallMs: number, facts: SourceSelectionInput): void {
     this.assign(now, facts);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
@@ -173,7 +173,7 @@ export class BackupRun {
     if (this.mark === null && this.noMark === '') return this.takeMark(now);
     if (!this.finishing) return this.finishParts(now);
     if (now - this.finishingSince >= finishMs && this.has('archived')) return this.giveUpLate(now);
-    if (!this.has('archived') || !holds('manifest-after-files')) this.publish(wallMs, facts);
+    if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, facts);
   }
 
   private has(state: Part['state']): boolean {
@@ -184,12 +184,12 @@ export class BackupRun {
     return this.parts.filter((part) => part.state === state).length;
   }
 
-  private assign(now: number, facts: SourceFacts): void {
+  private assign(now: number, facts: SourceSelectionInput): void {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     this.parts.forEach((part, partition) => {
       if (part.state !== 'waiting' || now < part.waitingSince) return;
       const isUrgent = now - part.waitingSince >= patienceMs;
-      const groups = candidatesFor(facts, partition, isUrgent);
+      const groups = listSourceCandidates(facts, partition, isUrgent);
       const fresh = groups.map((group) => group.filter((worker) => !part.failed.has(worker)));
       const found = fresh.some((group) => group.length > 0) ? fresh : groups;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
@@ -199,7 +199,7 @@ export class BackupRun {
     const load = new Map<WorkerId, number>();
     for (const { state, worker } of this.parts)
       if (state !== 'waiting' && worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
-    for (const [worker, partitions] of shareOut(candidates, load)) {
+    for (const [worker, partitions] of assignBackupSources(candidates, load)) {
       for (const partition of partitions) this.become(partition, 'asked', worker);
       const { run, target, folder, id } = this.options;
       this.send(worker, { type: 'archive', run, target, folder, id, partitions });
@@ -211,7 +211,7 @@ export class BackupRun {
     if (part !== undefined) Object.assign(part, { state, worker });
   }
 
-  private send(worker: WorkerId, order: BackupOrder): void {
+  private send(worker: WorkerId, order: BackupCommand): void {
     this.involved.add(worker);
     this.orders.push({ worker, order });
   }
@@ -252,7 +252,7 @@ export class BackupRun {
       this.lost(partition, worker, now, `${worker} did not catch up to the recovery point.`);
   }
 
-  private publish(wallMs: number, facts: SourceFacts): void {
+  private publish(wallMs: number, facts: SourceSelectionInput): void {
     const { run, target, folder, id } = this.options;
     const publisher = [...this.involved].find((worker) => facts.workers.get(worker)?.connected === true);
     if (publisher === undefined) return;
@@ -263,7 +263,7 @@ export class BackupRun {
     this.send(publisher, { type: 'publish', run, target, folder, id, manifest });
   }
 
-  private manifestOf(wallMs: number, { record }: SourceFacts): Manifest {
+  private manifestOf(wallMs: number, { record }: SourceSelectionInput): Manifest {
     const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
     const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
     const positions = this.parts.flatMap(({ position }, partition) => {
@@ -278,7 +278,7 @@ export class BackupRun {
       ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },
       dataFormat: record.formatVersion,
       partitionCount: record.partitionCount,
-      highestEpoch: highestCount(record),
+      highestEpoch: highestRingCounter(record),
       mark: this.mark === null ? null : { wallMs: this.mark.wallMs },
       partitions: positions,
       files: this.files(),
@@ -362,7 +362,7 @@ export class BackupRun {
     part.failed.add(worker);
     part.failures += 1;
     part.failingSince ??= now;
-    this.reason = reasonText(reason);
+    this.reason = sanitizeReason(reason);
     this.readAnew(part, now);
     this.beginMarkAnew(now);
   }
@@ -388,7 +388,7 @@ export class BackupRun {
   }
 
   /** Fails the backup unless it has already completed, and returns the commands to send. */
-  cancel(reason: string, wallMs: number): SentOrder[] {
+  cancel(reason: string, wallMs: number): AddressedBackupCommand[] {
     if (!this.isOver) this.end('Failed', reason, wallMs);
     return this.orders.splice(0);
   }

@@ -4,10 +4,10 @@ const dayMs = 86_400_000;
 /** Offset of the Unix epoch within its week: 1 January 1970 was a Thursday, and weeks start on Monday. */
 const daysIntoFirstWeek = 3;
 
-export type Period = 'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly';
+export type RetentionPeriod = 'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly';
 
 /** Returns the index of the hour, day, week, month or year that contains `timeMs`. */
-export function periodOf(timeMs: number, period: Period): number {
+export function retentionPeriodIndex(timeMs: number, period: RetentionPeriod): number {
   const day = Math.floor(timeMs / dayMs);
   switch (period) {
     case 'hourly':

@@ -4,13 +4,13 @@
  * Selection never guesses between clusters or forked timelines, and never settles for an older point if the
  * target shows that a newer one was written.
  */
-import { backupFormatProblem } from '../ring/data-format.js';
+import { checkBackupFormat } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
-import { instantAt, lastBefore, restorableRanges } from './restorable.js';
-import type { Instant, LogStretch, RestorableRange } from './restorable.js';
-import { forkAt, isSelected, periodOf } from './timelines.js';
+import { recoveryPointAt, lastRecoveryPointBefore, listRecoveryWindows } from './restorable.js';
+import type { RecoveryPointRef, ContiguousLogRange, RecoveryWindow } from './restorable.js';
+import { findConflictingTimelines, matchesTimelineSelector, timelineTimeRange } from './timelines.js';
 import type { Timeline } from './timelines.js';
-import type { WantedRestore } from './wanted-restore.js';
+import type { RestoreSpec } from './wanted-restore.js';
 
 export interface StoredBackup {
   /** The directory within the target, or '.' for the target itself. */
@@ -19,7 +19,7 @@ export interface StoredBackup {
 }
 
 /** The criteria by which a recovery point is selected. */
-export interface WantedInstant extends Pick<WantedRestore, 'store' | 'backup' | 'at'> {
+export interface RecoveryTarget extends Pick<RestoreSpec, 'store' | 'backup' | 'at'> {
   /** The cluster to use if `store` is empty and the target has backups of this cluster. */
   defaultStore?: string;
   /**
@@ -31,14 +31,14 @@ export interface WantedInstant extends Pick<WantedRestore, 'store' | 'backup' | 
 }
 
 /** The timelines that a request refers to. */
-export interface Scope {
+export interface TimelineScope {
   timelines: Timeline[];
   /** The backup that the request names, if any. */
   named?: StoredBackup;
 }
 
 /** Explains why no recovery point can be selected. */
-export interface Refusal {
+export interface SelectionError {
   /**
    * `empty`: no matching backup exists. `request`: the user must choose differently. `damage`: data is lost.
    */
@@ -52,34 +52,34 @@ export type TimeFormat = (wallMs: number) => string;
 const rangesShownMax = 10;
 
 /** Narrows the timelines of a target to one history of one cluster. */
-export function chooseScope(
+export function selectTimelineScope(
   all: readonly Timeline[],
-  wanted: WantedInstant,
+  wanted: RecoveryTarget,
   time: TimeFormat,
-): Scope | Refusal {
+): TimelineScope | SelectionError {
   const { store, backup, at = Infinity, defaultStore } = wanted;
-  const selected = all.filter((timeline) => isSelected(timeline, store));
+  const selected = all.filter((timeline) => matchesTimelineSelector(timeline, store));
   const matching = backup === '' ? selected : selected.filter((timeline) => hasBackup(timeline, backup));
   if (matching.length === 0) return { kind: 'empty', refused: nothingText(all, selected, wanted) };
   const own = matching.filter(({ clusterId }) => clusterId === defaultStore);
   const useDefault =
     store === '' && own.some(({ backups, unreadable }) => backups.length + unreadable.length > 0);
   const timelines = useDefault
-    ? matching.filter((timeline) => isSelected(timeline, defaultStore ?? ''))
+    ? matching.filter((timeline) => matchesTimelineSelector(timeline, defaultStore ?? ''))
     : matching;
   if (backup !== '') return namedScope(timelines, backup);
-  const clusters = clustersOf(timelines);
+  const clusters = listClusterIds(timelines);
   if (clusters.length > 1) {
     const list = clusters.map((id) => {
-      const periods = timelines.filter(({ clusterId }) => clusterId === id).map(periodOf);
+      const periods = timelines.filter(({ clusterId }) => clusterId === id).map(timelineTimeRange);
       const lastMs = Math.max(0, ...periods.map(({ toMs }) => toMs));
       return `${id} (last written ${time(lastMs)})`;
     });
     const refused = `The target has backups of ${clusters.length} clusters. Select one with --source-cluster: ${list.join(', ')}.`;
     return { kind: 'request', refused };
   }
-  const fork = forkAt(timelines, at).map((timeline) => {
-    const { fromMs, toMs } = periodOf(timeline);
+  const fork = findConflictingTimelines(timelines, at).map((timeline) => {
+    const { fromMs, toMs } = timelineTimeRange(timeline);
     return `${timeline.id} (${time(fromMs)} to ${time(toMs)})`;
   });
   if (fork.length === 0) return { timelines };
@@ -91,39 +91,39 @@ export function chooseScope(
 }
 
 /** Returns the IDs of the clusters that these timelines belong to, sorted. */
-export function clustersOf(timelines: readonly Timeline[]): string[] {
+export function listClusterIds(timelines: readonly Timeline[]): string[] {
   return [...new Set(timelines.map(({ clusterId }) => clusterId))].filter((id) => id !== '').sort();
 }
 
-function nothingText(all: readonly Timeline[], selected: readonly Timeline[], wanted: WantedInstant): string {
+function nothingText(all: readonly Timeline[], selected: readonly Timeline[], wanted: RecoveryTarget): string {
   const which = `${wanted.backup === '' ? '' : ` ${wanted.backup}`}${wanted.store === '' ? '' : ` of ${wanted.store}`}`;
-  const [newest] = backupsOf(selected);
+  const [newest] = listReadableBackups(selected);
   if (newest !== undefined)
     return `There is no finished backup${which}; the newest is ${newest.manifest.id}.`;
-  const others = all.length === 0 ? '' : ` The target has backups of ${clustersOf(all).join(', ')}.`;
+  const others = all.length === 0 ? '' : ` The target has backups of ${listClusterIds(all).join(', ')}.`;
   return `There is no finished backup${which}.${others}`;
 }
 
 function hasBackup({ backups, unreadable }: Timeline, name: string): boolean {
   return (
-    backups.some((backup) => isNamed(backup, name)) ||
+    backups.some((backup) => matchesBackupName(backup, name)) ||
     unreadable.some(({ folder }) => folder === name || folder.endsWith(`/${name}`))
   );
 }
 
 /** Returns whether `name` is the ID or the directory of the backup. */
-export function isNamed({ folder, manifest }: StoredBackup, name: string): boolean {
+export function matchesBackupName({ folder, manifest }: StoredBackup, name: string): boolean {
   return manifest.id === name || folder === name;
 }
 
 /** Backup IDs are times, so clusters with the same schedule have backups with the same ID. */
-function namedScope(timelines: Timeline[], name: string): Scope | Refusal {
-  const [named, ...others] = backupsOf(timelines).filter((backup) => isNamed(backup, name));
+function namedScope(timelines: Timeline[], name: string): TimelineScope | SelectionError {
+  const [named, ...others] = listReadableBackups(timelines).filter((backup) => matchesBackupName(backup, name));
   if (others.length === 0 && timelines.length === 1)
     return named === undefined ? { timelines } : { timelines, named };
   const folders = timelines
     .flatMap(({ backups, unreadable }) => [
-      ...backups.filter((backup) => isNamed(backup, name)),
+      ...backups.filter((backup) => matchesBackupName(backup, name)),
       ...unreadable.filter(({ folder }) => folder.endsWith(name)),
     ])
     .map(({ folder }) => folder);
@@ -132,20 +132,20 @@ function namedScope(timelines: Timeline[], name: string): Scope | Refusal {
 }
 
 /** Returns the readable backups of these timelines, newest first. */
-export function backupsOf(timelines: readonly Timeline[]): StoredBackup[] {
+export function listReadableBackups(timelines: readonly Timeline[]): StoredBackup[] {
   return timelines
     .flatMap(({ backups }) => backups)
     .sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
 }
 
 /** Returns the recovery point that a backup provides without the log. */
-export function instantOfBackup(backup: StoredBackup): Instant {
+export function backupRecoveryPoint(backup: StoredBackup): RecoveryPointRef {
   const { mark, endedAtMs } = backup.manifest;
   return { backup, mark: null, wallMs: mark?.wallMs ?? endedAtMs };
 }
 
-/** Returns whether {@link choosePoint} consults the log archive for this request. */
-export function usesLog({ backup, at, isPrefixRestore = false }: WantedInstant): boolean {
+/** Returns whether {@link selectRecoveryPoint} consults the log archive for this request. */
+export function needsLogArchive({ backup, at, isPrefixRestore = false }: RecoveryTarget): boolean {
   return at !== undefined || (backup === '' && !isPrefixRestore);
 }
 
@@ -154,53 +154,53 @@ export function usesLog({ backup, at, isPrefixRestore = false }: WantedInstant):
  *
  * @param stretches - The contiguous log ranges of the timelines in `scope`.
  */
-export function choosePoint(
-  scope: Scope,
-  stretches: readonly LogStretch[],
-  wanted: WantedInstant,
+export function selectRecoveryPoint(
+  scope: TimelineScope,
+  stretches: readonly ContiguousLogRange[],
+  wanted: RecoveryTarget,
   time: TimeFormat,
-): Instant | Refusal {
+): RecoveryPointRef | SelectionError {
   const { at = Infinity, isPrefixRestore = false } = wanted;
   const { timelines, named } = scope;
   if (wanted.backup !== '' && named === undefined) {
     const unreadable = timelines.flatMap((timeline) => timeline.unreadable);
     return damage(unreadable.find(({ folder }) => folder.endsWith(wanted.backup))?.reason ?? '');
   }
-  if (named !== undefined && at === Infinity) return supported(instantOfBackup(named));
-  const backups = named === undefined ? backupsOf(timelines) : [named];
-  const before = lastBefore(backups, stretches, at);
+  if (named !== undefined && at === Infinity) return supported(backupRecoveryPoint(named));
+  const backups = named === undefined ? listReadableBackups(timelines) : [named];
+  const before = lastRecoveryPointBefore(backups, stretches, at);
   const skipped =
     (named === undefined ? skippedBackup(timelines, before, at) : null) ??
-    (usesLog(wanted) ? skippedMark(timelines, stretches, before, at) : null);
+    (needsLogArchive(wanted) ? skippedMark(timelines, stretches, before, at) : null);
   const isExact = at < Infinity && !isPrefixRestore;
-  const instant = isExact ? instantAt(backups, stretches, at) : before;
+  const instant = isExact ? recoveryPointAt(backups, stretches, at) : before;
   if (instant !== null) return skipped === null ? supported(instant) : damage(skipped);
   if (at === Infinity) return skipped === null ? onlyPartial(backups) : damage(skipped);
   const problem = isExact
     ? `${time(at)} cannot be restored.`
     : `Nothing to restore: no backup is as old as ${time(at)}.`;
-  const ranges = `Recovery points (not verified): ${rangesText(restorableRanges(backups, stretches), time)}`;
+  const ranges = `Recovery points (not verified): ${formatRecoveryWindows(listRecoveryWindows(backups, stretches), time)}`;
   if (before === null || skipped === null) return { kind: 'request', refused: `${problem} ${ranges}` };
   return damage(`${problem} ${skipped}`);
 }
 
-const damage = (refused: string): Refusal => ({ kind: 'damage', refused });
+const damage = (refused: string): SelectionError => ({ kind: 'damage', refused });
 
-function onlyPartial([newest]: readonly StoredBackup[]): Refusal {
+function onlyPartial([newest]: readonly StoredBackup[]): SelectionError {
   const hint = newest === undefined ? '' : ` Select the partial one with --backup ${newest.manifest.id}.`;
   return { kind: 'request', refused: `There is no complete backup.${hint}` };
 }
 
-function supported(instant: Instant): Instant | Refusal {
+function supported(instant: RecoveryPointRef): RecoveryPointRef | SelectionError {
   const { manifest } = instant.backup;
-  const refused = backupFormatProblem(`Backup ${manifest.id}`, manifest);
+  const refused = checkBackupFormat(`Backup ${manifest.id}`, manifest);
   return refused === null ? instant : { kind: 'request', refused };
 }
 
 /**
  * Describes an unreadable backup that may be closer to `atMs` than the base of `instant`, if there is one.
  */
-function skippedBackup(timelines: readonly Timeline[], instant: Instant | null, atMs: number): string | null {
+function skippedBackup(timelines: readonly Timeline[], instant: RecoveryPointRef | null, atMs: number): string | null {
   if (instant?.wallMs === atMs) return null;
   // Directory names have a resolution of one second.
   const afterMs = (instant?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
@@ -213,8 +213,8 @@ function skippedBackup(timelines: readonly Timeline[], instant: Instant | null, 
 /** Describes an unusable restore point between `instant` and `atMs`, or returns null if there is none. */
 function skippedMark(
   timelines: readonly Timeline[],
-  stretches: readonly LogStretch[],
-  instant: Instant | null,
+  stretches: readonly ContiguousLogRange[],
+  instant: RecoveryPointRef | null,
   atMs: number,
 ): string | null {
   const reachedMs = instant?.wallMs ?? -Infinity;
@@ -236,7 +236,7 @@ function skippedMark(
 }
 
 /** Formats the newest recovery ranges for a message, with a final period. */
-export function rangesText(ranges: readonly RestorableRange[], time: TimeFormat): string {
+export function formatRecoveryWindows(ranges: readonly RecoveryWindow[], time: TimeFormat): string {
   if (ranges.length === 0) return 'none.';
   const newest = ranges
     .slice(-rangesShownMax)

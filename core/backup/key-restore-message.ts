@@ -3,55 +3,55 @@
  * client would. The worker stops when the controller that sent the command disconnects. The next controller
  * resumes the restore, possibly on another worker.
  */
-import { identifier, key } from '../protocol/message-fields.js';
+import { identifierCodec, keyCodec } from '../protocol/message-fields.js';
 import {
   ascii,
   boolean,
   list,
   optional,
-  position,
+  positionCodec,
   struct,
-  tagged,
-  time,
+  taggedUnion,
+  timeCodec,
   u32,
-  word,
+  stringEnum,
 } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 /** Maximum number of sample keys in each list of a report. */
-export const namedMax = 10;
-const names = list(key, namedMax);
+export const maxSampleKeys = 10;
+const names = list(keyCodec, maxSampleKeys);
 
 const work = struct({
   /** ID of this attempt at the restore. */
-  run: identifier,
-  /** The restore source: a `WantedRestore` serialized as ASCII JSON. */
+  run: identifierCodec,
+  /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
   /** Point in time to restore, in milliseconds since the Unix epoch. Null selects the latest backup. */
-  atMs: optional(time),
+  atMs: optional(timeCodec),
   /** Prefix of the keys to restore. */
-  prefix: key,
+  prefix: keyCodec,
   /** Whether an existing key with a different value is kept or overwritten. */
-  existing: word(['keep', 'replace']),
+  existing: stringEnum(['keep', 'replace']),
   isDryRun: boolean,
   /** Number of the backup's partitions that earlier attempts have completed. */
   from: u32,
 });
 
-export const keyRestoreOrderCodec = tagged({ work, end: struct({ run: identifier }) });
-export type KeyRestoreOrder = Decoded<typeof keyRestoreOrderCodec>;
-export type KeyRestoreWork = Extract<KeyRestoreOrder, { type: 'work' }>;
+export const keyRestoreCommandCodec = taggedUnion({ work, end: struct({ run: identifierCodec }) });
+export type KeyRestoreCommand = Decoded<typeof keyRestoreCommandCodec>;
+export type KeyRestoreTask = Extract<KeyRestoreCommand, { type: 'work' }>;
 
 /** Progress report, sent every second and when the restore completes. */
-export const keyRestoreReport = struct({
-  run: identifier,
+export const keyRestoreReportCodec = struct({
+  run: identifierCodec,
   /** `waiting` means that the restore is blocked by a problem that may be temporary. */
-  state: word(['working', 'waiting', 'done', 'failed']),
+  state: stringEnum(['working', 'waiting', 'done', 'failed']),
   /** Message that explains why the restore is waiting or has failed. */
   reason: ascii(512),
   /** Backup ID, or '' until the backup has been found. */
   id: ascii(64),
-  instantMs: optional(time),
+  instantMs: optional(timeCodec),
   partitions: u32,
   done: u32,
   /**
@@ -59,24 +59,24 @@ export const keyRestoreReport = struct({
    * `node/service/import/row-writer.ts`.
    */
   counts: struct({
-    created: position,
-    replaced: position,
-    equal: position,
-    kept: position,
-    ownerless: position,
-    ended: position,
+    created: positionCodec,
+    replaced: positionCodec,
+    equal: positionCodec,
+    kept: positionCodec,
+    ownerless: positionCodec,
+    ended: positionCodec,
   }),
   /** Samples of the keys that were created or overwritten (`changed`), and that differ but were `kept`. */
   changed: names,
   kept: names,
 });
-export type KeyRestoreReport = Decoded<typeof keyRestoreReport>;
-export type KeyCounts = KeyRestoreReport['counts'];
+export type KeyRestoreReport = Decoded<typeof keyRestoreReportCodec>;
+export type KeyRestoreCounts = KeyRestoreReport['counts'];
 
-export const noKeys: KeyCounts = { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 };
+export const emptyKeyRestoreCounts: KeyRestoreCounts = { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 };
 
 /** Adds two sets of key counts, field by field. */
-export function sumOf(one: KeyCounts, other: KeyCounts): KeyCounts {
+export function addKeyRestoreCounts(one: KeyRestoreCounts, other: KeyRestoreCounts): KeyRestoreCounts {
   return {
     created: one.created + other.created,
     replaced: one.replaced + other.replaced,

@@ -12,19 +12,19 @@
  * A worker whose log was compacted before it was archived reports a gap, which the next restore point
  * records.
  */
-import { isAble } from '../protocol/run-id.js';
-import { highestCount } from '../ring/epoch-values.js';
+import { hasCapability } from '../protocol/run-id.js';
+import { highestRingCounter } from '../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
-import type { MarkTaker } from './backup-run.js';
-import { LogAssignment } from './log-assignment.js';
-import { LoggedPositions } from './logged-positions.js';
-import type { MarkDraft } from './logged-positions.js';
-import { encodeLogMark, logMarkFormat } from './log-mark.js';
-import type { LogMark } from './log-mark.js';
-import type { LogOrder, LogReport, LogReportOf, NewestMark } from './log-message.js';
-import type { Mark } from './mark.js';
-import { canTakePart } from './sources.js';
-import type { SourceFacts } from './sources.js';
+import type { ConsistentCutProvider } from './backup-run.js';
+import { LogArchiveAssignment } from './log-assignment.js';
+import { ArchivedPositionTracker } from './logged-positions.js';
+import type { RestorePointDraft } from './logged-positions.js';
+import { encodeRestorePoint, restorePointFormat } from './log-mark.js';
+import type { RestorePoint } from './log-mark.js';
+import type { LogArchiveCommand, LogArchiveReport, LogArchiveReportOf, LatestRestorePoint } from './log-message.js';
+import type { ConsistentCut } from './mark.js';
+import { canRunBackup } from './sources.js';
+import type { SourceSelectionInput } from './sources.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -34,26 +34,26 @@ export interface LogArchiveOptions {
   /** Directory of this cluster incarnation, relative to the target. */
   folder: string;
   release: string;
-  /** Timeline number. See `LogMark.branch`. */
+  /** Timeline number. See `RestorePoint.branch`. */
   branch: number;
   /**
    * The recovery point objective: each restore point should be written before the previous one is this old.
    */
   everyMs: number;
-  mark: MarkTaker;
+  mark: ConsistentCutProvider;
 }
 
 /** A log archive command and the worker to send it to. */
-export interface SentLogOrder {
+export interface AddressedLogArchiveCommand {
   worker: WorkerId;
-  order: LogOrder;
+  order: LogArchiveCommand;
 }
 
-type Row = Pick<LogMark, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
+type Row = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
 
 interface Writing {
-  mark: LogMark;
-  draft: MarkDraft;
+  mark: RestorePoint;
+  draft: RestorePointDraft;
   worker: WorkerId | null;
   /** Monotonic time at which the command is sent again if there has been no response. */
   askAt: number;
@@ -65,7 +65,7 @@ type Step =
   | { type: 'resting' }
   | { type: 'taking' }
   /** `asked` holds the workers that were sent a `seal` command for this cut. */
-  | { type: 'reaching'; mark: Mark; asked: Set<WorkerId>; since: number }
+  | { type: 'reaching'; mark: ConsistentCut; asked: Set<WorkerId>; since: number }
   | ({ type: 'writing' } & Writing);
 
 const restMs = 5_000;
@@ -80,16 +80,16 @@ const gatherMs = 15_000;
 
 /** Coordinates continuous log archiving for one controller. */
 export class LogArchive {
-  private assignment = new LogAssignment(0);
+  private assignment = new LogArchiveAssignment(0);
   /** Archived positions, or null until the latest restore point has been looked up. */
-  private positions: LoggedPositions | null = null;
+  private positions: ArchivedPositionTracker | null = null;
   /** The current contiguous log range, as recorded in the latest restore point. */
   private row: Row = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private looker: WorkerId | null = null;
   private lookAt = -Infinity;
   private step: Step = { type: 'resting' };
   private markAt = -Infinity;
-  private orders: SentLogOrder[] = [];
+  private orders: AddressedLogArchiveCommand[] = [];
   private readonly involved = new Set<WorkerId>();
   /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
@@ -138,7 +138,7 @@ export class LogArchive {
    *
    * @param facts - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, facts: SourceFacts | null): SentLogOrder[] {
+  tick(now: number, facts: SourceSelectionInput | null): AddressedLogArchiveCommand[] {
     if (facts !== null) {
       if (this.positions === null) this.look(now, facts);
       else this.goOn(this.positions, now, facts);
@@ -151,22 +151,22 @@ export class LogArchive {
     return { run, target, folder, branch };
   }
 
-  private send(worker: WorkerId, order: LogOrder): void {
+  private send(worker: WorkerId, order: LogArchiveCommand): void {
     this.involved.add(worker);
     this.orders.push({ worker, order });
   }
 
-  private look(now: number, facts: SourceFacts): void {
+  private look(now: number, facts: SourceSelectionInput): void {
     if (now < this.lookAt) return;
-    const worker = facts.workers.all().find((one) => canTakePart(one))?.id;
+    const worker = facts.workers.all().find((one) => canRunBackup(one))?.id;
     if (worker === undefined) return;
     this.looker = worker;
     this.lookAt = now + silenceMs;
-    this.assignment = new LogAssignment(facts.record.partitionCount);
+    this.assignment = new LogArchiveAssignment(facts.record.partitionCount);
     this.send(worker, { type: 'look', ...this.place });
   }
 
-  private goOn(positions: LoggedPositions, now: number, facts: SourceFacts): void {
+  private goOn(positions: ArchivedPositionTracker, now: number, facts: SourceSelectionInput): void {
     const { step } = this;
     if (step.type === 'gathering') return this.gather(step, now, facts);
     this.assign(positions, now, facts);
@@ -190,10 +190,10 @@ export class LogArchive {
   private gather(
     { asked, told, until }: Extract<Step, { type: 'gathering' }>,
     now: number,
-    { record, workers }: SourceFacts,
+    { record, workers }: SourceSelectionInput,
   ): void {
     for (const facts of workers.all()) {
-      if (!canTakePart(facts) || asked.has(facts.id)) continue;
+      if (!canRunBackup(facts) || asked.has(facts.id)) continue;
       asked.add(facts.id);
       this.send(facts.id, { type: 'gather', ...this.place });
     }
@@ -201,7 +201,7 @@ export class LogArchive {
     if (areAllDone || now >= until) this.step = { type: 'resting' };
   }
 
-  private assign(positions: LoggedPositions, now: number, facts: SourceFacts): void {
+  private assign(positions: ArchivedPositionTracker, now: number, facts: SourceSelectionInput): void {
     for (const [worker, assigned] of this.assignment.assign(now, facts)) {
       const items = assigned.map(({ partition, isLastResort }) => {
         const takesGap = isLastResort || !positions.isKnown(partition);
@@ -212,7 +212,7 @@ export class LogArchive {
     }
   }
 
-  private take(found: ReturnType<MarkTaker['tick']>, now: number): void {
+  private take(found: ReturnType<ConsistentCutProvider['tick']>, now: number): void {
     if (found === 'waiting') return;
     if ('positions' in found) {
       this.step = { type: 'reaching', mark: found, asked: new Set(), since: now };
@@ -228,10 +228,10 @@ export class LogArchive {
   }
 
   private reach(
-    positions: LoggedPositions,
+    positions: ArchivedPositionTracker,
     { mark, asked, since }: Extract<Step, { type: 'reaching' }>,
     now: number,
-    facts: SourceFacts,
+    facts: SourceSelectionInput,
   ): void {
     const state = positions.reach(mark);
     if (state === 'passed') return this.rest(now + Math.min(restMs, this.options.everyMs));
@@ -245,7 +245,7 @@ export class LogArchive {
     this.step = { type: 'writing', mark: written, draft, worker: null, askAt: now };
   }
 
-  private askBehind(positions: LoggedPositions, mark: Mark, asked: Set<WorkerId>): void {
+  private askBehind(positions: ArchivedPositionTracker, mark: ConsistentCut, asked: Set<WorkerId>): void {
     const behind = new Set<WorkerId>();
     for (const position of mark.positions) {
       const worker = this.assignment.workerOf(position.partition);
@@ -259,40 +259,40 @@ export class LogArchive {
     }
   }
 
-  private markOf({ wallMs }: Mark, { partitions, files, isFirst }: MarkDraft, record: RingRecord): LogMark {
+  private markOf({ wallMs }: ConsistentCut, { partitions, files, isFirst }: RestorePointDraft, record: RingRecord): RestorePoint {
     const { release, branch } = this.options;
     const number = this.row.number + 1;
-    const highestEpoch = highestCount(record);
+    const highestEpoch = highestRingCounter(record);
     const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.row;
     // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
     const fromEpoch = this.row.fromEpoch === 0 ? highestEpoch : this.row.fromEpoch;
     return {
-      ...{ format: logMarkFormat, release, number, first, sinceMs, fromEpoch, branch, wallMs },
+      ...{ format: restorePointFormat, release, number, first, sinceMs, fromEpoch, branch, wallMs },
       ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
     };
   }
 
-  private write(step: Extract<Step, { type: 'writing' }>, now: number, { workers }: SourceFacts): void {
+  private write(step: Extract<Step, { type: 'writing' }>, now: number, { workers }: SourceSelectionInput): void {
     if (now < step.askAt) return;
-    const staying = workers.all().filter((facts) => canTakePart(facts));
+    const staying = workers.all().filter((facts) => canRunBackup(facts));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
     const able =
       staying.length > 0
         ? staying
-        : workers.all().filter((facts) => canTakePart({ ...facts, leaving: false }));
+        : workers.all().filter((facts) => canRunBackup({ ...facts, leaving: false }));
     const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
     if (writer === undefined) return;
     const worker = writer.id;
     step.worker = worker;
     step.askAt = now + silenceMs;
     const { number, first, wallMs } = step.mark;
-    const content = encodeLogMark(step.mark, this.options.folder);
+    const content = encodeRestorePoint(step.mark, this.options.folder);
     const order = { ...this.place, number, wallMs, content };
-    if (!isAble(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...order });
+    if (!hasCapability(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...order });
     this.send(worker, { type: 'checkedMark', ...order, continues: first < number, base: this.baseId });
   }
 
-  reported(worker: WorkerId, report: LogReport, now: number, facts: SourceFacts | null): void {
+  reported(worker: WorkerId, report: LogArchiveReport, now: number, facts: SourceSelectionInput | null): void {
     if (report.run !== this.options.run) return;
     switch (report.type) {
       case 'looked':
@@ -329,9 +329,9 @@ export class LogArchive {
 
   private looked(
     worker: WorkerId,
-    { reason, number, newest }: LogReportOf<'looked'>,
+    { reason, number, newest }: LogArchiveReportOf<'looked'>,
     now: number,
-    facts: SourceFacts | null,
+    facts: SourceSelectionInput | null,
   ): void {
     if (worker !== this.looker || this.positions !== null) return;
     if (reason !== '' || facts === null) {
@@ -341,7 +341,7 @@ export class LogArchive {
     }
     const marked = newest !== null && this.isOfThisBranch(newest, facts) ? newest : null;
     this.row = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...marked, number };
-    this.positions = new LoggedPositions(this.assignment.partitionCount, marked?.partitions ?? null);
+    this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, marked?.partitions ?? null);
     this.step = { type: 'gathering', asked: new Set(), told: new Set(), until: now + gatherMs };
   }
 
@@ -349,7 +349,7 @@ export class LogArchive {
    * Returns whether the restore point belongs to the current timeline. If it is beyond the end of a primary's
    * log, it was written before the cluster was rolled back to an earlier state.
    */
-  private isOfThisBranch({ branch, partitions }: NewestMark, { record, workers }: SourceFacts): boolean {
+  private isOfThisBranch({ branch, partitions }: LatestRestorePoint, { record, workers }: SourceSelectionInput): boolean {
     if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
     return partitions.every(({ seq }, partition) => {
       const { primary } = record.partitions[partition] ?? {};
@@ -358,7 +358,7 @@ export class LogArchive {
     });
   }
 
-  private marked({ number, reason }: LogReportOf<'marked'>, now: number): void {
+  private marked({ number, reason }: LogArchiveReportOf<'marked'>, now: number): void {
     const { step } = this;
     if (step.type !== 'writing' || step.mark.number !== number) return;
     this.reason = reason;
@@ -377,7 +377,7 @@ export class LogArchive {
   }
 
   /** Starts a new log range: the target has lost the previous restore point, and possibly everything else. */
-  private broken({ number }: LogReportOf<'broken'>, now: number): void {
+  private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
     if (this.step.type !== 'writing' || this.step.mark.number !== number) return;
     this.reason = 'The latest restore point has disappeared from the target.';
     this.positions?.beginAnew();
@@ -401,7 +401,7 @@ export class LogArchive {
   }
 
   /** Returns the commands that stop archiving on all workers involved. */
-  end(): SentLogOrder[] {
+  end(): AddressedLogArchiveCommand[] {
     const { run } = this.options;
     return [...this.involved].map((worker) => ({ worker, order: { type: 'end', run } }));
   }

@@ -1,7 +1,7 @@
 /** Tracks which worker archives the log of each partition, and reassigns partitions when a worker fails. */
 import type { WorkerId } from '../ring/ring-record.js';
-import { candidatesFor, shareOut } from './sources.js';
-import type { SourceFacts } from './sources.js';
+import { listSourceCandidates, assignBackupSources } from './sources.js';
+import type { SourceSelectionInput } from './sources.js';
 
 interface Part {
   worker: WorkerId | null;
@@ -16,7 +16,7 @@ export interface AssignedPartition {
   isLastResort: boolean;
 }
 
-export class LogAssignment {
+export class LogArchiveAssignment {
   private readonly parts: Part[];
 
   constructor(readonly partitionCount: number) {
@@ -34,20 +34,20 @@ export class LogAssignment {
   }
 
   /** Assigns the partitions that have no worker, and returns the new assignments. */
-  assign(now: number, facts: SourceFacts): [WorkerId, AssignedPartition[]][] {
+  assign(now: number, facts: SourceSelectionInput): [WorkerId, AssignedPartition[]][] {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     const load = new Map<WorkerId, number>();
     const exhausted = new Set<number>();
     this.parts.forEach(({ worker, failed, restUntil }, partition) => {
       if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
       if (worker !== null || now < restUntil) return;
-      const groups = candidatesFor(facts, partition, false);
+      const groups = listSourceCandidates(facts, partition, false);
       const others = groups.map((group) => group.filter((id) => !failed.has(id)));
       if (!others.some((group) => group.length > 0)) exhausted.add(partition);
       const found = exhausted.has(partition) ? groups : others;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
     });
-    return [...shareOut(candidates, load)].map(([worker, partitions]) => {
+    return [...assignBackupSources(candidates, load)].map(([worker, partitions]) => {
       for (const partition of partitions) Object.assign(this.parts[partition] ?? {}, { worker });
       return [worker, partitions.map((partition) => ({ partition, isLastResort: exhausted.has(partition) }))];
     });
@@ -71,9 +71,9 @@ export class LogAssignment {
   }
 
   /** Takes the partition from its worker if that replica is out of sync and another one is in sync. */
-  releaseIfLagging(partition: number, now: number, facts: SourceFacts): void {
+  releaseIfLagging(partition: number, now: number, facts: SourceSelectionInput): void {
     const worker = this.workerOf(partition);
-    const inSync = candidatesFor(facts, partition, false).flat();
+    const inSync = listSourceCandidates(facts, partition, false).flat();
     if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
       this.release(partition, worker, now);
   }

@@ -6,23 +6,23 @@
  * Restore points are numbered. Those from `first` onwards form a contiguous log range: together, their files
  * contain every entry from the start of the range up to the latest cut.
  */
-import { holds } from '../rules.js';
-import { isPartition } from './manifest.js';
+import { isRuleEnabled } from '../rules.js';
+import { isPartitionNumber } from './manifest.js';
 import type { BackupFile, Manifest } from './manifest.js';
-import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
-import { isSafePath, storeFolder } from './names.js';
+import { encodeMetadata, hasFields, isNonNegativeInteger, isListOf, isString, isTimestamp, parseMetadata } from './metadata.js';
+import { isSafePath, timelineDirectory } from './names.js';
 
 /**
  * A file in the log archive. `name` is relative to the log directory, and `partitions` lists the partitions
  * whose entries it contains.
  */
-export type LoggedFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
+export type ArchivedLogFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
 
 /** A partition's position at the cut. The archive contains all of its entries after `sinceSeq`. */
-export type LoggedPosition = [epoch: number, seq: number, sinceSeq: number];
+export type ArchivedPosition = [epoch: number, seq: number, sinceSeq: number];
 
 /** A restore point, as stored in the backup target. */
-export interface LogMark {
+export interface RestorePoint {
   format: 1;
   /** The Kvorum release that wrote the restore point. */
   release: string;
@@ -43,41 +43,41 @@ export interface LogMark {
   /** Upper bound of all epochs allocated so far. */
   highestEpoch: number;
   /** Positions of all partitions, indexed by partition. */
-  partitions: LoggedPosition[];
+  partitions: ArchivedPosition[];
   /** Files written since the previous restore point. */
-  files: LoggedFile[];
+  files: ArchivedLogFile[];
   /** The timeline directory that the restore point was written to. Absent in files without a checksum. */
   timeline?: string;
 }
 
-export const logMarkFormat = 1;
+export const restorePointFormat = 1;
 
 const isFile = hasFields({
   name: (name) => typeof name === 'string' && isSafePath(name),
-  partitions: isListOf(isPartition),
-  bytes: isCount,
+  partitions: isListOf(isPartitionNumber),
+  bytes: isNonNegativeInteger,
   sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
-  rows: isCount,
+  rows: isNonNegativeInteger,
 });
 
 const checks = {
-  release: isText,
-  number: isCount,
-  first: isCount,
-  sinceMs: isTime,
-  fromEpoch: isCount,
-  branch: isCount,
-  wallMs: isTime,
-  dataFormat: isCount,
-  highestEpoch: isCount,
-  partitions: isListOf((place) => isListOf(isCount)(place) && (place as unknown[]).length === 3),
+  release: isString,
+  number: isNonNegativeInteger,
+  first: isNonNegativeInteger,
+  sinceMs: isTimestamp,
+  fromEpoch: isNonNegativeInteger,
+  branch: isNonNegativeInteger,
+  wallMs: isTimestamp,
+  dataFormat: isNonNegativeInteger,
+  highestEpoch: isNonNegativeInteger,
+  partitions: isListOf((place) => isListOf(isNonNegativeInteger)(place) && (place as unknown[]).length === 3),
   files: isListOf(isFile),
-  timeline: (timeline: unknown) => timeline === undefined || isText(timeline),
+  timeline: (timeline: unknown) => timeline === undefined || isString(timeline),
 };
 
 const schema = {
   subject: 'The mark',
-  format: logMarkFormat,
+  format: restorePointFormat,
   checks,
   uncheckedMembers: [
     ...['format', 'release', 'number', 'first', 'sinceMs', 'fromEpoch', 'branch', 'wallMs', 'dataFormat'],
@@ -86,26 +86,26 @@ const schema = {
 };
 
 /** Returns the content of a restore point file in the directory `timeline`, including its checksum. */
-export function encodeLogMark(mark: LogMark, timeline: string): Uint8Array {
+export function encodeRestorePoint(mark: RestorePoint, timeline: string): Uint8Array {
   return encodeMetadata({ ...mark, timeline });
 }
 
-/** Parses a restore point file. @throws BadManifest if it is corrupt or has an unsupported format. */
-export function parseLogMark(text: string): LogMark {
-  return parseMetadata(text, schema) as LogMark;
+/** Parses a restore point file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
+export function parseRestorePoint(text: string): RestorePoint {
+  return parseMetadata(text, schema) as RestorePoint;
 }
 
 /** Returns false if the restore point was written by a different cluster or timeline than the backup. */
-export function isOfTimeline({ timeline }: LogMark, { clusterId, life }: Manifest): boolean {
-  return timeline === undefined || `${timeline}-`.startsWith(`${storeFolder(clusterId, life, '')}-`);
+export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life }: Manifest): boolean {
+  return timeline === undefined || `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
 }
 
 type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
 
 /** Returns whether the archive contains every entry committed between the backup and the restore point. */
-export function reachesMark(backup: Reached, { fromEpoch, partitions }: LogMark): boolean {
+export function coversRestorePoint(backup: Reached, { fromEpoch, partitions }: RestorePoint): boolean {
   if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
-  if (!holds('replay-without-gaps')) return true;
+  if (!isRuleEnabled('replay-without-gaps')) return true;
   return (
     backup.highestEpoch >= fromEpoch &&
     backup.partitions.every(({ partition, seq }) => {
@@ -119,6 +119,6 @@ export function reachesMark(backup: Reached, { fromEpoch, partitions }: LogMark)
  * Returns whether the backup is at or beyond the restore point in all of its partitions. If so, it needs no
  * file of this or an earlier restore point.
  */
-export function isWithinBackup({ partitions }: LogMark, backup: Pick<Manifest, 'partitions'>): boolean {
+export function isCoveredByBackup({ partitions }: RestorePoint, backup: Pick<Manifest, 'partitions'>): boolean {
   return backup.partitions.every(({ partition, seq }) => (partitions[partition]?.[1] ?? Infinity) <= seq);
 }

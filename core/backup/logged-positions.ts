@@ -7,10 +7,10 @@
  *     sinceSeq                               namedSeq                                 throughSeq
  *        |--- files listed by restore points ---|--- files for the next restore point ---|
  */
-import { holds } from '../rules.js';
-import type { LoggedFile, LoggedPosition } from './log-mark.js';
-import type { LogReportOf, NewestMark } from './log-message.js';
-import type { Mark, MarkedPosition } from './mark.js';
+import { isRuleEnabled } from '../rules.js';
+import type { ArchivedLogFile, ArchivedPosition } from './log-mark.js';
+import type { LogArchiveReportOf, LatestRestorePoint } from './log-message.js';
+import type { ConsistentCut, CutPosition } from './mark.js';
 
 interface Part {
   sinceSeq: number;
@@ -19,9 +19,9 @@ interface Part {
 }
 
 /** The archive state that the next restore point will record. */
-export interface MarkDraft {
-  partitions: LoggedPosition[];
-  files: LoggedFile[];
+export interface RestorePointDraft {
+  partitions: ArchivedPosition[];
+  files: ArchivedLogFile[];
   /** Whether the restore point starts a new log range, because there was a gap since the previous one. */
   isFirst: boolean;
   gaps: number;
@@ -36,9 +36,9 @@ export interface MarkDraft {
 const filesMax = 20_000;
 const unknown: Part = { sinceSeq: -1, namedSeq: -1, throughSeq: -1 };
 
-export class LoggedPositions {
+export class ArchivedPositionTracker {
   private readonly parts: Part[];
-  private files: LoggedFile[] = [];
+  private files: ArchivedLogFile[] = [];
   /** Number of times that a partition's log was compacted before its entries were archived. */
   lossCount = 0;
   /** Number of times that a new log range started, in any partition. */
@@ -47,7 +47,7 @@ export class LoggedPositions {
   private gapsTold = 0;
 
   /** @param marked - Positions of the latest restore point, or null to start a new archive. */
-  constructor(partitionCount: number, marked: NewestMark['partitions'] | null) {
+  constructor(partitionCount: number, marked: LatestRestorePoint['partitions'] | null) {
     this.parts = Array.from({ length: partitionCount }, (_, partition) => {
       const found = marked?.[partition];
       if (found === undefined) return { ...unknown };
@@ -71,13 +71,13 @@ export class LoggedPositions {
     const part = this.parts[partition];
     if (part === undefined || afterSeq <= part.throughSeq) return;
     part.throughSeq = afterSeq;
-    if (part.sinceSeq >= 0 && !holds('archive-records-gaps')) return;
+    if (part.sinceSeq >= 0 && !isRuleEnabled('archive-records-gaps')) return;
     if (part.sinceSeq >= 0) this.lossCount += 1;
     part.sinceSeq = afterSeq;
     this.gaps += 1;
   }
 
-  stored({ name, bytes, sha256, rows, ranges }: Omit<LogReportOf<'stored'>, 'type' | 'run'>): void {
+  stored({ name, bytes, sha256, rows, ranges }: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
     const partitions = new Set<number>();
     for (const { partition, afterSeq, throughSeq } of ranges) {
       const part = this.parts[partition];
@@ -100,23 +100,23 @@ export class LoggedPositions {
   /**
    * Returns whether the archive has reached the cut. `passed` means that the cut is in a gap and unusable.
    */
-  reach({ positions }: Pick<Mark, 'positions'>): 'waiting' | 'reached' | 'passed' {
+  reach({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.parts[partition]?.sinceSeq ?? 0) > seq)) return 'passed';
     const isWhole =
-      !positions.some((position) => this.isBehind(position)) || !holds('restore-point-after-files');
+      !positions.some((position) => this.isBehind(position)) || !isRuleEnabled('restore-point-after-files');
     return isWhole ? 'reached' : 'waiting';
   }
 
-  isBehind({ partition, seq }: Pick<MarkedPosition, 'partition' | 'seq'>): boolean {
+  isBehind({ partition, seq }: Pick<CutPosition, 'partition' | 'seq'>): boolean {
     return (this.parts[partition]?.throughSeq ?? -1) < seq;
   }
 
   /** Builds the content of the restore point for a cut that the archive has reached. */
-  draft({ positions }: Pick<Mark, 'positions'>): MarkDraft {
+  draft({ positions }: Pick<ConsistentCut, 'positions'>): RestorePointDraft {
     const isFirst = this.gaps > this.gapsTold;
     // Entries up to `namedSeq` are in files of earlier restore points, which are not part of the new range.
     if (isFirst) for (const part of this.parts) part.sinceSeq = Math.max(part.sinceSeq, part.namedSeq);
-    const partitions = positions.map(({ partition, epoch, seq }): LoggedPosition => {
+    const partitions = positions.map(({ partition, epoch, seq }): ArchivedPosition => {
       return [epoch, seq, Math.max(0, this.parts[partition]?.sinceSeq ?? 0)];
     });
     const throughSeqs = this.parts.map(({ throughSeq }) => throughSeq);
@@ -124,7 +124,7 @@ export class LoggedPositions {
   }
 
   /** Records that the restore point built from this draft has been stored in the target. */
-  named({ throughSeqs, files, gaps }: MarkDraft): void {
+  named({ throughSeqs, files, gaps }: RestorePointDraft): void {
     this.parts.forEach((part, partition) => (part.namedSeq = throughSeqs[partition] ?? 0));
     const told = new Set(files);
     this.files = this.files.filter((file) => !told.has(file));

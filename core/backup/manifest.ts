@@ -2,12 +2,12 @@
  * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
  * files are in the target, so a backup without a manifest is incomplete.
  */
-import type { MarkedPosition } from './mark.js';
-import { encodeMetadata, hasFields, isCount, isListOf, isText, isTime, parseMetadata } from './metadata.js';
-import type { Check } from './metadata.js';
+import type { CutPosition } from './mark.js';
+import { encodeMetadata, hasFields, isNonNegativeInteger, isListOf, isString, isTimestamp, parseMetadata } from './metadata.js';
+import type { JsonValidator } from './metadata.js';
 import { isSafePath } from './names.js';
 
-export { BadManifest } from './metadata.js';
+export { InvalidMetadataError } from './metadata.js';
 
 export interface BackupFile {
   /** File name, relative to the backup's directory. */
@@ -49,7 +49,7 @@ export interface Manifest {
   /** Time of the consistent cut, or null if the backup has none. */
   mark: { wallMs: number } | null;
   /** Final log position of each partition in the backup. */
-  partitions: MarkedPosition[];
+  partitions: CutPosition[];
   files: BackupFile[];
   /** The public keys that encrypt the data files. Absent if there are none, and in older backups. */
   recipients?: readonly string[];
@@ -58,39 +58,39 @@ export interface Manifest {
 export const manifestFormat = 1;
 const partitionsMax = 65_536;
 
-export const isPartition: Check = (value) => isCount(value) && (value as number) < partitionsMax;
+export const isPartitionNumber: JsonValidator = (value) => isNonNegativeInteger(value) && (value as number) < partitionsMax;
 const isOneOf =
-  (...words: string[]): Check =>
+  (...words: string[]): JsonValidator =>
   (value) =>
     words.includes(value as string);
 
 const isFile = hasFields({
   name: (name) => typeof name === 'string' && isSafePath(name) && !name.includes('/'),
   kind: isOneOf('partition', 'tail'),
-  partitions: isListOf(isPartition),
-  bytes: isCount,
+  partitions: isListOf(isPartitionNumber),
+  bytes: isNonNegativeInteger,
   sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
-  rows: isCount,
-  seq: isCount,
+  rows: isNonNegativeInteger,
+  seq: isNonNegativeInteger,
 });
 
-const manifestChecks: Record<string, Check> = {
-  release: isText,
-  clusterId: isText,
-  life: isText,
-  id: isText,
+const manifestChecks: Record<string, JsonValidator> = {
+  release: isString,
+  clusterId: isString,
+  life: isString,
+  id: isString,
   outcome: isOneOf('good', 'partial'),
-  reason: isText,
-  begunAtMs: isTime,
-  endedAtMs: isTime,
+  reason: isString,
+  begunAtMs: isTimestamp,
+  endedAtMs: isTimestamp,
   keepUntilMs: Number.isFinite,
-  dataFormat: isCount,
-  partitionCount: (count) => isCount(count) && (count as number) <= partitionsMax,
-  highestEpoch: isCount,
-  mark: (mark) => mark === null || hasFields({ wallMs: isTime })(mark),
-  partitions: isListOf(hasFields({ partition: isPartition, epoch: isCount, seq: isCount })),
+  dataFormat: isNonNegativeInteger,
+  partitionCount: (count) => isNonNegativeInteger(count) && (count as number) <= partitionsMax,
+  highestEpoch: isNonNegativeInteger,
+  mark: (mark) => mark === null || hasFields({ wallMs: isTimestamp })(mark),
+  partitions: isListOf(hasFields({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger })),
   files: isListOf(isFile),
-  recipients: (keys) => keys === undefined || isListOf(isText)(keys),
+  recipients: (keys) => keys === undefined || isListOf(isString)(keys),
 };
 
 const schema = {
@@ -108,13 +108,13 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return encodeMetadata(manifest, 1);
 }
 
-/** Parses a manifest file. @throws BadManifest if it is corrupt or has an unsupported format. */
+/** Parses a manifest file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
 export function parseManifest(text: string): Manifest {
   return parseMetadata(text, schema) as Manifest;
 }
 
 /** Returns the total size of a backup's files. */
-export function bytesOf({ files }: Pick<Manifest, 'files'>): number {
+export function totalBackupBytes({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((total, { bytes }) => total + bytes, 0);
 }
 

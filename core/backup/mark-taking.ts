@@ -12,14 +12,14 @@
  * does not respond, so it starts short, and grows only when all workers responded but too slowly.
  */
 import type { ControlRequest } from '../protocol/control-message.js';
-import { isAble } from '../protocol/run-id.js';
+import { hasCapability } from '../protocol/run-id.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
-import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from './mark.js';
-import type { Mark, MarkedPosition } from './mark.js';
-import type { MarkReport } from './mark-message.js';
+import { writePauseExpiredReason, maxWritePauseMs, writePauseMs, cutConfirmTimeoutMs } from './mark.js';
+import type { ConsistentCut, CutPosition } from './mark.js';
+import type { ConsistentCutReport } from './mark-message.js';
 
-/** Dependencies of {@link MarkTaking}. */
-export interface MarkSurroundings {
+/** Dependencies of {@link ConsistentCutCoordinator}. */
+export interface ConsistentCutDependencies {
   /** Returns the ring, or null if the controller has no usable one. */
   record: () => RingRecord | null;
   /** Returns the ID of the worker's current boot, or '' if no heartbeat has been received. */
@@ -27,7 +27,7 @@ export interface MarkSurroundings {
   send: (worker: WorkerId, request: ControlRequest) => void;
 }
 
-export type MarkOutcome = 'waiting' | Mark | { refused: string };
+export type ConsistentCutOutcome = 'waiting' | ConsistentCut | { refused: string };
 
 interface Attempt {
   requestId: number;
@@ -36,7 +36,7 @@ interface Attempt {
   /** Primaries that have not yet responded to the latest request. */
   awaited: Set<WorkerId>;
   /** Positions from each primary's first response. */
-  positions: Map<WorkerId, readonly MarkedPosition[]>;
+  positions: Map<WorkerId, readonly CutPosition[]>;
   partitionCount: number;
   /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
   letGo: { at: number; wallMs: number } | null;
@@ -47,17 +47,17 @@ const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
 
 /** Takes a consistent cut, retrying with exponential backoff up to `triesMax` times. */
-export class MarkTaking {
-  private outcome: MarkOutcome = { refused: 'nobody has asked for a mark' };
+export class ConsistentCutCoordinator {
+  private outcome: ConsistentCutOutcome = { refused: 'nobody has asked for a mark' };
   private attempt: Attempt | null = null;
   private requestId = 0;
   private tries = 0;
   private tryAt = 0;
   private wall = 0;
   /** Time limit of the write pause in the next attempt. */
-  private holdMs = markHoldMs;
+  private holdMs = writePauseMs;
 
-  constructor(private readonly around: MarkSurroundings) {}
+  constructor(private readonly around: ConsistentCutDependencies) {}
 
   /** Updates the wall-clock time. Call it on every step of the controller. */
   tell(wall: number): void {
@@ -72,18 +72,18 @@ export class MarkTaking {
   }
 
   /** Advances the protocol and returns its outcome. Call it on every tick while a cut is needed. */
-  tick(now: number): MarkOutcome {
+  tick(now: number): ConsistentCutOutcome {
     if (this.outcome !== 'waiting') return this.outcome;
     const { attempt } = this;
     if (attempt === null) {
       if (now >= this.tryAt) this.start(now);
     } else if (attempt.letGo === null) {
-      if (now - attempt.startedAt >= markHoldMaxMs) {
+      if (now - attempt.startedAt >= maxWritePauseMs) {
         // A longer pause would only delay the writes of the workers that do respond.
-        this.holdMs = markHoldMs;
+        this.holdMs = writePauseMs;
         this.fail(`${nameFirst(attempt)} did not answer`, now);
       }
-    } else if (now - attempt.letGo.at >= markHoldMaxMs + markVouchMs) {
+    } else if (now - attempt.letGo.at >= maxWritePauseMs + cutConfirmTimeoutMs) {
       this.fail(`${nameFirst(attempt)} did not vouch for its positions`, now);
     }
     return this.outcome;
@@ -102,7 +102,7 @@ export class MarkTaking {
     const { requestId } = this;
     const { partitionCount } = record;
     const awaited = new Set(primaries);
-    const positions = new Map<WorkerId, MarkedPosition[]>();
+    const positions = new Map<WorkerId, CutPosition[]>();
     this.attempt = {
       requestId,
       startedAt: now,
@@ -113,18 +113,18 @@ export class MarkTaking {
       letGo: null,
     };
     const { holdMs } = this;
-    const isLong = holdMs > markHoldMs && primaries.every((id) => isAble(this.around.runIdOf(id), 'rpo'));
+    const isLong = holdMs > writePauseMs && primaries.every((id) => hasCapability(this.around.runIdOf(id), 'rpo'));
     if (isLong) for (const id of primaries) this.around.send(id, { type: 'longHold', requestId, holdMs });
     else this.ask(this.attempt, 'hold');
   }
 
-  answered(worker: WorkerId, report: MarkReport, now: number): void {
+  answered(worker: WorkerId, report: ConsistentCutReport, now: number): void {
     const { attempt } = this;
     if (attempt?.requestId !== report.requestId) return;
     if (report.step !== (attempt.letGo === null ? 'held' : 'vouched')) return;
     if (!attempt.awaited.delete(worker)) return;
-    if (report.refused === holdExpired)
-      this.holdMs = Math.min(markHoldMaxMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
+    if (report.refused === writePauseExpiredReason)
+      this.holdMs = Math.min(maxWritePauseMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A duplicated request makes the worker pause again, possibly at later positions.
     const told = attempt.positions.get(worker) ?? report.positions;
@@ -146,7 +146,7 @@ export class MarkTaking {
     const isWhole = found.size === partitionCount && positions.length === partitionCount;
     if (!isWhole) return this.fail('partitions were moving', now);
     this.attempt = null;
-    this.holdMs = markHoldMs;
+    this.holdMs = writePauseMs;
     this.outcome = { wallMs, positions: positions.sort((a, b) => a.partition - b.partition) };
   }
 
@@ -172,7 +172,7 @@ function nameFirst({ awaited }: Attempt): string {
   return [...awaited][0] ?? 'a worker';
 }
 
-function areSame(one: readonly MarkedPosition[], other: readonly MarkedPosition[]): boolean {
+function areSame(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
   return (
     one.length === other.length &&
     one.every(({ partition, epoch, seq }, at) => {

@@ -7,19 +7,19 @@
  */
 
 /** A manifest, restore point or pointer is corrupt or has an unsupported format. */
-export class BadManifest extends Error {
-  override readonly name = 'BadManifest';
+export class InvalidMetadataError extends Error {
+  override readonly name = 'InvalidMetadataError';
 }
 
 /** Validates a parsed JSON value. */
-export type Check = (value: unknown) => boolean;
+export type JsonValidator = (value: unknown) => boolean;
 
 export interface MetadataSchema {
   /** The subject of error messages, such as "The manifest". */
   subject: string;
   format: number;
   /** Validators by member name. */
-  checks: Record<string, Check>;
+  checks: Record<string, JsonValidator>;
   /**
    * The members that were written before checksums were introduced. Never extend this list. A document
    * without a checksum is rejected if it has any other member, so corrupting the name `checksum` cannot
@@ -33,15 +33,15 @@ type Fields = Record<string, unknown>;
 /** The largest value that `Date` can represent, in milliseconds. */
 const timeMax = 8.64e15;
 
-export const isText: Check = (value) => typeof value === 'string';
-export const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-export const isTime: Check = (value) => typeof value === 'number' && Math.abs(value) <= timeMax;
+export const isString: JsonValidator = (value) => typeof value === 'string';
+export const isNonNegativeInteger: JsonValidator = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
+export const isTimestamp: JsonValidator = (value) => typeof value === 'number' && Math.abs(value) <= timeMax;
 export const isListOf =
-  (isItem: Check): Check =>
+  (isItem: JsonValidator): JsonValidator =>
   (value) =>
     Array.isArray(value) && value.every(isItem);
 
-export function hasFields(checks: Record<string, Check>): Check {
+export function hasFields(checks: Record<string, JsonValidator>): JsonValidator {
   return (value) => isObject(value) && invalidField(value, checks) === undefined;
 }
 
@@ -49,7 +49,7 @@ function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function invalidField(value: Fields, checks: Record<string, Check>): string | undefined {
+function invalidField(value: Fields, checks: Record<string, JsonValidator>): string | undefined {
   return Object.keys(checks).find((name) => checks[name]?.(value[name]) !== true);
 }
 
@@ -66,11 +66,11 @@ export function encodeMetadata(document: object, indent = 0): Uint8Array {
 /**
  * Parses and validates a document. The result does not include the checksum.
  *
- * @throws {@link BadManifest} if the text is not an intact document of this schema.
+ * @throws {@link InvalidMetadataError} if the text is not an intact document of this schema.
  */
 export function parseMetadata(text: string, schema: MetadataSchema): object {
   const { subject, format, checks, uncheckedMembers } = schema;
-  const corrupt = (reason: string) => new BadManifest(`${subject} is corrupt: ${reason}.`);
+  const corrupt = (reason: string) => new InvalidMetadataError(`${subject} is corrupt: ${reason}.`);
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -82,12 +82,12 @@ export function parseMetadata(text: string, schema: MetadataSchema): object {
   if (checksum !== undefined && !hasChecksum(document, checksum))
     throw corrupt('its checksum does not match');
   if (typeof document.format === 'number' && document.format !== format)
-    throw new BadManifest(
+    throw new InvalidMetadataError(
       `${subject} has format ${document.format}, but this release reads format ${format}.`,
     );
   if (checksum === undefined && Object.keys(document).some((name) => !uncheckedMembers.includes(name)))
     throw corrupt('its checksum is missing');
-  const invalid = invalidField(document, { format: isCount, ...checks });
+  const invalid = invalidField(document, { format: isNonNegativeInteger, ...checks });
   if (invalid !== undefined) throw corrupt(`the field "${invalid}" is invalid`);
   return document;
 }

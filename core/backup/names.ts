@@ -10,14 +10,14 @@
  * Data file names contain a unique attempt ID, so a delayed upload never overwrites another file. Readers
  * therefore take the names from the manifest.
  */
-import { holds } from '../rules.js';
+import { isRuleEnabled } from '../rules.js';
 
-export const manifestName = 'manifest.json';
+export const manifestFileName = 'manifest.json';
 /** Name that the manifest gets when its backup expires. This starts the grace period for the data files. */
-export const expiredName = 'expired';
+export const expiredManifestFileName = 'expired';
 
 /** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
-export const pointerNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
+export const pointerFileNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
 
 const homeLength = 8;
 const partitionDigits = 3;
@@ -28,18 +28,18 @@ const partitionDigits = 3;
  * @param life - The cluster incarnation from the ring metadata, or '' if none is recorded.
  * @param home - The deployment ID of the ring store, or '' if none is configured.
  */
-export function storeFolder(clusterId: string, life: string, home: string): string {
-  const ofHome = home === '' || !holds('directory-per-incarnation') ? '' : `-${home.slice(0, homeLength)}`;
-  return `${safeName(clusterId)}/${safeName(life === '' ? 'first' : life)}${safeName(ofHome)}`;
+export function timelineDirectory(clusterId: string, life: string, home: string): string {
+  const ofHome = home === '' || !isRuleEnabled('directory-per-incarnation') ? '' : `-${home.slice(0, homeLength)}`;
+  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(life === '' ? 'first' : life)}${toSafePathSegment(ofHome)}`;
 }
 
 /** Joins a directory within a target and a name. Both '' and '.' denote the target itself. */
-export function pathIn(folder: string, name: string): string {
+export function joinTargetPath(folder: string, name: string): string {
   return folder === '' || folder === '.' ? name : `${folder}/${name}`;
 }
 
 /** Returns the directory of backup `id` within a timeline directory. */
-export function backupFolder(folder: string, id: string): string {
+export function backupDirectory(folder: string, id: string): string {
   return `${folder}/backups/${id}`;
 }
 
@@ -48,7 +48,7 @@ export function partitionFileName(partition: number, part: number, attempt: stri
 }
 
 export function tailFileName(worker: string, part: number, attempt: string): string {
-  return `tail-${safeName(worker)}-${part}-${attempt}.sqlite.gz`;
+  return `tail-${toSafePathSegment(worker)}-${part}-${attempt}.sqlite.gz`;
 }
 
 /** Returns whether this is the name of a partition file or tail file, encrypted or not. */
@@ -57,8 +57,8 @@ export function isDataFileName(name: string): boolean {
 }
 
 /** Returns the log archive directory of a timeline. See `log-mark.ts`. */
-export function logFolder(folder: string): string {
-  return pathIn(folder, 'log');
+export function logArchiveDirectory(folder: string): string {
+  return joinTargetPath(folder, 'log');
 }
 
 /**
@@ -69,23 +69,23 @@ export function logFolder(folder: string): string {
 export function logFileName(isoTime: string, worker: string, attempt: string, part: number): string {
   const [day = '', time = ''] = isoTime.split('T');
   const second = time.replace(/\..*$/, '').replaceAll(':', '-');
-  return `${day}/${second}-${safeName(worker)}-${attempt}-${part}.sqlite.gz`;
+  return `${day}/${second}-${toSafePathSegment(worker)}-${attempt}-${part}.sqlite.gz`;
 }
 
 const markDigits = 10;
 
 /** Returns the name of a restore point file, relative to the log directory. Names sort by `number`. */
-export function logMarkName(number: number, isoTime: string, attempt: string): string {
-  return `${logMarkPrefix(number)}${isoTime.replaceAll(':', '-')}-${attempt}.json`;
+export function restorePointFileName(number: number, isoTime: string, attempt: string): string {
+  return `${restorePointFilePrefix(number)}${isoTime.replaceAll(':', '-')}-${attempt}.json`;
 }
 
 /** Returns the name prefix of the restore point with this number, relative to the log directory. */
-export function logMarkPrefix(number: number): string {
+export function restorePointFilePrefix(number: number): string {
   return `marks/${String(number).padStart(markDigits, '0')}-`;
 }
 
 /** Parses the name of a restore point into its number and time. Returns null for any other file. */
-export function parseLogMarkName(name: string): { number: number; isoTime: string } | null {
+export function parseRestorePointFileName(name: string): { number: number; isoTime: string } | null {
   const found = /(?:^|\/)marks\/(\d+)-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-([\d.]+Z)-\w+\.json$/.exec(name);
   if (found === null) return null;
   const [, number = '', day = '', hour = '', minute = '', second = ''] = found;
@@ -93,7 +93,7 @@ export function parseLogMarkName(name: string): { number: number; isoTime: strin
 }
 
 /** Converts text to a path segment that is valid in every file system and object store. */
-export function safeName(text: string): string {
+export function toSafePathSegment(text: string): string {
   const name = text.replace(/[^\w.-]/g, '_');
   return /^\.+$/.test(name) ? name.replaceAll('.', '_') : name;
 }
@@ -116,7 +116,7 @@ export function mayContainBackups(folder: string): boolean {
 }
 
 /** Returns the ID of a backup that started at `isoTime` (`Date.toISOString`). IDs sort chronologically. */
-export function backupIdOf(isoTime: string): string {
+export function formatBackupId(isoTime: string): string {
   return isoTime.replace(/\.\d+Z$/, 'Z').replaceAll(':', '-');
 }
 

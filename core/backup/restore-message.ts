@@ -4,24 +4,24 @@
  * Every request carries the complete desired state, so it is idempotent and may come from a different
  * controller than the previous one.
  */
-import { identifier } from '../protocol/message-fields.js';
-import { ascii, list, optional, position, struct, time, u16, u32 } from '../protocol/wire.js';
+import { identifierCodec } from '../protocol/message-fields.js';
+import { ascii, list, optional, positionCodec, struct, timeCodec, u16, u32 } from '../protocol/wire.js';
 import type { Decoded } from '../protocol/wire.js';
 
 const partitions = list(u16, 65_536);
-/** The recovery point (backup directory and optional restore point), as written by `formatInstant`. */
+/** The recovery point (backup directory and optional restore point), as written by `formatRecoveryPoint`. */
 const folder = ascii(512);
 
-export const restoreRequest = struct({
-  requestId: position,
-  /** The restore source: a `WantedRestore` serialized as ASCII JSON. */
+export const restoreRequestCodec = struct({
+  requestId: positionCodec,
+  /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
   /** The data from which the worker must build its local store, or null to only locate the backup. */
-  order: optional(struct({ folder, epoch: position, partitions })),
+  order: optional(struct({ folder, epoch: positionCodec, partitions })),
 });
 
-export const restoreReport = struct({
-  requestId: position,
+export const restoreReportCodec = struct({
+  requestId: positionCodec,
   /** Error message if the restore cannot proceed, otherwise ''. */
   failed: ascii(512),
   /** The backup already being restored, or else the requested one. Null until it has been found. */
@@ -30,32 +30,32 @@ export const restoreReport = struct({
       folder,
       partitionCount: u32,
       /** Upper bound of all epochs allocated before the backup completed. */
-      highestEpoch: position,
+      highestEpoch: positionCodec,
       /** Time of the recovery point and of the backup's completion, on the original cluster's clocks. */
-      instantMs: time,
-      endedAtMs: time,
+      instantMs: timeCodec,
+      endedAtMs: timeCodec,
     }),
   ),
   /** The restore that this worker has started, or null if there is none. */
   made: optional(
     struct({
-      epoch: position,
+      epoch: positionCodec,
       partitions,
       /** Number of partitions loaded so far. */
       loaded: u32,
       /** ID of the new local store, or '' until it is complete. */
-      storeId: identifier,
+      storeId: identifierCodec,
     }),
   ),
 });
 
-export type RestoreRequest = Decoded<typeof restoreRequest>;
-export type RestoreOrder = NonNullable<RestoreRequest['order']>;
-export type RestoreReport = Decoded<typeof restoreReport>;
+export type RestoreRequest = Decoded<typeof restoreRequestCodec>;
+export type RestoreCommand = NonNullable<RestoreRequest['order']>;
+export type RestoreReport = Decoded<typeof restoreReportCodec>;
 export type RestoreState = Omit<RestoreReport, 'requestId'>;
 export type FoundBackup = NonNullable<RestoreReport['found']>;
 
-export function isSameOrder(one: Omit<RestoreOrder, 'folder'>, other: Omit<RestoreOrder, 'folder'>): boolean {
+export function isSameRestoreCommand(one: Omit<RestoreCommand, 'folder'>, other: Omit<RestoreCommand, 'folder'>): boolean {
   return one.epoch === other.epoch && one.partitions.join() === other.partitions.join();
 }
 
@@ -70,7 +70,7 @@ export interface RestoreFailure {
 const permanentPrefix = 'Restore failed: ';
 
 /** Returns the value of `failed` for an error that the worker does not retry. */
-export function permanentFailure(reason: string): string {
+export function formatPermanentFailure(reason: string): string {
   return permanentPrefix + reason;
 }
 

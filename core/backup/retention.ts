@@ -9,17 +9,17 @@
  * A backup dated in the future (created while a clock was ahead) is retained and not counted. Otherwise it
  * would remain the latest backup, and every new one would be deleted immediately.
  */
-import { holds } from '../rules.js';
-import { periodOf } from './calendar.js';
-import type { Period } from './calendar.js';
+import { isRuleEnabled } from '../rules.js';
+import { retentionPeriodIndex } from './calendar.js';
+import type { RetentionPeriod } from './calendar.js';
 import type { Manifest } from './manifest.js';
-import { parseLogMarkName } from './names.js';
+import { parseRestorePointFileName } from './names.js';
 
 /**
  * Retention counts. `daily: 7`, for example, retains the latest backup of each of the last seven days that
  * have a backup.
  */
-export interface Keep {
+export interface RetentionCounts {
   /** Number of latest backups to retain, regardless of their age. */
   last: number;
   hourly: number;
@@ -29,21 +29,21 @@ export interface Keep {
   yearly: number;
 }
 
-export const keepNothingMore: Keep = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+export const emptyRetentionCounts: RetentionCounts = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
 /** Backups with a common owner, such as a schedule. Other backups do not count against its policy. */
 export interface BackupGroup {
   ids: string[];
   /** Null retains all of them. */
-  keep: Keep | null;
+  keep: RetentionCounts | null;
 }
 
 /** The counts apply to all backups of the cluster. Each group can only retain more. */
-export interface RetentionPolicy extends Keep {
+export interface RetentionPolicy extends RetentionCounts {
   groups?: BackupGroup[];
 }
 
-export type KeptBackup = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'> &
+export type RetentionCandidate = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'> &
   Partial<Pick<Manifest, 'mark'>>;
 
 /** A contiguous range of the log archive. */
@@ -64,16 +64,16 @@ export interface ArchivedRanges {
 }
 
 /** The recovery window length that disables point-in-time recovery. */
-export const keepNoLog = 0;
+export const noLogRetention = 0;
 
-const periods: readonly Period[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
+const periods: readonly RetentionPeriod[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
 
 /** Grace period before the files of an expired backup or an obsolete log range are deleted. */
-export const filesStayMs = 48 * 3_600_000;
+export const deletionGracePeriodMs = 48 * 3_600_000;
 
 /** Returns the policy that retains exactly the backups that at least one of `policies` retains. */
-export function unionOf(policies: readonly Keep[]): Keep {
-  const union = { ...keepNothingMore };
+export function mergeRetentionPolicies(policies: readonly RetentionCounts[]): RetentionCounts {
+  const union = { ...emptyRetentionCounts };
   for (const policy of policies)
     for (const name of ['last', ...periods] as const) union[name] = Math.max(union[name], policy[name]);
   return union;
@@ -86,13 +86,13 @@ export function unionOf(policies: readonly Keep[]): Keep {
  * @param archive - The ranges of the log archive. By default the log is assumed to have no gaps.
  */
 export function planRetention(
-  backups: readonly KeptBackup[],
+  backups: readonly RetentionCandidate[],
   policy: RetentionPolicy,
   wallMs: number,
-  logMs = keepNoLog,
+  logMs = noLogRetention,
   archive: ArchivedRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
-  const past = backups.filter(({ begunAtMs }) => begunAtMs <= wallMs || !holds('retention-counts-past'));
+  const past = backups.filter(({ begunAtMs }) => begunAtMs <= wallMs || !isRuleEnabled('retention-counts-past'));
   const newestFirst = past.sort((a, b) => b.begunAtMs - a.begunAtMs);
   const kept = new Set(selectedBy(policy, newestFirst));
   for (const { ids, keep } of policy.groups ?? []) {
@@ -102,28 +102,28 @@ export function planRetention(
   }
   const good = newestFirst.filter(isGood);
   const [newestGood] = good;
-  if (newestGood !== undefined && holds('latest-backup-retained')) kept.add(newestGood);
-  if (logMs !== keepNoLog && holds('base-backup-retained'))
+  if (newestGood !== undefined && isRuleEnabled('latest-backup-retained')) kept.add(newestGood);
+  if (logMs !== noLogRetention && isRuleEnabled('base-backup-retained'))
     for (const base of [...basesOfWindow(good, logMs, archive), ...futureBases(good, logMs, archive)])
       kept.add(base);
   // A partial backup is useful only until there is a newer successful one.
-  const isOfUse = ({ outcome, begunAtMs }: KeptBackup) =>
+  const isOfUse = ({ outcome, begunAtMs }: RetentionCandidate) =>
     outcome === 'partial' && begunAtMs > (newestGood?.begunAtMs ?? -Infinity);
   return newestFirst
     .filter((backup) => !kept.has(backup) && !isOfUse(backup) && backup.keepUntilMs <= wallMs)
     .map(({ id }) => id);
 }
 
-const isGood = ({ outcome }: KeptBackup) => outcome === 'good';
-const instantOf = ({ mark, begunAtMs }: KeptBackup) => mark?.wallMs ?? begunAtMs;
+const isGood = ({ outcome }: RetentionCandidate) => outcome === 'good';
+const instantOf = ({ mark, begunAtMs }: RetentionCandidate) => mark?.wallMs ?? begunAtMs;
 
-function selectedBy(keep: Keep, newestFirst: readonly KeptBackup[]): KeptBackup[] {
-  const counted = newestFirst.filter((backup) => isGood(backup) || !holds('retention-counts-successful'));
+function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandidate[]): RetentionCandidate[] {
+  const counted = newestFirst.filter((backup) => isGood(backup) || !isRuleEnabled('retention-counts-successful'));
   const selected = counted.slice(0, keep.last);
   for (const period of periods) {
     const seen = new Set<number>();
     for (const backup of counted) {
-      const at = periodOf(backup.begunAtMs, period);
+      const at = retentionPeriodIndex(backup.begunAtMs, period);
       if (seen.size >= keep[period] || seen.has(at)) continue;
       seen.add(at);
       selected.push(backup);
@@ -138,7 +138,7 @@ function selectedBy(keep: Keep, newestFirst: readonly KeptBackup[]): KeptBackup[
  *
  * @param good - The successful backups, newest first.
  */
-function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: ArchivedRanges): KeptBackup[] {
+function basesOfWindow(good: readonly RetentionCandidate[], logMs: number, archive: ArchivedRanges): RetentionCandidate[] {
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
   const candidates = [good, ...inWindow.map(({ baseIds }) => good.filter(({ id }) => baseIds.has(id)))];
@@ -154,7 +154,7 @@ function basesOfWindow(good: readonly KeptBackup[], logMs: number, archive: Arch
  *
  * @param good - The successful backups, newest first.
  */
-function futureBases(good: readonly KeptBackup[], logMs: number, { endMs }: ArchivedRanges): KeptBackup[] {
+function futureBases(good: readonly RetentionCandidate[], logMs: number, { endMs }: ArchivedRanges): RetentionCandidate[] {
   const firstOfPeriod = new Map(good.map((backup) => [Math.floor(instantOf(backup) / logMs), backup]));
   return [...firstOfPeriod.values()].filter((backup) => Math.abs(instantOf(backup) - endMs) < logMs);
 }
@@ -164,13 +164,13 @@ function futureBases(good: readonly KeptBackup[], logMs: number, { endMs }: Arch
  *
  * @param backups - The backups that are retained.
  */
-export function logNeededFromMs(
-  backups: readonly KeptBackup[],
+export function logRetentionCutoffMs(
+  backups: readonly RetentionCandidate[],
   logMs: number,
   archive: ArchivedRanges,
 ): number {
   const good = backups.filter(isGood).sort((a, b) => b.begunAtMs - a.begunAtMs);
-  const bases = holds('base-backup-retained') ? basesOfWindow(good, logMs, archive) : [];
+  const bases = isRuleEnabled('base-backup-retained') ? basesOfWindow(good, logMs, archive) : [];
   return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
 }
 
@@ -190,21 +190,21 @@ export interface LogFile {
  */
 export function planLogDeletion(files: readonly LogFile[], neededFromMs: number): string[] {
   const marks = files.flatMap((file) => {
-    const parsed = parseLogMarkName(file.name);
+    const parsed = parseRestorePointFileName(file.name);
     return parsed === null ? [] : [{ ...file, number: parsed.number }];
   });
   marks.sort((a, b) => a.number - b.number);
-  const firstRecent = marks.findIndex(({ changedAtMs }) => changedAtMs >= neededFromMs - filesStayMs);
+  const firstRecent = marks.findIndex(({ changedAtMs }) => changedAtMs >= neededFromMs - deletionGracePeriodMs);
   const old = firstRecent < 0 ? marks : marks.slice(0, firstRecent);
   const cutoffMs = old.at(-3)?.changedAtMs;
   if (cutoffMs === undefined) return [];
-  const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseLogMarkName(name));
+  const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseRestorePointFileName(name));
   // Keep the last old restore point: replay starts at the last one before its base backup.
   return [...old.slice(0, -1), ...segments].map(({ name }) => name);
 }
 
 /** State of one backup directory, according to the target's listing. */
-export interface BackupFolderFacts {
+export interface BackupDirectoryState {
   hasManifest: boolean;
   /** Time at which the backup expired, or null if there is no record of that. */
   expiredAtMs: number | null;
@@ -213,19 +213,19 @@ export interface BackupFolderFacts {
 }
 
 /** Returns whether the files of an expired or never completed backup have outlived their grace period. */
-export function areFilesOver(facts: BackupFolderFacts, wallMs: number): boolean {
+export function isDeletionDue(facts: BackupDirectoryState, wallMs: number): boolean {
   const { hasManifest, expiredAtMs, newestAtMs } = facts;
   if (hasManifest) return false;
   const since = Math.max(expiredAtMs ?? newestAtMs, newestAtMs);
-  return wallMs - since >= filesStayMs || !holds('files-outlive-manifest');
+  return wallMs - since >= deletionGracePeriodMs || !isRuleEnabled('files-outlive-manifest');
 }
 
 /** Parses an already validated retention policy such as `daily=7,weekly=4`. */
-export function parseKeep(text: string): Keep {
-  const keep = { ...keepNothingMore };
+export function parseRetentionCounts(text: string): RetentionCounts {
+  const keep = { ...emptyRetentionCounts };
   for (const item of text.split(',')) {
     const [name = '', count = ''] = item.split('=');
-    if (name in keep) keep[name as keyof Keep] = Number(count);
+    if (name in keep) keep[name as keyof RetentionCounts] = Number(count);
   }
   return keep;
 }

@@ -2,13 +2,13 @@
  * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
  * followers. The primary is used only as a last resort, because load on it delays clients.
  */
-import { isPresent } from '../control/workers/worker-directory.js';
-import type { WorkerDirectory, WorkerFacts } from '../control/workers/worker-directory.js';
+import { isWorkerUp } from '../control/workers/worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from '../control/workers/worker-directory.js';
 import { sameIdentity } from '../ring/ring-record.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 /** The cluster state from which backup sources are selected. */
-export interface SourceFacts {
+export interface SourceSelectionInput {
   record: RingRecord;
   workers: WorkerDirectory;
 }
@@ -21,8 +21,8 @@ type Candidates = readonly (readonly WorkerId[])[];
  *
  * @param isUrgent - Accept any intact replica if no primary is serving to report which ones are in sync.
  */
-export function candidatesFor(
-  { record, workers }: SourceFacts,
+export function listSourceCandidates(
+  { record, workers }: SourceSelectionInput,
   partition: number,
   isUrgent: boolean,
 ): Candidates {
@@ -31,21 +31,21 @@ export function candidatesFor(
   const fit = configuration.voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
   const level = levelVoters(configuration, workers, partition);
   if (level === null) return isUrgent ? [fit.map(({ id }) => id)] : [];
-  const isLevel = (voter: Identity) => level.some((other) => sameIdentity(other, voter));
+  const isLevel = (voter: ReplicaIdentity) => level.some((other) => sameIdentity(other, voter));
   const primary = fit.filter((voter) => sameIdentity(voter, configuration.primary));
   return [fit.filter(isLevel).map(({ id }) => id), primary.map(({ id }) => id)];
 }
 
 /** Returns whether the worker can accept backup commands. */
-export function canTakePart({ connected, leaving, runId }: WorkerFacts): boolean {
+export function canRunBackup({ connected, leaving, runId }: WorkerRecord): boolean {
   return connected && !leaving && runId !== '';
 }
 
-function canArchive(facts: WorkerFacts | undefined, voter: Identity, partition: number): boolean {
-  if (facts === undefined || !isPresent(facts, voter)) return false;
+function canArchive(facts: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
+  if (facts === undefined || !isWorkerUp(facts, voter)) return false;
   const replica = facts.replicas.get(partition);
   const isWhole = replica !== undefined && !replica.corrupt && !replica.copying;
-  return isWhole && canTakePart(facts);
+  return isWhole && canRunBackup(facts);
 }
 
 /** Returns the followers that the primary reports as in sync, or null if no primary is serving. */
@@ -53,9 +53,9 @@ function levelVoters(
   { epoch, primary }: PartitionRecord,
   workers: WorkerDirectory,
   partition: number,
-): readonly Identity[] | null {
+): readonly ReplicaIdentity[] | null {
   const facts = workers.get(primary.id);
-  if (!isPresent(facts, primary) || facts?.bootCount !== primary.bootCount) return null;
+  if (!isWorkerUp(facts, primary) || facts?.bootCount !== primary.bootCount) return null;
   const report = facts.replicas.get(partition);
   if (report?.serving !== true || report.syncedEpoch !== epoch) return null;
   return report.followers.filter(({ caughtUp }) => caughtUp);
@@ -67,7 +67,7 @@ function levelVoters(
  *
  * @param load - Number of partitions already assigned to each worker. It is updated in place.
  */
-export function shareOut(
+export function assignBackupSources(
   candidates: ReadonlyMap<number, Candidates>,
   load: Map<WorkerId, number>,
 ): Map<WorkerId, number[]> {

@@ -1,6 +1,6 @@
 /** Specification of a backup target: a directory, an S3-compatible bucket, or a Kubernetes volume. */
 
-export interface S3Place {
+export interface S3Location {
   bucket: string;
   /** Prefix of all object names, or '' for none. */
   prefix: string;
@@ -11,7 +11,7 @@ export interface S3Place {
 }
 
 /** A PersistentVolumeClaim (PVC) that a dedicated pod serves to all workers. */
-export interface ClaimPlace {
+export interface PvcLocation {
   /** Name of the PVC. */
   name: string;
   /** Directory within the volume, or '' for its root. */
@@ -21,12 +21,12 @@ export interface ClaimPlace {
   port: number;
 }
 
-export type TargetSpec = ({ folder: string } | { s3: S3Place } | { claim: ClaimPlace }) & {
+export type TargetSpec = ({ folder: string } | { s3: S3Location } | { claim: PvcLocation }) & {
   /** The age public keys to which data files are encrypted. Without any, files are not encrypted. */
   recipients?: readonly string[];
 };
 
-export function encryptedTo(spec: TargetSpec, recipients: readonly string[]): TargetSpec {
+export function withEncryptionRecipients(spec: TargetSpec, recipients: readonly string[]): TargetSpec {
   return recipients.length === 0 ? spec : { ...spec, recipients };
 }
 
@@ -73,12 +73,12 @@ export function describeTarget(spec: TargetSpec): string {
 }
 
 /** Validates a target received from another process. Returns null if it is invalid. */
-export function targetSpecOf(value: unknown): TargetSpec | null {
+export function validateTargetSpec(value: unknown): TargetSpec | null {
   if (typeof value !== 'object' || value === null) return null;
   const { recipients = [], ...place } = value as Record<string, unknown>;
   const spec = placeOf(place);
   // Reject malformed recipients, because ignoring them would write unencrypted files.
-  return spec === null || !areTexts(recipients) ? null : encryptedTo(spec, recipients);
+  return spec === null || !areTexts(recipients) ? null : withEncryptionRecipients(spec, recipients);
 }
 
 function areTexts(value: unknown): value is string[] {

@@ -6,9 +6,9 @@
  * one history. Timelines that were written at the same time are a fork, and the user must choose one.
  */
 import type { StoredBackup } from './choose-backup.js';
-import { safeName } from './names.js';
-import { lifeOf } from './restorable.js';
-import type { NamedMark } from './restorable.js';
+import { toSafePathSegment } from './names.js';
+import { parentTimelineDirectory } from './restorable.js';
+import type { RestorePointFile } from './restorable.js';
 
 /** A backup whose manifest is missing, corrupt or of an unsupported format. */
 export interface UnreadableBackup {
@@ -29,7 +29,7 @@ export interface Timeline {
   backups: StoredBackup[];
   unreadable: UnreadableBackup[];
   /** All restore points that are known to have been written, readable or not, in order. */
-  marks: readonly NamedMark[];
+  marks: readonly RestorePointFile[];
 }
 
 export interface TargetContents {
@@ -37,14 +37,14 @@ export interface TargetContents {
   backups: readonly StoredBackup[];
   unreadable: readonly UnreadableBackup[];
   /** By timeline directory. */
-  marks: ReadonlyMap<string, readonly NamedMark[]>;
+  marks: ReadonlyMap<string, readonly RestorePointFile[]>;
 }
 
 const lastSegment = (folder: string): string => folder.split('/').at(-1) ?? '';
 const parentOf = (folder: string): string => folder.split('/').slice(0, -1).join('/');
 
 /** Groups the contents of a target by timeline. */
-export function timelinesOf({ backups, unreadable, marks }: TargetContents): Timeline[] {
+export function groupByTimeline({ backups, unreadable, marks }: TargetContents): Timeline[] {
   const timelines: Timeline[] = [];
   const add = (folder: string, id: string, clusterId: string): Timeline => {
     const known = timelines.find(
@@ -56,7 +56,7 @@ export function timelinesOf({ backups, unreadable, marks }: TargetContents): Tim
     return timeline;
   };
   for (const backup of backups)
-    add(lifeOf(backup.folder), timelineIdOf(backup), backup.manifest.clusterId).backups.push(backup);
+    add(parentTimelineDirectory(backup.folder), timelineIdOf(backup), backup.manifest.clusterId).backups.push(backup);
   const located = (folder: string): Timeline[] => {
     const known = timelines.filter((one) => one.folder === folder);
     if (known.length > 0) return known;
@@ -67,7 +67,7 @@ export function timelinesOf({ backups, unreadable, marks }: TargetContents): Tim
     return [add(folder, lastSegment(folder), sibling?.clusterId ?? lastSegment(parent))];
   };
   for (const backup of unreadable)
-    for (const timeline of located(lifeOf(backup.folder))) timeline.unreadable.push(backup);
+    for (const timeline of located(parentTimelineDirectory(backup.folder))) timeline.unreadable.push(backup);
   for (const folder of marks.keys()) located(folder);
   return timelines;
 }
@@ -76,22 +76,22 @@ export function timelinesOf({ backups, unreadable, marks }: TargetContents): Tim
  * Returns the name of the timeline directory or, for a backup that was copied out of it, the name's prefix.
  */
 function timelineIdOf({ folder, manifest }: StoredBackup): string {
-  const isInTimeline = lifeOf(folder) !== '' && lastSegment(parentOf(folder)) === 'backups';
-  return isInTimeline ? lastSegment(lifeOf(folder)) : safeName(manifest.life);
+  const isInTimeline = parentTimelineDirectory(folder) !== '' && lastSegment(parentOf(folder)) === 'backups';
+  return isInTimeline ? lastSegment(parentTimelineDirectory(folder)) : toSafePathSegment(manifest.life);
 }
 
 /** Returns whether `selector`, a cluster ID or a timeline ID, may refer to the timeline. '' matches all. */
-export function isSelected({ id, clusterId, backups }: Timeline, selector: string): boolean {
+export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, selector: string): boolean {
   if (selector === '' || selector === id || selector === clusterId) return true;
   // Without a manifest, at most the directory name of the cluster is known.
-  return backups.length === 0 && (clusterId === '' || clusterId === safeName(selector));
+  return backups.length === 0 && (clusterId === '' || clusterId === toSafePathSegment(selector));
 }
 
 /**
  * Returns the period in which the timeline was written. File names count, so corruption does not hide a
  * fork.
  */
-export function periodOf({ backups, unreadable, marks }: Timeline): { fromMs: number; toMs: number } {
+export function timelineTimeRange({ backups, unreadable, marks }: Timeline): { fromMs: number; toMs: number } {
   const times = [
     ...backups.flatMap(({ manifest }) => [manifest.begunAtMs, manifest.mark?.wallMs ?? manifest.begunAtMs]),
     ...unreadable.flatMap(({ begunAtMs }) => begunAtMs ?? []),
@@ -108,9 +108,9 @@ export function periodOf({ backups, unreadable, marks }: Timeline): { fromMs: nu
  *
  * @param timelines - The timelines of one cluster.
  */
-export function forkAt(timelines: readonly Timeline[], atMs: number): Timeline[] {
+export function findConflictingTimelines(timelines: readonly Timeline[], atMs: number): Timeline[] {
   const begun = timelines
-    .map((timeline) => ({ timeline, ...periodOf(timeline) }))
+    .map((timeline) => ({ timeline, ...timelineTimeRange(timeline) }))
     .filter(({ fromMs }) => fromMs <= atMs && fromMs < Infinity);
   const [newest] = begun.sort((a, b) => b.toMs - a.toMs);
   if (newest === undefined) return [];

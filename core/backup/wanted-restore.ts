@@ -1,8 +1,8 @@
 /** Specifies the backup from which to restore. It is transmitted as ASCII JSON and parsed by its consumer. */
-import { targetSpecOf } from './target-spec.js';
+import { validateTargetSpec } from './target-spec.js';
 import type { TargetSpec } from './target-spec.js';
 
-export interface WantedRestore {
+export interface RestoreSpec {
   target: TargetSpec;
   /** ID of the source cluster. It may be '' if the target has backups of only one cluster. */
   store: string;
@@ -16,13 +16,13 @@ export interface WantedRestore {
 }
 
 /** Serializes the request as JSON, escaping everything except printable ASCII. */
-export function formatWanted(wanted: WantedRestore): string {
+export function formatRestoreSpec(wanted: RestoreSpec): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return JSON.stringify(wanted).replace(/[^ -~]/g, escaped);
 }
 
-/** Parses the output of {@link formatWanted}. Returns null if the text is invalid. */
-export function parseWanted(text: string): WantedRestore | null {
+/** Parses the output of {@link formatRestoreSpec}. Returns null if the text is invalid. */
+export function parseRestoreSpec(text: string): RestoreSpec | null {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -31,7 +31,7 @@ export function parseWanted(text: string): WantedRestore | null {
   }
   if (typeof value !== 'object' || value === null) return null;
   const { target, store, backup, at } = value as Record<string, unknown>;
-  const spec = targetSpecOf(target);
+  const spec = validateTargetSpec(target);
   if (spec === null || typeof store !== 'string' || typeof backup !== 'string') return null;
   const wanted = { target: spec, store, backup };
   return typeof at === 'number' ? { ...wanted, at } : wanted;

@@ -3,12 +3,12 @@
  * that have not yet reported its version.
  */
 import type { Limits } from '../limits.js';
-import type { AccessCopy } from '../protocol/access-copy.js';
+import type { SerializedPolicy } from '../protocol/access-copy.js';
 import type { WorkerRequests } from './worker-requests.js';
-import type { WorkerDirectory, WorkerFacts } from './workers/worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
-export class AccessPublisher {
-  private document: AccessCopy | null = null;
+export class PolicyPublisher {
+  private document: SerializedPolicy | null = null;
 
   constructor(
     private readonly limits: Limits,
@@ -16,7 +16,7 @@ export class AccessPublisher {
     private readonly requests: Pick<WorkerRequests, 'send'>,
   ) {}
 
-  publish(document: AccessCopy, now: number): void {
+  publish(document: SerializedPolicy, now: number): void {
     this.document = document;
     for (const facts of this.workers.all()) facts.accessSentAt = -Infinity;
     this.tick(now);
@@ -37,8 +37,8 @@ export class AccessPublisher {
    * version, as confirmation that no newer one exists.
    */
   private isDue(
-    { liveness, runId, access, accessSentAt }: WorkerFacts,
-    { version }: AccessCopy,
+    { liveness, runId, access, accessSentAt }: WorkerRecord,
+    { version }: SerializedPolicy,
     now: number,
   ) {
     if (liveness === 'dead' || runId === '') return false;

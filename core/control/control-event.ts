@@ -3,29 +3,29 @@
  * results of its ports into events and executes the effects. The simulator runs the same code.
  */
 import type { LogFields } from '../log-event.js';
-import type { MarkOutcome } from '../backup/mark-taking.js';
-import type { AccessCopy } from '../protocol/access-copy.js';
+import type { ConsistentCutOutcome } from '../backup/mark-taking.js';
+import type { SerializedPolicy } from '../protocol/access-copy.js';
 import type { ControlRequest, WorkerReport } from '../protocol/control-message.js';
-import type { RingNotes } from '../ring/ring-notes.js';
+import type { RingMetadata } from '../ring/ring-notes.js';
 import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 /** Result of reading the persisted ring. */
-export type LoadOutcome =
-  | { status: 'loaded'; record: RingRecord; notes: RingNotes | null; revision: string }
+export type RingLoadOutcome =
+  | { status: 'loaded'; record: RingRecord; notes: RingMetadata | null; revision: string }
   | { status: 'absent' }
   | { status: 'failed'; reason: string };
 
 /**
  * Result of a compare-and-swap on the ring. With `unknown` (no or an ambiguous response) it may have applied.
  */
-export type SwapOutcome =
+export type RingUpdateOutcome =
   { status: 'swapped'; revision: string } | { status: 'conflict' } | { status: 'unknown'; reason: string };
 
 /** Result of a probe. `refused`: connection refused. `silent`: timeout, or a different process responded. */
 export type ProbeOutcome = 'answered' | 'refused' | 'silent';
 
 /** A worker that should exist, from the local configuration or the StatefulSet and its pods. */
-export interface WorkerExpectation {
+export interface ExpectedWorker {
   id: WorkerId;
   host: string;
   peerPort: number;
@@ -47,15 +47,15 @@ export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
 export type ControlEvent =
   | { type: 'tick' }
   /** Requests a consistent cut. `done` is called once, with the outcome. */
-  | { type: 'markWanted'; done: (outcome: Exclude<MarkOutcome, 'waiting'>) => void }
-  | { type: 'expected'; workers: WorkerExpectation[] }
+  | { type: 'markWanted'; done: (outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void }
+  | { type: 'expected'; workers: ExpectedWorker[] }
   /** The access policy has changed. */
-  | { type: 'access'; document: AccessCopy }
+  | { type: 'access'; document: SerializedPolicy }
   | { type: 'connected'; worker: WorkerId; storeId: string; bootCount: number }
   | { type: 'disconnected'; worker: WorkerId }
   | { type: 'report'; worker: WorkerId; report: WorkerReport; via: WorkerId | null }
-  | { type: 'loaded'; token: number; outcome: LoadOutcome }
-  | { type: 'swapped'; token: number; outcome: SwapOutcome }
+  | { type: 'loaded'; token: number; outcome: RingLoadOutcome }
+  | { type: 'swapped'; token: number; outcome: RingUpdateOutcome }
   | { type: 'probed'; token: number; worker: WorkerId; outcome: ProbeOutcome };
 
 export type ControlEffect =
@@ -64,9 +64,9 @@ export type ControlEffect =
   | { type: 'send'; worker: WorkerId; via: WorkerId | null; request: ControlRequest }
   | { type: 'probe'; token: number; worker: WorkerId; timeoutMs: number }
   | { type: 'load'; token: number }
-  | { type: 'swap'; token: number; expected: string | null; record: RingRecord; notes: RingNotes }
+  | { type: 'swap'; token: number; expected: string | null; record: RingRecord; notes: RingMetadata }
   | { type: 'note'; message: string; fields: LogFields }
   | { type: 'stop'; reason: string };
 
 /** Callback through which the components of the state machine emit effects. */
-export type Emit = (effect: ControlEffect) => void;
+export type EffectEmitter = (effect: ControlEffect) => void;

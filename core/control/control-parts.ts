@@ -3,83 +3,83 @@
  * persisted ring), its actions (requests, ring edits, reconfigurations), and their retry state.
  */
 import type { LogFields } from '../log-event.js';
-import { MarkTaking } from '../backup/mark-taking.js';
+import { ConsistentCutCoordinator } from '../backup/mark-taking.js';
 import type { Limits } from '../limits.js';
-import { AccessPublisher } from './access-publisher.js';
-import type { Emit } from './control-event.js';
-import type { TaskOutcome } from './task.js';
-import { DesiredShape } from './planning/desired-shape.js';
-import type { ChosenShape } from './planning/desired-shape.js';
+import { PolicyPublisher } from './access-publisher.js';
+import type { EffectEmitter } from './control-event.js';
+import type { ReconfigurationOutcome } from './task.js';
+import { DesiredTopology } from './planning/desired-shape.js';
+import type { ConfiguredTopology } from './planning/desired-shape.js';
 import { PlanSchedule } from './planning/plan-schedule.js';
-import { Reconfigurations } from './reconfiguration/reconfigurations.js';
-import { RetryMemory } from './reconfiguration/retry-memory.js';
+import { ActiveReconfigurations } from './reconfiguration/reconfigurations.js';
+import { RetryBackoff } from './reconfiguration/retry-memory.js';
 import { FormatGate } from './ring/format-gate.js';
-import { RingDocument } from './ring/ring-document.js';
+import { RingUpdater } from './ring/ring-document.js';
 import { RingEdits } from './ring/ring-edits.js';
-import { RingOrigin } from './ring/ring-origin.js';
-import { PartitionWatch } from './status/partition-watch.js';
+import { RingInitializer } from './ring/ring-origin.js';
+import { PartitionHealthTracker } from './status/partition-watch.js';
 import { WorkerRequests } from './worker-requests.js';
-import { ControlMeasurements } from './workers/control-measurements.js';
+import { ControllerStats } from './workers/control-measurements.js';
 import { FailureDetector } from './workers/failure-detector.js';
-import { StoreRegister } from './workers/store-register.js';
-import { isCompared, isPresent, WorkerDirectory } from './workers/worker-directory.js';
+import { LocalStoreRegistry } from './workers/store-register.js';
+import { arePromisesChecked, isWorkerUp, WorkerDirectory } from './workers/worker-directory.js';
 
-export interface MachineOptions extends ChosenShape {
+export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
   home: string;
   /** Returns the token that confirms data loss, or '' if none is set. See `planning/acceptable-loss.ts`. */
   acceptedLoss?: () => string;
-  /** A `WantedRestore` as JSON from which to restore a new cluster, or '' to start empty. */
+  /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
   restore?: string;
   /** Stats to update. Defaults to a new instance. */
-  measurements?: ControlMeasurements;
+  measurements?: ControllerStats;
 }
 
-export class ControlParts {
+export class ControllerComponents {
   readonly limits: Limits;
-  readonly measured: ControlMeasurements;
+  readonly measured: ControllerStats;
   readonly schedule: PlanSchedule;
   readonly workers = new WorkerDirectory();
-  readonly stores: StoreRegister;
-  readonly document: RingDocument;
-  readonly shape: DesiredShape;
+  readonly stores: LocalStoreRegistry;
+  readonly document: RingUpdater;
+  readonly shape: DesiredTopology;
   readonly detector: FailureDetector;
   readonly requests: WorkerRequests;
-  readonly access: AccessPublisher;
-  readonly origin: RingOrigin;
+  readonly access: PolicyPublisher;
+  readonly origin: RingInitializer;
   readonly edits: RingEdits;
   readonly formats: FormatGate;
-  readonly reconfigurations: Reconfigurations;
-  readonly retries: RetryMemory;
-  readonly marks: MarkTaking;
-  readonly watch = new PartitionWatch();
+  readonly reconfigurations: ActiveReconfigurations;
+  readonly retries: RetryBackoff;
+  readonly marks: ConsistentCutCoordinator;
+  readonly watch = new PartitionHealthTracker();
   private requestId = 0;
 
   constructor(
-    options: MachineOptions,
-    private readonly emit: Emit,
+    options: ControllerMachineOptions,
+    private readonly emit: EffectEmitter,
     /** Called after the initial ring has been persisted. */
     ringCreated: (now: number) => void,
   ) {
     const { id, home, clusterId, limits, acceptedLoss = () => '', restore = '' } = options;
     const { workers } = this;
     this.limits = limits;
-    this.measured = options.measurements ?? new ControlMeasurements();
+    this.measured = options.measurements ?? new ControllerStats();
     this.schedule = new PlanSchedule(limits.heartbeatIntervalMs);
-    this.stores = new StoreRegister(id, home, workers, emit);
-    this.document = new RingDocument(clusterId, limits, this.stores, emit);
-    this.shape = new DesiredShape(options, this.document, workers);
+    this.stores = new LocalStoreRegistry(id, home, workers, emit);
+    this.document = new RingUpdater(clusterId, limits, this.stores, emit);
+    this.shape = new DesiredTopology(options, this.document, workers);
     this.detector = new FailureDetector(limits, workers, emit, this.measured);
     this.requests = new WorkerRequests(limits, this.document, workers, emit);
-    this.access = new AccessPublisher(limits, workers, this.requests);
-    this.marks = new MarkTaking({
+    this.access = new PolicyPublisher(limits, workers, this.requests);
+    this.marks = new ConsistentCutCoordinator({
       record: () => (this.document.trusted ? this.document.record : null),
       runIdOf: (worker) => workers.get(worker)?.runId ?? '',
       send: (worker, request) => this.requests.send(worker, request),
     });
     const origin = { shape: this.shape, home, limits, acceptedLoss, restore };
-    this.origin = new RingOrigin(origin, this.document, workers, ringCreated, emit);
-    this.retries = new RetryMemory(id);
+    this.origin = new RingInitializer(origin, this.document, workers, ringCreated, emit);
+    this.retries = new RetryBackoff(id);
     this.formats = new FormatGate(limits.rollbackWindowMs, workers);
     this.edits = new RingEdits(this.shape, this.document, workers, {
       note: (message, fields) => this.logEvent(message, fields),
@@ -91,12 +91,12 @@ export class ControlParts {
         this.requests.connect();
       },
     });
-    this.reconfigurations = new Reconfigurations({
+    this.reconfigurations = new ActiveReconfigurations({
       limits,
       document: this.document,
       send: (worker, request) => this.requests.send(worker, request),
-      present: (identity) => isPresent(workers.get(identity.id), identity),
-      isCompared: (identity) => isCompared(workers.get(identity.id), identity),
+      present: (identity) => isWorkerUp(workers.get(identity.id), identity),
+      isCompared: (identity) => arePromisesChecked(workers.get(identity.id), identity),
       bootCountOf: (worker) => workers.get(worker)?.bootCount ?? 0,
       timeoutFactor: (partition) => this.retries.timeoutFactor(partition),
       nextRequestId: () => (this.requestId += 1),
@@ -109,7 +109,7 @@ export class ControlParts {
     this.emit({ type: 'note', message, fields });
   }
 
-  private taskEnded(outcome: TaskOutcome, now: number): void {
+  private taskEnded(outcome: ReconfigurationOutcome, now: number): void {
     this.schedule.planAtOnce();
     this.retries.taskEnded(outcome, now);
     this.measured.taskEnded(outcome, now);

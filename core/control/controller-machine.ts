@@ -4,33 +4,33 @@
  * so if a controller is killed between any two effects, the next one continues its work.
  */
 import type { RingRecord } from '../ring/ring-record.js';
-import type { MarkOutcome } from '../backup/mark-taking.js';
+import type { ConsistentCutOutcome } from '../backup/mark-taking.js';
 import type { ControlEffect, ControlEvent } from './control-event.js';
-import { ControlParts } from './control-parts.js';
-import type { MachineOptions } from './control-parts.js';
+import { ControllerComponents } from './control-parts.js';
+import type { ControllerMachineOptions } from './control-parts.js';
 import { Planner } from './planning/planner.js';
-import { namedWorkers } from './ring/membership.js';
+import { replicaHostingWorkers } from './ring/membership.js';
 import type { ControllerView } from './status/controller-view.js';
-import { WorkerEvents } from './workers/worker-events.js';
+import { WorkerEventHandler } from './workers/worker-events.js';
 
 export class ControllerMachine {
   private readonly effects: ControlEffect[] = [];
-  private readonly parts: ControlParts;
+  private readonly parts: ControllerComponents;
   private readonly planner: Planner;
-  private readonly workerEvents: WorkerEvents;
+  private readonly workerEvents: WorkerEventHandler;
   /** Describes what the controller is waiting for before it has a ring. */
   private awaited = 'the ring document';
   /** Callbacks waiting for the consistent cut in progress. */
-  private markWanted: ((outcome: Exclude<MarkOutcome, 'waiting'>) => void)[] = [];
+  private markWanted: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
 
-  constructor(options: MachineOptions) {
-    this.parts = new ControlParts(
+  constructor(options: ControllerMachineOptions) {
+    this.parts = new ControllerComponents(
       options,
       (effect) => this.effects.push(effect),
       (now) => this.documentRead(now),
     );
     this.planner = new Planner(this.parts);
-    this.workerEvents = new WorkerEvents(this.parts);
+    this.workerEvents = new WorkerEventHandler(this.parts);
   }
 
   /**
@@ -109,7 +109,7 @@ export class ControllerMachine {
     origin.found();
     retries.inherit(record);
     requests.connect();
-    for (const id of namedWorkers(record)) workers.ensure(id, now);
+    for (const id of replicaHostingWorkers(record)) workers.ensure(id, now);
     requests.publish(now);
   }
 

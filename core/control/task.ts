@@ -1,13 +1,13 @@
 /** Types shared by the planners and the reconfiguration code: the tasks to run and their outcomes. */
-import type { Identity, WorkerId } from '../ring/ring-record.js';
+import type { ReplicaIdentity, WorkerId } from '../ring/ring-record.js';
 
 /** Kind of reconfiguration: first configuration, failover, primary handover (`move`) or voter replacement. */
-export type TaskKind = 'first' | 'failover' | 'move' | 'replace';
+export type ReconfigurationKind = 'first' | 'failover' | 'move' | 'replace';
 
 /** A change of one partition's configuration. */
-export interface Task {
+export interface ReconfigurationTask {
   partition: number;
-  kind: TaskKind;
+  kind: ReconfigurationKind;
   reason: string;
   /** Preferred leaders among equally up-to-date replicas, most preferred first. */
   preferred: WorkerId[];
@@ -15,17 +15,17 @@ export interface Task {
    * The voter change, or null if there is none. The joining voter has first caught up as a learner, unless
    * that was impossible.
    */
-  replacement: { leaving: Identity | null; joining: Identity | null } | null;
+  replacement: { leaving: ReplicaIdentity | null; joining: ReplicaIdentity | null } | null;
   /** If not null, the live primary pauses writes until this replica has caught up with its log. */
-  pauseFor: Identity | null;
+  pauseFor: ReplicaIdentity | null;
   leftOut: ReadonlySet<WorkerId>;
   /** Voters for the partition's first configuration, or null to use those in the ring. */
-  initialMembers: Identity[] | null;
+  initialMembers: ReplicaIdentity[] | null;
 }
 
 /** How a task ended. */
-export interface TaskOutcome {
-  task: Task;
+export interface ReconfigurationOutcome {
+  task: ReconfigurationTask;
   done: boolean;
   /** Whether the result is as planned. A task can be `done` with a different leader than intended. */
   achieved: boolean;
@@ -41,7 +41,7 @@ export interface TaskOutcome {
 
 export interface LearnerChange {
   partition: number;
-  learner: Identity;
+  learner: ReplicaIdentity;
   action: 'add' | 'drop';
   reason: string;
 }

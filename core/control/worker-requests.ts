@@ -6,11 +6,11 @@ import type { ControlRequest } from '../protocol/control-message.js';
 import type { Limits } from '../limits.js';
 import { encodeRing } from '../protocol/ring-payload.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import type { Emit } from './control-event.js';
-import { holds } from '../rules.js';
+import type { EffectEmitter } from './control-event.js';
+import { isRuleEnabled } from '../rules.js';
 import { hasCurrentAddresses, workerAddresses } from './ring/membership.js';
-import type { RingDocument } from './ring/ring-document.js';
-import type { WorkerDirectory, WorkerFacts } from './workers/worker-directory.js';
+import type { RingUpdater } from './ring/ring-document.js';
+import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
 /** Interval between complete reports of a worker, in heartbeats. */
 const completeReportHeartbeats = 60;
@@ -29,9 +29,9 @@ export class WorkerRequests {
 
   constructor(
     private readonly limits: Limits,
-    private readonly document: RingDocument,
+    private readonly document: RingUpdater,
     private readonly workers: WorkerDirectory,
-    private readonly emit: Emit,
+    private readonly emit: EffectEmitter,
   ) {}
 
   /** Maintains connections to all expected workers and all remaining ring members. */
@@ -56,20 +56,20 @@ export class WorkerRequests {
   }
 
   /** Periodically requests a complete report, because a heartbeat with a change may have been lost. */
-  askAgain(facts: WorkerFacts, now: number): void {
+  askAgain(facts: WorkerRecord, now: number): void {
     const { heartbeatIntervalMs } = this.limits;
     const pauseMs = facts.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
     if (now - facts.reportAskedAt >= pauseMs) this.askForAll(facts, now);
   }
 
   /** Requests the highest promise of a worker that is reachable only by relay, and so sends no heartbeats. */
-  askForRing(facts: WorkerFacts, now: number): void {
+  askForRing(facts: WorkerRecord, now: number): void {
     if (now - facts.reportAskedAt < this.limits.heartbeatIntervalMs) return;
     facts.reportAskedAt = now;
     this.send(facts.id, { type: 'fetchRing', requestId: 0 });
   }
 
-  askForAll(facts: WorkerFacts, now: number): void {
+  askForAll(facts: WorkerRecord, now: number): void {
     facts.reportAskedAt = now;
     this.send(facts.id, { type: 'reportAll' });
   }
@@ -81,7 +81,7 @@ export class WorkerRequests {
   publish(now: number): void {
     const { record } = this.document;
     if (record === null || record.version <= this.publishedVersion) return;
-    this.isPlaced ||= hasCurrentAddresses(record, this.workers) || !holds('addresses-match-deployment');
+    this.isPlaced ||= hasCurrentAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
     if (!this.isPlaced) return;
     this.publishedVersion = record.version;
     for (const facts of this.workers.all()) this.sendRing(facts, now);
@@ -96,7 +96,7 @@ export class WorkerRequests {
     }
   }
 
-  sendRing(facts: WorkerFacts, now: number): void {
+  sendRing(facts: WorkerRecord, now: number): void {
     const { record } = this.document;
     if (record === null || !this.document.trusted || facts.liveness === 'dead') return;
     if (this.payload?.version !== record.version) {
@@ -107,6 +107,6 @@ export class WorkerRequests {
   }
 }
 
-function canRelay(other: WorkerFacts, worker: WorkerId): boolean {
+function canRelay(other: WorkerRecord, worker: WorkerId): boolean {
   return other.id !== worker && other.connected && other.peers.get(worker)?.connected === true;
 }

@@ -2,15 +2,15 @@
  * Wire format of the access policy. The operator builds one policy for all workers of a cluster. The body is
  * opaque here and is parsed by the authorizer.
  */
-import { ascii, bytes, position, struct } from './wire.js';
+import { ascii, bytes, positionCodec, struct } from './wire.js';
 import type { Decoded } from './wire.js';
 
 /** Maximum size of a serialized access policy, in bytes. */
-export const accessBytesMax = 1024 * 1024;
+export const maxPolicyBytes = 1024 * 1024;
 
 /**
  * Codec for a serialized access policy. `hash` is the hex-encoded SHA-256 of the body. The version increases
  * whenever the body changes.
  */
-export const accessCopy = struct({ version: position, hash: ascii(64), body: bytes(accessBytesMax) });
-export type AccessCopy = Decoded<typeof accessCopy>;
+export const serializedPolicyCodec = struct({ version: positionCodec, hash: ascii(64), body: bytes(maxPolicyBytes) });
+export type SerializedPolicy = Decoded<typeof serializedPolicyCodec>;

@@ -2,14 +2,14 @@
  * Requests and responses for reading the log entries of partitions after a given position. The caller resumes
  * from the position at which the response ends, so no entry is skipped even if the primary changes.
  */
-import { detailText, entryBytes, optionalVersion, partition, version } from './message-fields.js';
+import { detailTextCodec, entryBytesCodec, optionalVersionCodec, partitionCodec, versionCodec } from './message-fields.js';
 import type { Entry } from './entry.js';
 import type { NotApplied, Version } from './operation.js';
-import { list, position, struct, u32, word } from './wire.js';
+import { list, positionCodec, struct, u32, stringEnum } from './wire.js';
 import type { Decoded } from './wire.js';
 
 /** The position of an empty log. */
-export const logStart: Version = { epoch: 0, seq: 0 };
+export const emptyLogPosition: Version = { epoch: 0, seq: 0 };
 
 /** A request for the committed entries of one partition. */
 export interface ChangesRead {
@@ -28,27 +28,27 @@ export type ChangesOutcome =
 const partitionsMax = 65_536;
 
 /** Codec for a request to read changes from several partitions on one worker. */
-export const changesQuestionCodec = struct({
-  partitions: list(struct({ partition, epoch: position, after: optionalVersion }), partitionsMax),
+export const changesRequestCodec = struct({
+  partitions: list(struct({ partition: partitionCodec, epoch: positionCodec, after: optionalVersionCodec }), partitionsMax),
   bytesMax: u32,
   /** Maximum time to wait for a new entry, in milliseconds. */
   waitMs: u32,
 });
-export type ChangesQuestion = Decoded<typeof changesQuestionCodec>;
+export type ChangesRequest = Decoded<typeof changesRequestCodec>;
 
 /** Codec for the response to a changes request. Partitions without changes are omitted. */
-export const changesAnswerCodec = struct({
+export const changesResponseCodec = struct({
   parts: list(
     struct({
-      partition,
-      state: word(['found', 'gone', 'refused']),
-      entries: list(entryBytes, 65_536),
-      through: version,
-      detail: detailText,
+      partition: partitionCodec,
+      state: stringEnum(['found', 'gone', 'refused']),
+      entries: list(entryBytesCodec, 65_536),
+      through: versionCodec,
+      detail: detailTextCodec,
     }),
     partitionsMax,
   ),
-  ringVersion: position,
+  ringVersion: positionCodec,
 });
-export type ChangesAnswer = Decoded<typeof changesAnswerCodec>;
-export type ChangesPart = ChangesAnswer['parts'][number];
+export type ChangesResponse = Decoded<typeof changesResponseCodec>;
+export type PartitionChanges = ChangesResponse['parts'][number];

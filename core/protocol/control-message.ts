@@ -2,60 +2,60 @@
  * Messages between the controller and a worker. They are sent over a connection that the controller opens to
  * the worker's peer port.
  */
-import { logOrderCodec, logReportCodec } from '../backup/log-message.js';
-import { longHoldRequest, markReport, markRequest } from '../backup/mark-message.js';
-import { restoreReport, restoreRequest } from '../backup/restore-message.js';
-import { backupOrderCodec, backupReportCodec } from '../backup/backup-message.js';
-import { keyRestoreOrderCodec, keyRestoreReport } from '../backup/key-restore-message.js';
-import { lossesMax } from '../ring/ring-notes.js';
-import { accessCopy } from './access-copy.js';
+import { logArchiveCommandCodec, logArchiveReportCodec } from '../backup/log-message.js';
+import { extendedPauseRequestCodec, cutReportCodec, cutRequestCodec } from '../backup/mark-message.js';
+import { restoreReportCodec, restoreRequestCodec } from '../backup/restore-message.js';
+import { backupCommandCodec, backupReportCodec } from '../backup/backup-message.js';
+import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../backup/key-restore-message.js';
+import { maxRecordedDataLosses } from '../ring/ring-notes.js';
+import { serializedPolicyCodec } from './access-copy.js';
 import { configurationKinds } from './configuration-kind.js';
-import { identifier, messageBytesMax, storeRuns } from './message-fields.js';
+import { identifierCodec, messageBytesMax, bootHistoryCodec } from './message-fields.js';
 import {
   ascii,
   boolean,
   bytes,
   list,
   optional,
-  position,
+  positionCodec,
   struct,
-  tagged,
-  time,
+  taggedUnion,
+  timeCodec,
   u16,
   u32,
-  word,
+  stringEnum,
 } from './wire.js';
 import type { Decoded } from './wire.js';
 
 const partitionsMax = 65_536;
 /** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
-export const putAsideMax = 64;
-const identity = struct({ id: identifier, storeId: identifier });
+export const maxReportedQuarantines = 64;
+const identity = struct({ id: identifierCodec, storeId: identifierCodec });
 
 /** Codec for the ring configuration. */
 export const ringRecordCodec = struct({
   formatVersion: u16,
-  clusterId: identifier,
-  version: position,
-  epochCounter: position,
+  clusterId: identifierCodec,
+  version: positionCodec,
+  epochCounter: positionCodec,
   partitionCount: u32,
   replicationFactor: u16,
   members: list(
     struct({
-      id: identifier,
+      id: identifierCodec,
       host: ascii(255),
       peerPort: u16,
       clientPort: u16,
-      zone: identifier,
-      state: word(['active', 'draining']),
+      zone: identifierCodec,
+      state: stringEnum(['active', 'draining']),
     }),
     1_024,
   ),
   partitions: list(
     struct({
-      epoch: position,
-      attempt: position,
-      primary: struct({ id: identifier, storeId: identifier, bootCount: position }),
+      epoch: positionCodec,
+      attempt: positionCodec,
+      primary: struct({ id: identifierCodec, storeId: identifierCodec, bootCount: positionCodec }),
       voters: list(identity, 15),
       learners: list(identity, 15),
     }),
@@ -68,9 +68,9 @@ export const ringRecordCodec = struct({
  * `ringVersion`.
  */
 const fence = struct({
-  requestId: position,
-  ringVersion: position,
-  epoch: position,
+  requestId: positionCodec,
+  ringVersion: positionCodec,
+  epoch: positionCodec,
   partitions: list(u16, partitionsMax),
 });
 
@@ -80,11 +80,11 @@ const fence = struct({
  * rejects it. The leader serves nothing until the ring confirms it.
  */
 const lead = struct({
-  requestId: position,
-  epoch: position,
-  storeId: identifier,
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
   items: list(
-    struct({ partition: u16, syncedEpoch: position, lastSeq: position, voters: list(identity, 15) }),
+    struct({ partition: u16, syncedEpoch: positionCodec, lastSeq: positionCodec, voters: list(identity, 15) }),
     partitionsMax,
   ),
 });
@@ -94,51 +94,51 @@ const lead = struct({
  * release the read leases.
  */
 const pauseWrites = struct({
-  requestId: position,
-  items: list(struct({ partition: u16, epoch: position, target: identity }), partitionsMax),
+  requestId: positionCodec,
+  items: list(struct({ partition: u16, epoch: positionCodec, target: identity }), partitionsMax),
 });
 /** Aborts a primary handover and resumes writes. */
-const resumeWrites = struct({ items: list(struct({ partition: u16, epoch: position }), partitionsMax) });
+const resumeWrites = struct({ items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax) });
 
 const ring = struct({ payload: bytes(messageBytesMax) });
-const probe = struct({ nonce: position });
+const probe = struct({ nonce: positionCodec });
 /** Requests the worker's latest ring, for ring recovery. */
-const fetchRing = struct({ requestId: position });
+const fetchRing = struct({ requestId: positionCodec });
 /** Requests a full report in the next heartbeat. */
 const reportAll = struct({});
 
 /** The result of the controller's verification of this boot of the local store against its known history. */
 const compared = struct({
-  storeId: identifier,
-  runId: identifier,
+  storeId: identifierCodec,
+  runId: identifierCodec,
   /** Why the local store may not vote, or '' if it may. */
   doubt: ascii(256),
   /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
   isOfAnotherCluster: boolean,
   /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
-  losses: list(struct({ partition: u16, epoch: position }), lossesMax),
+  losses: list(struct({ partition: u16, epoch: positionCodec }), maxRecordedDataLosses),
 });
 /**
  * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
  * partition has an in-sync quorum without it.
  */
-const giveUp = struct({ storeId: identifier, runId: identifier, reason: ascii(256) });
+const giveUp = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
 /**
  * Commands the worker to delete these replicas. Sent only when the configuration of `epoch` excludes the
  * replica and a quorum of its voters is in sync. The worker does not act on an epoch that it has not seen
  * yet.
  */
 const remove = struct({
-  storeId: identifier,
-  runId: identifier,
-  items: list(struct({ partition: u16, epoch: position }), partitionsMax),
+  storeId: identifierCodec,
+  runId: identifierCodec,
+  items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax),
 });
 
 /**
  * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
  * space and every partition has an in-sync quorum on other workers.
  */
-const deletePutAside = struct({ storeId: identifier, runId: identifier, number: u32 });
+const deletePutAside = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
 
 /**
  * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
@@ -146,16 +146,16 @@ const deletePutAside = struct({ storeId: identifier, runId: identifier, number: 
  */
 const believe = struct({
   stores: list(
-    struct({ id: identifier, storeId: identifier, bootCount: position, runId: identifier, position }),
+    struct({ id: identifierCodec, storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec, position: positionCodec }),
     1_024,
   ),
 });
 
 /** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
-const relay = struct({ worker: identifier, payload: bytes(messageBytesMax) });
+const relay = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
 
 /** Codec for controller requests. Message kinds are numbered by position, so add new kinds at the end. */
-export const controlRequestCodec = tagged({
+export const controlRequestCodec = taggedUnion({
   fence,
   lead,
   pauseWrites,
@@ -170,14 +170,14 @@ export const controlRequestCodec = tagged({
   remove,
   deletePutAside,
   believe,
-  mark: markRequest,
-  restore: restoreRequest,
-  backup: struct({ order: backupOrderCodec }),
+  mark: cutRequestCodec,
+  restore: restoreRequestCodec,
+  backup: struct({ order: backupCommandCodec }),
   /** The access policy. */
-  access: accessCopy,
-  log: struct({ order: logOrderCodec }),
-  keyRestore: struct({ order: keyRestoreOrderCodec }),
-  longHold: longHoldRequest,
+  access: serializedPolicyCodec,
+  log: struct({ order: logArchiveCommandCodec }),
+  keyRestore: struct({ order: keyRestoreCommandCodec }),
+  longHold: extendedPauseRequestCodec,
 });
 /** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
@@ -185,41 +185,41 @@ export type ControlRequest = Decoded<typeof controlRequestCodec>;
 export type ControlRequestOf<T extends ControlRequest['type']> = Extract<ControlRequest, { type: T }>;
 
 /** Codec for the status of one replica in a worker's heartbeat. */
-export const replicaReport = struct({
+export const replicaReportCodec = struct({
   partition: u16,
-  promisedEpoch: position,
-  syncedEpoch: position,
-  lastSeq: position,
-  commitSeq: position,
-  appliedSeq: position,
+  promisedEpoch: positionCodec,
+  syncedEpoch: positionCodec,
+  lastSeq: positionCodec,
+  commitSeq: positionCodec,
+  appliedSeq: positionCodec,
   /** True if the replica serves as primary in the epoch of the worker's ring. */
   serving: boolean,
   /**
    * On a leader, the other voters and learners. `caughtUp` means that the replica is synced in the leader's
    * epoch and has only a small lag.
    */
-  followers: list(struct({ id: identifier, storeId: identifier, caughtUp: boolean, lag: position }), 32),
+  followers: list(struct({ id: identifierCodec, storeId: identifierCodec, caughtUp: boolean, lag: positionCodec }), 32),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
   corrupt: boolean,
   /** True while the replica is receiving a snapshot. */
   copying: boolean,
 });
-export type ReplicaReport = Decoded<typeof replicaReport>;
+export type ReplicaReport = Decoded<typeof replicaReportCodec>;
 
 const heartbeat = struct({
-  storeId: identifier,
-  bootCount: position,
-  runId: identifier,
-  ringVersion: position,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
+  ringVersion: positionCodec,
   /**
    * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
    * previous heartbeat on this connection.
    */
   full: boolean,
-  replicas: list(replicaReport, partitionsMax),
+  replicas: list(replicaReportCodec, partitionsMax),
   /** Partitions whose replicas were deleted since the previous heartbeat. */
   deleted: list(u16, partitionsMax),
-  peers: list(struct({ id: identifier, connected: boolean, silentMs: time }), 1_024),
+  peers: list(struct({ id: identifierCodec, connected: boolean, silentMs: timeCodec }), 1_024),
   /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,
   diskFull: boolean,
@@ -230,15 +230,15 @@ const heartbeat = struct({
  * heartbeat when it has changed.
  */
 const store = struct({
-  storeId: identifier,
-  bootCount: position,
-  runId: identifier,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
   /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
-  home: identifier,
+  home: identifierCodec,
   /** The position of the local store. After a disk rollback, it is lower than previously reported. */
-  position,
+  position: positionCodec,
   /** The most recent boots, ending with the current one. */
-  runs: storeRuns,
+  runs: bootHistoryCodec,
   /** True if a controller has verified the local store. */
   votes: boolean,
   /** Why the local store is distrusted or must be replaced, or '' if neither applies. */
@@ -246,21 +246,21 @@ const store = struct({
   /** True if data could not be stored for lack of disk space. */
   hasDiskPressure: boolean,
   /** Quarantined local stores in the same data directory, oldest first. */
-  putAside: list(struct({ number: u32, bytes: position, isKept: boolean }), putAsideMax),
+  putAside: list(struct({ number: u32, bytes: positionCodec, isKept: boolean }), maxReportedQuarantines),
 });
 
 /** The response to a fence: the promises made, and the log state needed for leader selection. */
 const fenced = struct({
-  requestId: position,
-  epoch: position,
-  storeId: identifier,
-  bootCount: position,
-  runId: identifier,
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /** The latest boot that this worker has recorded for each local store of each peer. */
   peerRuns: list(
-    struct({ id: identifier, storeId: identifier, bootCount: position, runId: identifier }),
+    struct({ id: identifierCodec, storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec }),
     4_096,
   ),
   items: list(
@@ -270,12 +270,12 @@ const fenced = struct({
        * Differs from `epoch` if a higher epoch was already promised. The fence then failed for this
        * partition.
        */
-      promisedEpoch: position,
-      syncedEpoch: position,
-      lastSeq: position,
-      commitSeq: position,
+      promisedEpoch: positionCodec,
+      syncedEpoch: positionCodec,
+      lastSeq: positionCodec,
+      commitSeq: positionCodec,
       /** The positions that peers have acknowledged as durable. */
-      acks: list(struct({ id: identifier, storeId: identifier, epoch: position, seq: position }), 32),
+      acks: list(struct({ id: identifierCodec, storeId: identifierCodec, epoch: positionCodec, seq: positionCodec }), 32),
     }),
     partitionsMax,
   ),
@@ -285,10 +285,10 @@ const fenced = struct({
  * Reports the progress of a `lead` command. Sent whenever `synced` grows, and whenever the command is repeated.
  */
 const leading = struct({
-  requestId: position,
-  epoch: position,
-  storeId: identifier,
-  bootCount: position,
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
   items: list(
     struct({
       partition: u16,
@@ -303,7 +303,7 @@ const leading = struct({
        * Increases with each log segment or snapshot chunk sent. The controller does not fence again while it
        * increases.
        */
-      progress: position,
+      progress: positionCodec,
     }),
     partitionsMax,
   ),
@@ -314,39 +314,39 @@ const leading = struct({
  * `refused` gives the reason.
  */
 const writesPaused = struct({
-  requestId: position,
+  requestId: positionCodec,
   items: list(
-    struct({ partition: u16, epoch: position, lastSeq: position, refused: ascii(128) }),
+    struct({ partition: u16, epoch: positionCodec, lastSeq: positionCodec, refused: ascii(128) }),
     partitionsMax,
   ),
 });
 
-const probed = struct({ nonce: position, storeId: identifier, bootCount: position });
+const probed = struct({ nonce: positionCodec, storeId: identifierCodec, bootCount: positionCodec });
 const ringReply = struct({
-  requestId: position,
-  storeId: identifier,
-  highestEpoch: position,
+  requestId: positionCodec,
+  storeId: identifierCodec,
+  highestEpoch: positionCodec,
   payload: optional(bytes(messageBytesMax)),
 });
 
 /** Reports the version of the worker's access policy. */
-const access = struct({ storeId: identifier, bootCount: position, version: position, hash: ascii(64) });
+const access = struct({ storeId: identifierCodec, bootCount: positionCodec, version: positionCodec, hash: ascii(64) });
 
 /**
  * The kinds of configuration that the worker rejects. Sent at the start of a stream and on every change, to
  * controllers with the `cfg` capability. It has no reasons, because the controller's status is public.
  */
 const configuration = struct({
-  storeId: identifier,
-  bootCount: position,
-  rejected: list(word(configurationKinds), configurationKinds.length),
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  rejected: list(stringEnum(configurationKinds), configurationKinds.length),
 });
 
 /** An encoded report from another worker, forwarded unchanged. */
-const relayed = struct({ worker: identifier, payload: bytes(messageBytesMax) });
+const relayed = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
 
 /** Codec for worker reports. Message kinds are numbered by position, so add new kinds at the end. */
-export const workerReportCodec = tagged({
+export const workerReportCodec = taggedUnion({
   heartbeat,
   fenced,
   leading,
@@ -355,12 +355,12 @@ export const workerReportCodec = tagged({
   ringReply,
   relayed,
   store,
-  mark: markReport,
-  restore: restoreReport,
+  mark: cutReportCodec,
+  restore: restoreReportCodec,
   backup: struct({ report: backupReportCodec }),
   access,
-  log: struct({ report: logReportCodec }),
-  keyRestore: struct({ report: keyRestoreReport }),
+  log: struct({ report: logArchiveReportCodec }),
+  keyRestore: struct({ report: keyRestoreReportCodec }),
   configuration,
 });
 /** Codec for the payload of a frame from a worker to the controller. */

@@ -2,7 +2,7 @@
  * Converts expiry times to remaining TTLs before they are sent to other workers, because a partition's log
  * time is meaningless outside the partition.
  */
-import { formatDeadline, parseDeadline } from './expiry.js';
+import { formatExpiryRecord, parseExpiryRecord } from './expiry.js';
 import type { RangeRow } from './range-read.js';
 
 /**
@@ -11,8 +11,8 @@ import type { RangeRow } from './range-read.js';
  * @param row - The expiry record as stored.
  * @param logTime - Null if this worker no longer leads the partition. The full TTL is then reported.
  */
-export function withTimeLeft(row: RangeRow, logTime: number | null): RangeRow {
-  const deadline = parseDeadline(row.value);
+export function withRemainingTtl(row: RangeRow, logTime: number | null): RangeRow {
+  const deadline = parseExpiryRecord(row.value);
   const at = logTime === null ? deadline.ttlMs : Math.max(0, Math.floor(deadline.at - logTime));
-  return { ...row, value: formatDeadline({ ...deadline, at }) };
+  return { ...row, value: formatExpiryRecord({ ...deadline, at }) };
 }

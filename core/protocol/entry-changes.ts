@@ -3,9 +3,9 @@
  * that looks for a key in the log must use these accessors, so that it does not overlook transactions.
  */
 import { assert } from '../assert.js';
-import { entryContent, entryKey, hasSeveralChanges, keyText } from './entry.js';
+import { entryContent, entryKey, isMultiKeyEntry, toKeyString } from './entry.js';
 import type { Entry } from './entry.js';
-import { entryBytes, key, shortText } from './message-fields.js';
+import { entryBytesCodec, keyCodec, shortTextCodec } from './message-fields.js';
 import type { Version } from './operation.js';
 import { transactionItemsMax } from './transaction.js';
 import { boolean, bytes, decode, encode, list, struct } from './wire.js';
@@ -29,7 +29,7 @@ const changesMax = 4 * transactionItemsMax;
 
 const packed = struct({
   changes: list(
-    struct({ isDelete: boolean, created: boolean, key, contentType: shortText, value: entryBytes }),
+    struct({ isDelete: boolean, created: boolean, key: keyCodec, contentType: shortTextCodec, value: entryBytesCodec }),
     changesMax,
   ),
   result: bytes(resultBytesMax),
@@ -65,13 +65,13 @@ export function entryChanges(entry: Entry): EntryChange[] {
  * store.
  */
 export function entryResult(entry: Entry): Uint8Array {
-  return hasSeveralChanges(entry) ? decode(packed, entryContent(entry).value).result : new Uint8Array(0);
+  return isMultiKeyEntry(entry) ? decode(packed, entryContent(entry).value).result : new Uint8Array(0);
 }
 
-/** Returns the keys that an entry changes, as `keyText` strings. */
+/** Returns the keys that an entry changes, as `toKeyString` strings. */
 export function changedKeys(entry: Entry): string[] {
-  if (!hasSeveralChanges(entry)) return [keyText(entryKey(entry))];
-  return entryChanges(entry).map((change) => keyText(change.key));
+  if (!isMultiKeyEntry(entry)) return [toKeyString(entryKey(entry))];
+  return entryChanges(entry).map((change) => toKeyString(change.key));
 }
 
 /** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */
@@ -80,15 +80,15 @@ const changesByKey = new WeakMap<Entry, ReadonlyMap<string, EntryChange>>();
 function byKey(entry: Entry): ReadonlyMap<string, EntryChange> {
   let changes = changesByKey.get(entry);
   if (changes === undefined) {
-    changes = new Map(entryChanges(entry).map((change) => [keyText(change.key), change]));
+    changes = new Map(entryChanges(entry).map((change) => [toKeyString(change.key), change]));
     changesByKey.set(entry, changes);
   }
   return changes;
 }
 
 /** Returns an entry's change to `changedKey`. The entry must change that key. */
-export function changeOf(entry: Entry, changedKey: string): EntryChange {
-  const found = hasSeveralChanges(entry) ? byKey(entry).get(changedKey) : entryChanges(entry)[0];
+export function findKeyChange(entry: Entry, changedKey: string): EntryChange {
+  const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : entryChanges(entry)[0];
   assert(found !== undefined, 'the entry changes the key');
   return found;
 }

@@ -25,7 +25,7 @@ import {
   getFloat64,
   getUint16,
   getUint32,
-  getWhole,
+  getInteger,
   setFloat64,
   setUint16,
   setUint32,
@@ -46,9 +46,9 @@ export type EntryKind = keyof typeof entryKinds;
 
 export const entryHeaderBytes = 40;
 /** Data format of single-key entries, which every release can read. It is used whenever an entry fits it. */
-export const plainEntryFormat = 1;
+export const singleKeyEntryFormat = 1;
 /** Data format of multi-change entries. */
-export const changesFormat = 2;
+export const multiKeyEntryFormat = 2;
 const flagCreated = 1;
 
 /** A log entry as the state machines hold it. Other fields are decoded from `bytes` on demand. */
@@ -101,7 +101,7 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
   assert(contentType.length <= 255 && idempotencyKey.length <= 255, 'texts fit the entry');
   const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
   const bytes = allocate(length + 4);
-  bytes[0] = content.kind === 'changes' ? changesFormat : plainEntryFormat;
+  bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
   bytes[1] = entryKinds[content.kind];
   bytes[2] = content.created ? flagCreated : 0;
   bytes[3] = idempotencyKey.length;
@@ -130,8 +130,8 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
  */
 export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   if (bytes.length < entryHeaderBytes + 5) throw new WireError('entry too short');
-  const kindMax = bytes[0] === changesFormat ? entryKinds.changes : entryKinds.delete;
-  if (bytes[0] !== plainEntryFormat && bytes[0] !== changesFormat)
+  const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
+  if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
     throw new WireError(`entry format ${bytes[0]} is not known`);
   if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > kindMax)
     throw new WireError(`entry kind ${bytes[1]}`);
@@ -141,8 +141,8 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
     throw new WireError('entry lengths do not add up');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
     throw new WireError('entry checksum differs');
-  const epoch = getWhole(bytes, 4);
-  const seq = getWhole(bytes, 12);
+  const epoch = getInteger(bytes, 4);
+  const seq = getInteger(bytes, 12);
   if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {
     throw new WireError('entry position is not a position');
   }
@@ -173,13 +173,13 @@ export function entryKey({ bytes }: Entry): Uint8Array {
 }
 
 /** Returns the highest data format among `entries`. */
-export function entryFormatOf(entries: readonly Entry[]): number {
-  let newest = plainEntryFormat;
+export function highestEntryFormat(entries: readonly Entry[]): number {
+  let newest = singleKeyEntryFormat;
   for (const { bytes } of entries) newest = Math.max(newest, bytes[0] ?? 0);
   return newest;
 }
 
-export function hasSeveralChanges({ bytes }: Entry): boolean {
+export function isMultiKeyEntry({ bytes }: Entry): boolean {
   return bytes[1] === entryKinds.changes;
 }
 
@@ -188,7 +188,7 @@ export function entryLogTime({ bytes }: Entry): number {
 }
 
 /** Converts a key to a string with one character per byte, for use as a map key. */
-export function keyText(key: Uint8Array): string {
+export function toKeyString(key: Uint8Array): string {
   // `apply` accepts a typed array, although its type declaration does not.
   return String.fromCharCode.apply(null, key as unknown as number[]);
 }

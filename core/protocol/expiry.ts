@@ -9,7 +9,7 @@
  *                                    dependent key (see `ties.ts`).
  *   \0t DEADLINE (16 digits) KEY  -> empty
  */
-import { keyText } from './entry.js';
+import { toKeyString } from './entry.js';
 import type { Version } from './operation.js';
 
 /** Maximum length of a key with a TTL, in bytes. It leaves space for the prefixes of its internal keys. */
@@ -20,17 +20,17 @@ const byKey = 0x6b;
 const byDeadline = 0x74;
 
 /** A decoded expiry record. It applies only to `version` of the key. */
-export interface Deadline {
+export interface ExpiryRecord {
   /** Expiry time in log time, in milliseconds. */
   at: number;
   ttlMs: number;
   version: Version;
-  /** For a dependent key, its owner as a `keyText` string. A dependent key has no expiry time of its own. */
+  /** For a dependent key, its owner as a `toKeyString` string. A dependent key has no expiry time of its own. */
   owner?: string;
 }
 
 /** Returns whether a key is internal. */
-export function isHidden(key: string): boolean {
+export function isInternalKey(key: string): boolean {
   return key.charCodeAt(0) === 0;
 }
 
@@ -38,9 +38,9 @@ export function isHidden(key: string): boolean {
  * Returns the data key that an internal key belongs to and shares a partition with. A data key is returned
  * unchanged.
  */
-export function ownerOf(name: Uint8Array): Uint8Array {
+export function dataKeyOf(name: Uint8Array): Uint8Array {
   if (name[0] !== 0) return name;
-  return ownerOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
+  return dataKeyOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
 }
 
 function named(kind: number, text: string, key: Uint8Array): Uint8Array {
@@ -52,12 +52,12 @@ function named(kind: number, text: string, key: Uint8Array): Uint8Array {
 }
 
 /** Returns the internal key of the expiry record of `key`. */
-export function deadlineKey(key: Uint8Array): Uint8Array {
+export function expiryRecordKey(key: Uint8Array): Uint8Array {
   return named(byKey, '', key);
 }
 
 /** Returns the internal key of the expiry index entry for `key` at log time `at`. */
-export function dueKey(at: number, key: Uint8Array): Uint8Array {
+export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
   return named(byDeadline, String(at).padStart(digits, '0'), key);
 }
 
@@ -65,21 +65,21 @@ export function dueKey(at: number, key: Uint8Array): Uint8Array {
  * An internal key that never exists. A log entry needs at least one change, so an entry whose only purpose is
  * to record the log time deletes this key.
  */
-export const clockKey = dueKey(0, new Uint8Array(0));
+export const logClockKey = expiryIndexKey(0, new Uint8Array(0));
 
-/** Splits an expiry index key (see `dueKey`) into the expiry time and the key that expires. */
-export function parseDueKey(name: Uint8Array): { at: number; key: Uint8Array } {
-  return { at: Number(keyText(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };
+/** Splits an expiry index key (see `expiryIndexKey`) into the expiry time and the key that expires. */
+export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8Array } {
+  return { at: Number(toKeyString(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };
 }
 
-export function formatDeadline({ at, ttlMs, version, owner }: Deadline): Uint8Array {
+export function formatExpiryRecord({ at, ttlMs, version, owner }: ExpiryRecord): Uint8Array {
   const behind = owner === undefined ? '' : ` ${owner}`;
   const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${behind}`;
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-export function parseDeadline(value: Uint8Array): Deadline {
-  const text = keyText(value);
+export function parseExpiryRecord(value: Uint8Array): ExpiryRecord {
+  const text = toKeyString(value);
   const [at = 0, ttlMs = 0, epoch = 0, seq = 0] = text.split(/[ -]/, 4).map(Number);
   const deadline = { at, ttlMs, version: { epoch, seq } };
   const ownerAt = text.indexOf(' ', text.indexOf('-'));

@@ -3,27 +3,27 @@
  * partition. Any replica can respond, because committed entries never change.
  */
 import {
-  detailText,
-  entryBytes,
-  key,
-  optionalVersion,
-  partition,
-  shortText,
-  version,
+  detailTextCodec,
+  entryBytesCodec,
+  keyCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  shortTextCodec,
+  versionCodec,
 } from './message-fields.js';
 import type { Entry } from './entry.js';
 import type { NotApplied } from './operation.js';
-import { boolean, list, position, struct, u32, word } from './wire.js';
+import { boolean, list, positionCodec, struct, u32, stringEnum } from './wire.js';
 import type { Decoded } from './wire.js';
 
 /** A request for the committed entries from `fromSeq` through `throughSeq`, or through the latest one. */
-export interface PastRead {
+export interface HistoryRead {
   fromSeq: number;
   throughSeq: number;
   bytesMax: number;
 }
 
-export type PastOutcome =
+export type HistoryReadOutcome =
   /**
    * The leading entries that fit in `bytesMax`. This replica can serve the entries after `baseSeq` through
    * `lastSeq`.
@@ -33,44 +33,44 @@ export type PastOutcome =
 const changesMax = 1_000;
 
 const change = struct({
-  version,
+  version: versionCodec,
   isDelete: boolean,
   /** True if the key did not exist before. */
   created: boolean,
-  contentType: shortText,
+  contentType: shortTextCodec,
   valueBytes: u32,
   /** Empty unless values were requested. */
-  value: entryBytes,
+  value: entryBytesCodec,
 });
 /** One version of a key in its history. */
-export type PastChange = Decoded<typeof change>;
+export type HistoricalVersion = Decoded<typeof change>;
 
-export const historyQuestionCodec = struct({
-  partition,
-  epoch: position,
-  key,
+export const historyRequestCodec = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  key: keyCodec,
   /** If set, only this version is returned. */
-  version: optionalVersion,
+  version: optionalVersionCodec,
   /** Without `version`, the latest changes up to this position are returned. 0 means no upper bound. */
-  throughSeq: position,
+  throughSeq: positionCodec,
   limit: u32,
   hasValues: boolean,
 });
-export type HistoryQuestion = Decoded<typeof historyQuestionCodec>;
+export type HistoryRequest = Decoded<typeof historyRequestCodec>;
 
-export const historyAnswerCodec = struct({
+export const historyResponseCodec = struct({
   /** `gone` means that this replica has compacted the requested part of the log. */
-  state: word(['found', 'gone', 'refused']),
+  state: stringEnum(['found', 'gone', 'refused']),
   /** Latest first. */
   changes: list(change, changesMax),
   /** The `throughSeq` for the next page of older changes, or 0 if this replica has none. */
-  nextSeq: position,
-  detail: detailText,
+  nextSeq: positionCodec,
+  detail: detailTextCodec,
 });
-export type HistoryAnswer = Decoded<typeof historyAnswerCodec>;
+export type HistoryResponse = Decoded<typeof historyResponseCodec>;
 
 /** A history request from a client, before it is routed to a partition. */
-export type HistoryQuery = Omit<HistoryQuestion, 'partition' | 'epoch'>;
+export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch'>;
 
 export type HistoryResult =
-  { type: 'found'; changes: readonly PastChange[]; nextSeq: number } | { type: 'gone' } | NotApplied;
+  { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number } | { type: 'gone' } | NotApplied;

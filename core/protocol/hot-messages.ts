@@ -4,18 +4,18 @@
  * that these codecs match it.
  */
 import {
-  consistency,
-  detailText,
+  consistencyCodec,
+  detailTextCodec,
   entriesMax,
-  entryBytes,
-  key,
-  notAppliedReason,
-  operationKind,
-  optionalVersion,
-  precondition,
-  readResult,
-  shortText,
-  writeResult,
+  entryBytesCodec,
+  keyCodec,
+  notAppliedReasonCodec,
+  operationKindCodec,
+  optionalVersionCodec,
+  preconditionCodec,
+  readResultCodec,
+  shortTextCodec,
+  writeResultCodec,
 } from './message-fields.js';
 import type { PeerMessageOf } from './peer-message.js';
 import {
@@ -23,22 +23,22 @@ import {
   getBoolean,
   getPosition,
   getTime,
-  position,
+  positionCodec,
   putCount,
   putPartition,
   putPosition,
   putTime,
-  time,
+  timeCodec,
   u16,
   u32,
   WireError,
 } from './wire.js';
 import type { Codec, Reader, Writer } from './wire.js';
 
-/** Size of the fixed fields that precede the entries of an `append`. */
+/** Size of the fixed fields that precede the entries of an `appendCodec`. */
 const appendHeadBytes = 2 + 5 * 8 + 8 + 1;
 
-export const append: Codec<PeerMessageOf<'append'>> = {
+export const appendCodec: Codec<PeerMessageOf<'append'>> = {
   write(writer, message) {
     const { entries } = message;
     const view = writer.reserve(appendHeadBytes);
@@ -54,7 +54,7 @@ export const append: Codec<PeerMessageOf<'append'>> = {
     writer.at = at + appendHeadBytes;
     if (entries.length > entriesMax) throw new WireError(`${entries.length} items are over ${entriesMax}`);
     u32.write(writer, entries.length);
-    for (const entry of entries) entryBytes.write(writer, entry);
+    for (const entry of entries) entryBytesCodec.write(writer, entry);
   },
   read(reader) {
     const at = reader.skip(appendHeadBytes);
@@ -78,13 +78,13 @@ function readEntries(reader: Reader): Uint8Array[] {
   const count = u32.read(reader);
   if (count > entriesMax || count > reader.left) throw new WireError(`${count} items are too many`);
   const entries: Uint8Array[] = [];
-  for (let index = 0; index < count; index += 1) entries.push(entryBytes.read(reader));
+  for (let index = 0; index < count; index += 1) entries.push(entryBytesCodec.read(reader));
   return entries;
 }
 
 const ackBytes = 2 + 8 + 8 + 8 + 4 + 8;
 
-export const ack: Codec<PeerMessageOf<'ack'>> = {
+export const ackCodec: Codec<PeerMessageOf<'ack'>> = {
   write(writer, message) {
     const view = writer.reserve(ackBytes);
     const { at } = writer;
@@ -125,61 +125,61 @@ function writeForwardHead(
   writer.at += forwardHeadBytes;
 }
 
-export const forwardWrite: Codec<PeerMessageOf<'forwardWrite'>> = {
+export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
   write(writer, message) {
     writeForwardHead(writer, message);
-    operationKind.write(writer, message.kind);
-    key.write(writer, message.key);
-    entryBytes.write(writer, message.value);
-    shortText.write(writer, message.contentType);
+    operationKindCodec.write(writer, message.kind);
+    keyCodec.write(writer, message.key);
+    entryBytesCodec.write(writer, message.value);
+    shortTextCodec.write(writer, message.contentType);
     writePrecondition(writer, message.precondition);
-    shortText.write(writer, message.idempotencyKey);
+    shortTextCodec.write(writer, message.idempotencyKey);
     u32.write(writer, message.deadlineMs);
   },
   read: (reader) => ({
     type: 'forwardWrite',
-    id: position.read(reader),
+    id: positionCodec.read(reader),
     partition: u16.read(reader),
-    epoch: position.read(reader),
-    kind: operationKind.read(reader),
-    key: key.read(reader),
-    value: entryBytes.read(reader),
-    contentType: shortText.read(reader),
+    epoch: positionCodec.read(reader),
+    kind: operationKindCodec.read(reader),
+    key: keyCodec.read(reader),
+    value: entryBytesCodec.read(reader),
+    contentType: shortTextCodec.read(reader),
     precondition: readPrecondition(reader),
-    idempotencyKey: shortText.read(reader),
+    idempotencyKey: shortTextCodec.read(reader),
     deadlineMs: u32.read(reader),
   }),
 };
 
-export const forwardRead: Codec<PeerMessageOf<'forwardRead'>> = {
+export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
   write(writer, message) {
     writeForwardHead(writer, message);
-    key.write(writer, message.key);
-    consistency.write(writer, message.consistency);
-    optionalVersion.write(writer, message.atLeast);
+    keyCodec.write(writer, message.key);
+    consistencyCodec.write(writer, message.consistency);
+    optionalVersionCodec.write(writer, message.atLeast);
     boolean.write(writer, message.headOnly);
     u32.write(writer, message.deadlineMs);
   },
   read: (reader) => ({
     type: 'forwardRead',
-    id: position.read(reader),
+    id: positionCodec.read(reader),
     partition: u16.read(reader),
-    epoch: position.read(reader),
-    key: key.read(reader),
-    consistency: consistency.read(reader),
-    atLeast: optionalVersion.read(reader),
+    epoch: positionCodec.read(reader),
+    key: keyCodec.read(reader),
+    consistency: consistencyCodec.read(reader),
+    atLeast: optionalVersionCodec.read(reader),
     headOnly: boolean.read(reader),
     deadlineMs: u32.read(reader),
   }),
 };
 
-/** Size of the fixed fields between the version and the reason in a `writeReply`. */
+/** Size of the fixed fields between the version and the reason in a `writeReplyCodec`. */
 const writeFactsBytes = 1 + 1 + 2 + 8;
 
-export const writeReply: Codec<PeerMessageOf<'writeReply'>> = {
+export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
   write(writer, message) {
-    position.write(writer, message.id);
-    writeResult.write(writer, message.result);
+    positionCodec.write(writer, message.id);
+    writeResultCodec.write(writer, message.result);
     writeVersion(writer, message.version);
     const view = writer.reserve(writeFactsBytes);
     const { at } = writer;
@@ -188,12 +188,12 @@ export const writeReply: Codec<PeerMessageOf<'writeReply'>> = {
     putPartition(view, at + 2, message.acks);
     putPosition(view, at + 4, message.ringVersion);
     writer.at = at + writeFactsBytes;
-    notAppliedReason.write(writer, message.reason);
-    detailText.write(writer, message.detail);
+    notAppliedReasonCodec.write(writer, message.reason);
+    detailTextCodec.write(writer, message.detail);
   },
   read(reader) {
-    const id = position.read(reader);
-    const result = writeResult.read(reader);
+    const id = positionCodec.read(reader);
+    const result = writeResultCodec.read(reader);
     const found = readVersion(reader);
     const at = reader.skip(writeFactsBytes);
     const { view } = reader;
@@ -206,38 +206,38 @@ export const writeReply: Codec<PeerMessageOf<'writeReply'>> = {
       replayed: getBoolean(view, at + 1),
       acks: view.getUint16(at + 2),
       ringVersion: getPosition(view, at + 4),
-      reason: notAppliedReason.read(reader),
-      detail: detailText.read(reader),
+      reason: notAppliedReasonCodec.read(reader),
+      detail: detailTextCodec.read(reader),
     };
   },
 };
 
-export const readReply: Codec<PeerMessageOf<'readReply'>> = {
+export const readReplyCodec: Codec<PeerMessageOf<'readReply'>> = {
   write(writer, message) {
-    position.write(writer, message.id);
-    readResult.write(writer, message.result);
+    positionCodec.write(writer, message.id);
+    readResultCodec.write(writer, message.result);
     writeVersion(writer, message.version);
-    shortText.write(writer, message.contentType);
-    entryBytes.write(writer, message.value);
+    shortTextCodec.write(writer, message.contentType);
+    entryBytesCodec.write(writer, message.value);
     u32.write(writer, message.valueBytes);
     boolean.write(writer, message.staleMs !== null);
-    if (message.staleMs !== null) time.write(writer, message.staleMs);
-    position.write(writer, message.ringVersion);
-    notAppliedReason.write(writer, message.reason);
-    detailText.write(writer, message.detail);
+    if (message.staleMs !== null) timeCodec.write(writer, message.staleMs);
+    positionCodec.write(writer, message.ringVersion);
+    notAppliedReasonCodec.write(writer, message.reason);
+    detailTextCodec.write(writer, message.detail);
   },
   read: (reader) => ({
     type: 'readReply',
-    id: position.read(reader),
-    result: readResult.read(reader),
+    id: positionCodec.read(reader),
+    result: readResultCodec.read(reader),
     version: readVersion(reader),
-    contentType: shortText.read(reader),
-    value: entryBytes.read(reader),
+    contentType: shortTextCodec.read(reader),
+    value: entryBytesCodec.read(reader),
     valueBytes: u32.read(reader),
-    staleMs: boolean.read(reader) ? time.read(reader) : null,
-    ringVersion: position.read(reader),
-    reason: notAppliedReason.read(reader),
-    detail: detailText.read(reader),
+    staleMs: boolean.read(reader) ? timeCodec.read(reader) : null,
+    ringVersion: positionCodec.read(reader),
+    reason: notAppliedReasonCodec.read(reader),
+    detail: detailTextCodec.read(reader),
   }),
 };
 
@@ -270,13 +270,13 @@ const noCondition = 0;
 const unconditional: Precondition = { type: 'none', versions: null };
 
 function writePrecondition(writer: Writer, value: Precondition): void {
-  if (value.type !== 'none' || value.versions !== null) return precondition.write(writer, value);
+  if (value.type !== 'none' || value.versions !== null) return preconditionCodec.write(writer, value);
   writer.reserve(2).setUint16(writer.at, noCondition);
   writer.at += 2;
 }
 
 function readPrecondition(reader: Reader): Precondition {
-  if (reader.left < 2 || reader.view.getUint16(reader.at) !== noCondition) return precondition.read(reader);
+  if (reader.left < 2 || reader.view.getUint16(reader.at) !== noCondition) return preconditionCodec.read(reader);
   reader.at += 2;
   return unconditional;
 }

@@ -12,32 +12,32 @@
  *
  * HTTP strips leading spaces from header values, so a client cannot supply a scoped ID.
  */
-import { keyText } from './entry.js';
+import { toKeyString } from './entry.js';
 import type { WriteOperation } from './operation.js';
 
 /** Returns the base64url-encoded cryptographic hash of a Latin-1 string followed by optional bytes. */
-export type Hash = (text: string, bytes?: Uint8Array) => string;
+export type HashFunction = (text: string, bytes?: Uint8Array) => string;
 
 const scopedPrefix = ' ';
 const hashLength = 22;
 const scopeLength = scopedPrefix.length + hashLength;
 
 /** Returns the scoped record ID of a write that has an idempotency key. */
-export function scopedRecordId(operation: WriteOperation, hash: Hash): string {
+export function scopedRecordId(operation: WriteOperation, hash: HashFunction): string {
   const { idempotencyKey, key, type, precondition, contentType, value } = operation;
   const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
   // Only the last input of each hash can contain a line feed, so the encoding is unambiguous.
-  const scope = hash(`${idempotencyKey}\n${operation.keyText ?? keyText(key)}`);
+  const scope = hash(`${idempotencyKey}\n${operation.keyText ?? toKeyString(key)}`);
   const fingerprint = hash(`${type} ${precondition.type} ${versions} ${contentType}\n`, value);
   return scopedPrefix + scope.slice(0, hashLength) + fingerprint.slice(0, hashLength);
 }
 
 /** Returns whether a record ID is scoped to a data key. */
-export function isScoped(recordId: string): boolean {
+export function isScopedRecordId(recordId: string): boolean {
   return recordId.startsWith(scopedPrefix);
 }
 
 /** Returns the part of a record ID by which records are looked up. For an unscoped ID, that is all of it. */
-export function scopeOf(recordId: string): string {
-  return isScoped(recordId) ? recordId.slice(0, scopeLength) : recordId;
+export function recordIdScope(recordId: string): string {
+  return isScopedRecordId(recordId) ? recordId.slice(0, scopeLength) : recordId;
 }

@@ -11,11 +11,11 @@
  * A record applies only to the version of the job that it names. A plain PUT or DELETE therefore needs no
  * knowledge of queues: it makes the record obsolete, and the record is removed at its deadline.
  */
-import { deadlineKey, parseDeadline } from './expiry.js';
-import type { Deadline } from './expiry.js';
+import { expiryRecordKey, parseExpiryRecord } from './expiry.js';
+import type { ExpiryRecord } from './expiry.js';
 import type { RetryPolicy } from './retry-policy.js';
 
-export interface JobRecord extends Omit<Deadline, 'owner'> {
+export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
   /** Number of deliveries so far, including the current one. */
   attempts: number;
   /** Null for a delay, for an attempt count, and for a claim made by release 0.2.0. */
@@ -33,7 +33,7 @@ export interface Delivery {
 export const attemptsRetentionMs = 14 * 86_400_000;
 
 /** Returns the name under which the attempt count of an available job expires. */
-export function attemptsName(job: Uint8Array): Uint8Array {
+export function attemptsExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(2 + job.length);
   name[1] = 0x61;
   name.set(job, 2);
@@ -42,12 +42,12 @@ export function attemptsName(job: Uint8Array): Uint8Array {
 
 /** Returns the internal key that stores the attempt count of an available job. */
 export function attemptsKey(job: Uint8Array): Uint8Array {
-  return deadlineKey(attemptsName(job));
+  return expiryRecordKey(attemptsExpiryName(job));
 }
 
 /** Parses the value of a claim record or an attempt count. */
 export function parseJobRecord(value: Uint8Array): JobRecord {
-  const { owner: extra = '0', ...deadline } = parseDeadline(value);
+  const { owner: extra = '0', ...deadline } = parseExpiryRecord(value);
   const [attempts = 0, queueBytes, maxAttempts = 0, retryAfterMs = 0, maxRetryAfterMs = 0] = extra
     .split(' ')
     .map(Number);
@@ -56,7 +56,7 @@ export function parseJobRecord(value: Uint8Array): JobRecord {
 }
 
 /** Converts a job record to the expiry record that stores it. */
-export function toDeadline({ attempts, delivery, ...deadline }: JobRecord): Deadline {
+export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): ExpiryRecord {
   if (delivery === null) return { ...deadline, owner: String(attempts) };
   const { maxAttempts, retryAfterMs, maxRetryAfterMs } = delivery.policy;
   const fields = [attempts, delivery.queueBytes, maxAttempts, retryAfterMs, maxRetryAfterMs];
@@ -64,6 +64,6 @@ export function toDeadline({ attempts, delivery, ...deadline }: JobRecord): Dead
 }
 
 /** Returns whether a claim record is a delay. Release 0.2.0 writes no extra fields for either kind. */
-export function isDelay({ owner: extra }: Deadline): boolean {
+export function isDelay({ owner: extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;
 }

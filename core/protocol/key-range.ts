@@ -20,25 +20,25 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array | null {
 }
 
 /** Lower bound of all data keys. Keys that start with a zero byte are internal. */
-export const firstPlace = Uint8Array.of(1);
+export const minDataKey = Uint8Array.of(1);
 
 /** Returns the range of keys with a prefix. An empty prefix selects all data keys. */
 export function rangeOfPrefix(prefix: Uint8Array): KeyRange {
-  return { start: prefix.length === 0 ? firstPlace : prefix, end: endOfPrefix(prefix) };
+  return { start: prefix.length === 0 ? minDataKey : prefix, end: endOfPrefix(prefix) };
 }
 
 /** Returns the position immediately after a key. */
-export function placeAfter(key: Uint8Array): Uint8Array {
+export function positionAfterKey(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);
   return after;
 }
 
 /** Upper bound of all keys. Keys are UTF-8, which never contains the byte 0xff. */
-export const placeBehindAll = Uint8Array.of(0xff);
+export const keyspaceEnd = Uint8Array.of(0xff);
 
 /** Returns the part of a range that remains after it has been read up to `next`. */
-export function rangeFrom({ start, end }: KeyRange, next: Uint8Array, isReverse: boolean): KeyRange {
+export function remainingRange({ start, end }: KeyRange, next: Uint8Array, isReverse: boolean): KeyRange {
   return isReverse ? { start, end: next } : { start: next, end };
 }
 

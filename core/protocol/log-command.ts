@@ -3,7 +3,7 @@
  * transaction, and checks promise, epoch and contiguity inside the transaction. A successful result means
  * that the command and all earlier ones are durable.
  */
-import type { StoreId, WorkerId } from '../ring/ring-record.js';
+import type { LocalStoreId, WorkerId } from '../ring/ring-record.js';
 import type { Entry } from './entry.js';
 
 /** The first log position of an epoch. Lists are ordered by epoch, and `firstSeq` never decreases. */
@@ -13,16 +13,16 @@ export interface EpochStart {
 }
 
 /** The latest boot that this worker has seen for one local store of a peer. */
-export interface PeerRun {
+export interface PeerBoot {
   id: WorkerId;
-  storeId: StoreId;
+  storeId: LocalStoreId;
   bootCount: number;
   /** Random ID of the boot. A stale disk shows up as a known boot count with a different ID. */
   runId: string;
 }
 
 /** One boot of a worker, as recorded in its local store. */
-export interface StoreRun {
+export interface BootRecord {
   bootCount: number;
   runId: string;
   /** Position of the local store at the start of the boot. See `Log.position`. */
@@ -30,9 +30,9 @@ export interface StoreRun {
 }
 
 /** The log position that a peer's local store has acknowledged as durable. */
-export interface AckMemory {
+export interface AcknowledgedPosition {
   id: WorkerId;
-  storeId: StoreId;
+  storeId: LocalStoreId;
   epoch: number;
   seq: number;
 }
@@ -64,7 +64,7 @@ export type LogCommand =
    * Records commit positions and peer acknowledgements. They are not urgent and are written with the next
    * transaction.
    */
-  | { type: 'note'; commits: { partition: number; seq: number; acks: AckMemory[] }[] }
+  | { type: 'note'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
   /** Compacts the log up to and including `throughSeq`. */
   | { type: 'trim'; partition: number; throughSeq: number }
   /** Deletes the replica but retains its promise. Rejected if the promise is above `recordEpoch`. */
@@ -76,7 +76,7 @@ export type LogCommand =
   | { type: 'loseLog'; partition: number }
   /** Stores the latest ring, encoded. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
-  | { type: 'peerRun'; run: PeerRun }
+  | { type: 'peerRun'; run: PeerBoot }
   /** Records the longest read lease duration ever used. */
   | { type: 'lease'; leaseMs: number }
   /** Records that the controller of this deployment has confirmed the local store. */
@@ -114,12 +114,12 @@ export interface RecoveredReplica {
   leftSeq: number;
   /** Total size of the entries in the log on disk when it was opened. */
   logBytes: number;
-  acks: AckMemory[];
+  acks: AcknowledgedPosition[];
 }
 
 /** The state of a local store as read from disk at startup. */
-export interface RecoveredStore {
-  storeId: StoreId;
+export interface RecoveredLocalStore {
+  storeId: LocalStoreId;
   /** Boot count of the current boot. It has already been durably incremented. */
   bootCount: number;
   /**
@@ -130,7 +130,7 @@ export interface RecoveredStore {
   /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: string;
   /** The most recent boots, ending with the current one. */
-  runs: StoreRun[];
-  peerRuns: PeerRun[];
+  runs: BootRecord[];
+  peerRuns: PeerBoot[];
   replicas: RecoveredReplica[];
 }

@@ -3,7 +3,7 @@
  * onto them.
  */
 
-import type { Ability } from './run-id.js';
+import type { Capability } from './run-id.js';
 import type { Transaction } from './transaction.js';
 
 /** The version of a value: the log position of the entry that wrote it. Its ETag is `"epoch-seq"`. */
@@ -50,7 +50,7 @@ export interface WriteOperation {
    */
   headOnly?: boolean;
   /** A capability that the primary needs for this write. The write is never forwarded to one without it. */
-  capability?: Ability;
+  capability?: Capability;
 }
 
 /**

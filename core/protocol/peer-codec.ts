@@ -3,11 +3,11 @@
  * generic ones.
  */
 import * as hot from './hot-messages.js';
-import { described } from './peer-message.js';
+import { peerMessageCodecs } from './peer-message.js';
 import type { PeerMessage } from './peer-message.js';
-import { list, tagged } from './wire.js';
+import { list, taggedUnion } from './wire.js';
 import type { Codec } from './wire.js';
 
-export const peerMessageCodec: Codec<PeerMessage> = tagged({ ...described, ...hot });
+export const peerMessageCodec: Codec<PeerMessage> = taggedUnion({ ...peerMessageCodecs, ...hot });
 /** Codec for the payload of a frame between workers. */
 export const peerFrameCodec: Codec<PeerMessage[]> = list(peerMessageCodec, 65_536);

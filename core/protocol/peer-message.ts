@@ -2,53 +2,53 @@
  * Messages between workers. A frame batches the pending messages of all partitions for one peer. A connection
  * is ordered and lossless while it lasts, but the state machines rely on neither property.
  */
-import { accessCopy } from './access-copy.js';
+import { serializedPolicyCodec } from './access-copy.js';
 import {
-  consistency,
-  detailText,
+  consistencyCodec,
+  detailTextCodec,
   entriesMax,
-  entryBytes,
-  identifier,
-  key,
+  entryBytesCodec,
+  identifierCodec,
+  keyCodec,
   messageBytesMax,
-  notAppliedReason,
-  operationKind,
-  optionalVersion,
-  partition,
-  precondition,
-  readResult,
-  shortText,
-  storeRuns,
-  writeResult,
+  notAppliedReasonCodec,
+  operationKindCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  preconditionCodec,
+  readResultCodec,
+  shortTextCodec,
+  bootHistoryCodec,
+  writeResultCodec,
 } from './message-fields.js';
-import { boolean, bytes, list, optional, position, struct, tagged, time, u16, u32, word } from './wire.js';
+import { boolean, bytes, list, optional, positionCodec, struct, taggedUnion, timeCodec, u16, u32, stringEnum } from './wire.js';
 import type { Decoded } from './wire.js';
 
 export { messageBytesMax } from './message-fields.js';
-export const epochStarts = list(struct({ epoch: position, firstSeq: position }), 4_096);
+export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: positionCodec }), 4_096);
 
 /**
  * Leader to follower or learner: new entries, the commit position and a read lease request. It may contain no
  * entries.
  */
 const append = struct({
-  partition,
-  epoch: position,
+  partition: partitionCodec,
+  epoch: positionCodec,
   /** The position that precedes the first entry. */
-  previousSeq: position,
-  commitSeq: position,
+  previousSeq: positionCodec,
+  commitSeq: positionCodec,
   /** All voters and learners have the entries up to this position, so no replica will request them again. */
-  allSeq: position,
+  allSeq: positionCodec,
   /**
    * Request counter of this leader for this partition. The acknowledgement echoes it together with `sentAt`.
    */
-  round: position,
-  sentAt: time,
+  round: positionCodec,
+  sentAt: timeCodec,
   /**
    * True if the leader requests a read lease. Always false after it has released its leases in this epoch.
    */
   wantsLease: boolean,
-  entries: list(entryBytes, entriesMax),
+  entries: list(entryBytesCodec, entriesMax),
 });
 
 /**
@@ -56,26 +56,26 @@ const append = struct({
  * above `epoch` when it responded.
  */
 const ack = struct({
-  partition,
-  epoch: position,
-  round: position,
-  sentAt: time,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  round: positionCodec,
+  sentAt: timeCodec,
   /**
    * Duration of the granted read lease in milliseconds, or 0 for none. The grantor starts counting no earlier
    * than its receipt of the request.
    */
   leaseMs: u32,
-  durableSeq: position,
+  durableSeq: positionCodec,
 });
 
 /** Rejects an `append`. For `gap`, the leader resumes after `lastSeq`. For `busy`, it retries later. */
 const refusal = struct({
-  partition,
-  epoch: position,
-  round: position,
-  reason: word(['promised', 'gap', 'busy']),
-  promisedEpoch: position,
-  lastSeq: position,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  round: positionCodec,
+  reason: stringEnum(['promised', 'gap', 'busy']),
+  promisedEpoch: positionCodec,
+  lastSeq: positionCodec,
 });
 
 /**
@@ -83,18 +83,18 @@ const refusal = struct({
  * `epoch`.
  */
 const report = struct({
-  partition,
-  epoch: position,
-  syncedEpoch: position,
-  epochStarts,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  syncedEpoch: positionCodec,
+  epochStarts: epochStartsCodec,
   /** The log starts after this position. Earlier entries are in the table. */
-  baseSeq: position,
-  lastSeq: position,
-  appliedSeq: position,
+  baseSeq: positionCodec,
+  lastSeq: positionCodec,
+  appliedSeq: positionCodec,
   /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
   wantsCopy: boolean,
   /** A snapshot that is durably staged and is waiting for the entries that follow it. */
-  staged: optional(struct({ number: position, atSeq: position })),
+  staged: optional(struct({ number: positionCodec, atSeq: positionCodec })),
 });
 
 /**
@@ -103,104 +103,104 @@ const report = struct({
  * that the entries follow, or is 0 if there is none.
  */
 const sync = struct({
-  partition,
-  epoch: position,
-  cutTo: position,
-  previousSeq: position,
-  entries: list(entryBytes, entriesMax),
+  partition: partitionCodec,
+  epoch: positionCodec,
+  cutTo: positionCodec,
+  previousSeq: positionCodec,
+  entries: list(entryBytesCodec, entriesMax),
   last: boolean,
-  epochStarts,
-  copyNumber: position,
+  epochStarts: epochStartsCodec,
+  copyNumber: positionCodec,
 });
 
-const releaseLeases = struct({ partition, epoch: position });
+const releaseLeases = struct({ partition: partitionCodec, epoch: positionCodec });
 /**
  * From a replica that the ring excludes, to the primary: requests a check that the primary has all of its
  * entries.
  */
-const leftOut = struct({ partition, epoch: position, epochStarts, lastSeq: position });
+const leftOut = struct({ partition: partitionCodec, epoch: positionCodec, epochStarts: epochStartsCodec, lastSeq: positionCodec });
 /**
  * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
  */
-const shared = struct({ partition, epoch: position, lastSeq: position, throughSeq: position });
+const shared = struct({ partition: partitionCodec, epoch: positionCodec, lastSeq: positionCodec, throughSeq: positionCodec });
 
 /**
  * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
  * in sync.
  */
-const copyOffer = struct({ partition, epoch: position, number: position, atSeq: position });
-const copyPull = struct({ partition, epoch: position, number: position, chunk: u32 });
+const copyOffer = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec, atSeq: positionCodec });
+const copyPull = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec, chunk: u32 });
 const copyChunk = struct({
-  partition,
-  epoch: position,
-  number: position,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  number: positionCodec,
   chunk: u32,
   last: boolean,
   rows: bytes(messageBytesMax),
 });
 /** Aborts a snapshot transfer. The receiver must request a new one. */
-const copyEnd = struct({ partition, epoch: position, number: position });
+const copyEnd = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec });
 
 /**
  * A client write forwarded to the primary. `epoch` identifies the configuration that the sender used for
  * routing.
  */
 const forwardWrite = struct({
-  id: position,
-  partition,
-  epoch: position,
-  kind: operationKind,
-  key,
-  value: entryBytes,
-  contentType: shortText,
-  precondition,
-  idempotencyKey: shortText,
+  id: positionCodec,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  kind: operationKindCodec,
+  key: keyCodec,
+  value: entryBytesCodec,
+  contentType: shortTextCodec,
+  precondition: preconditionCodec,
+  idempotencyKey: shortTextCodec,
   deadlineMs: u32,
 });
 const forwardRead = struct({
-  id: position,
-  partition,
-  epoch: position,
-  key,
-  consistency,
-  atLeast: optionalVersion,
+  id: positionCodec,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  key: keyCodec,
+  consistency: consistencyCodec,
+  atLeast: optionalVersionCodec,
   headOnly: boolean,
   deadlineMs: u32,
 });
 
-const notApplied = { reason: notAppliedReason, detail: detailText };
+const notApplied = { reason: notAppliedReasonCodec, detail: detailTextCodec };
 const writeReply = struct({
-  id: position,
-  result: writeResult,
-  version: optionalVersion,
+  id: positionCodec,
+  result: writeResultCodec,
+  version: optionalVersionCodec,
   created: boolean,
   replayed: boolean,
   acks: u16,
   /** The responder's ring version. A requester with an older ring waits for this version. */
-  ringVersion: position,
+  ringVersion: positionCodec,
   ...notApplied,
 });
 /** The response to a forwarded transaction. `body` is its encoded result. */
 const transactionReply = struct({
-  id: position,
-  result: writeResult,
-  version: optionalVersion,
+  id: positionCodec,
+  result: writeResultCodec,
+  version: optionalVersionCodec,
   replayed: boolean,
   acks: u16,
-  ringVersion: position,
+  ringVersion: positionCodec,
   ...notApplied,
-  body: entryBytes,
+  body: entryBytesCodec,
 });
 const readReply = struct({
-  id: position,
-  result: readResult,
-  version: optionalVersion,
-  contentType: shortText,
-  value: entryBytes,
+  id: positionCodec,
+  result: readResultCodec,
+  version: optionalVersionCodec,
+  contentType: shortTextCodec,
+  value: entryBytesCodec,
   /** Size of the value, which is omitted for a `headOnly` read. */
   valueBytes: u32,
-  staleMs: optional(time),
-  ringVersion: position,
+  staleMs: optional(timeCodec),
+  ringVersion: positionCodec,
   ...notApplied,
 });
 
@@ -208,15 +208,15 @@ const readReply = struct({
  * The latest boot of the receiver's local store that the sender has recorded. If the receiver's own history
  * is older, its disk is stale.
  */
-const remembered = struct({ storeId: identifier, bootCount: position, runId: identifier });
+const remembered = struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec });
 /** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
-const lostEntries = struct({ partition, epoch: position, seq: position });
+const lostEntries = struct({ partition: partitionCodec, epoch: positionCodec, seq: positionCodec });
 
 /** A message relayed to or from a worker that the controller cannot reach directly. */
 const relay = struct({
-  controller: identifier,
-  towards: word(['worker', 'controller']),
-  payload: entryBytes,
+  controller: identifierCodec,
+  towards: stringEnum(['worker', 'controller']),
+  payload: entryBytesCodec,
 });
 
 /**
@@ -229,44 +229,44 @@ const disk = struct({ full: boolean });
  * The W3C `traceparent` of the subsequent `forwardWrite` with this ID. Sent only between workers that have
  * tracing enabled.
  */
-const trace = struct({ id: position, traceparent: shortText });
+const trace = struct({ id: positionCodec, traceparent: shortTextCodec });
 
 /**
  * Reports the boots and position of the sender's local store. Sent at the start of a connection, and with a
  * heartbeat when the position has advanced. The receiver verifies it against its own records.
  */
-const ownStore = struct({ storeId: identifier, runId: identifier, position, runs: storeRuns });
+const ownStore = struct({ storeId: identifierCodec, runId: identifierCodec, position: positionCodec, runs: bootHistoryCodec });
 /**
  * The result of verifying the receiver's local store against the sender's records. `doubt` describes the
  * mismatch, or is '' if there is none.
  */
-const compared = struct({ storeId: identifier, runId: identifier, doubt: shortText });
+const compared = struct({ storeId: identifierCodec, runId: identifierCodec, doubt: shortTextCodec });
 
 /**
  * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which
  * decodes `body`.
  */
-const ask = struct({ id: position, kind: shortText, body: entryBytes, deadlineMs: u32 });
+const ask = struct({ id: positionCodec, kind: shortTextCodec, body: entryBytesCodec, deadlineMs: u32 });
 const answer = struct({
-  id: position,
-  result: word(['answered', 'unknownKind', 'overloaded']),
-  body: entryBytes,
+  id: positionCodec,
+  result: stringEnum(['answered', 'unknownKind', 'overloaded']),
+  body: entryBytesCodec,
 });
 
 /**
  * The version of the sender's access policy, or 0 if it has none. A receiver with a newer policy responds
  * with it.
  */
-const accessVersion = struct({ version: position });
+const accessVersion = struct({ version: positionCodec });
 
 /** Keepalive. Sent on an idle connection, so that the absence of messages indicates a failure. */
 const alive = struct({});
 /** The sender's ring version. A receiver with a newer ring responds with it. */
-const ringVersion = struct({ version: position });
-const ring = struct({ payload: entryBytes });
+const ringVersion = struct({ version: positionCodec });
+const ring = struct({ payload: entryBytesCodec });
 
 /** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */
-export const described = {
+export const peerMessageCodecs = {
   append,
   ack,
   refusal,
@@ -297,12 +297,12 @@ export const described = {
   answer,
   transactionReply,
   accessVersion,
-  access: accessCopy,
+  access: serializedPolicyCodec,
 };
 
 /** The reference codec for all peer messages. The hand-written codecs are tested against it. */
-export const describedMessageCodec = tagged(described);
-export type PeerMessage = Decoded<typeof describedMessageCodec>;
+export const referenceMessageCodec = taggedUnion(peerMessageCodecs);
+export type PeerMessage = Decoded<typeof referenceMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
 /**
@@ -311,16 +311,16 @@ export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, 
  */
 export const helloCodec = struct({
   protocolVersion: u16,
-  role: word(['worker', 'controller']),
-  clusterId: identifier,
-  id: identifier,
-  storeId: identifier,
-  bootCount: position,
-  runId: identifier,
+  role: stringEnum(['worker', 'controller']),
+  clusterId: identifierCodec,
+  id: identifierCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
   /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
   pid: u32,
   /** The latest boot of the other side that the sender has recorded, if any. */
-  seen: optional(struct({ storeId: identifier, bootCount: position, runId: identifier })),
+  seen: optional(struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec })),
 });
 export type Hello = Decoded<typeof helloCodec>;
 export const protocolVersion = 1;

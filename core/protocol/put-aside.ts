@@ -2,7 +2,7 @@
  * Quarantined local stores: untrusted database files that remain in the data directory. Most contain only
  * data that is replicated elsewhere, but some may hold the only copy of some data.
  */
-export interface PutAsideStore {
+export interface QuarantinedStore {
   /** The number in its file names. The most recently quarantined local store has the highest number. */
   number: number;
   bytes: number;
@@ -10,7 +10,7 @@ export interface PutAsideStore {
   isKept: boolean;
 }
 
-export interface PutAsideTotals {
+export interface QuarantineTotals {
   count: number;
   bytes: number;
   /**
@@ -22,8 +22,8 @@ export interface PutAsideTotals {
 }
 
 /** Returns the count and total size of quarantined local stores. */
-export function putAsideTotals(found: readonly PutAsideStore[]): PutAsideTotals {
+export function quarantineTotals(found: readonly QuarantinedStore[]): QuarantineTotals {
   const kept = found.filter(({ isKept }) => isKept);
-  const sum = (stores: readonly PutAsideStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);
+  const sum = (stores: readonly QuarantinedStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);
   return { count: found.length, bytes: sum(found), retainedCount: kept.length, retainedBytes: sum(kept) };
 }

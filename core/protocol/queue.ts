@@ -7,10 +7,10 @@
  *
  * Claims and attempt counts are stored under internal keys (`job-records.ts`).
  */
-import { keyText } from './entry.js';
-import { deadlineKey, expiringKeyBytesMax } from './expiry.js';
+import { toKeyString } from './entry.js';
+import { expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
 import type { Version } from './operation.js';
-import { hasTag } from '../ring/hash.js';
+import { hasHashTag } from '../ring/hash.js';
 
 const seqDigits = 16;
 /** The suffix is optional, because stored and exported queues can contain jobs without it. */
@@ -19,7 +19,7 @@ const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
  * Maximum length of a queue name, in bytes. It leaves space for the job number and the prefixes of a claim
  * record.
  */
-export const queueBytesMax = expiringKeyBytesMax - 2 * (seqDigits + 1);
+export const maxQueueNameBytes = expiringKeyBytesMax - 2 * (seqDigits + 1);
 /**
  * Maximum duration of a job claim, in seconds. Obsolete claim records remain until they expire, so long
  * claims would let them accumulate.
@@ -32,16 +32,16 @@ const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
 const claimed = Uint8Array.of(0, 0x63);
 
-/** The `keyText` prefix of all claim records. The job's key follows it. */
-export const claimMark = keyText(deadlineKey(claimed));
+/** The `toKeyString` prefix of all claim records. The job's key follows it. */
+export const claimRecordPrefix = toKeyString(expiryRecordKey(claimed));
 
-/** Converts a `keyText` string back to bytes. */
-export function bytesOfKeyText(text: string): Uint8Array {
+/** Converts a `toKeyString` string back to bytes. */
+export function keyStringToBytes(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
 /** Returns the name under which a job's claim expires. */
-export function claimName(job: Uint8Array): Uint8Array {
+export function claimExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(claimed.length + job.length);
   name.set(claimed);
   name.set(job, claimed.length);
@@ -50,10 +50,10 @@ export function claimName(job: Uint8Array): Uint8Array {
 
 /** Returns the internal key of a job's claim record. */
 export function claimKey(job: Uint8Array): Uint8Array {
-  return deadlineKey(claimName(job));
+  return expiryRecordKey(claimExpiryName(job));
 }
 
-/** Returns the job that an expiring name refers to (see `claimName`), or null if the name is not a claim. */
+/** Returns the job that an expiring name refers to (see `claimExpiryName`), or null if the name is not a claim. */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
   return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
 }
@@ -74,7 +74,7 @@ export function jobOfClaim(name: Uint8Array): Uint8Array | null {
 export function jobKey(queue: Uint8Array, { epoch, seq }: Version, lastNumber: number): Uint8Array {
   const number = Math.max(seq, lastNumber + 1);
   const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
-  return bytesOfKeyText(`${numberedKey(keyText(queue), number)}.${suffix}`);
+  return keyStringToBytes(`${numberedKey(toKeyString(queue), number)}.${suffix}`);
 }
 
 function numberedKey(queue: string, number: number): string {
@@ -82,9 +82,9 @@ function numberedKey(queue: string, number: number): string {
 }
 
 /** Returns the key range that contains the appended jobs of a queue with a number of at least `from`. */
-export function jobsFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
-  const name = keyText(queue);
-  return { start: bytesOfKeyText(numberedKey(name, from)), end: bytesOfKeyText(`${name}1`) };
+export function jobRangeFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
+  const name = toKeyString(queue);
+  return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };
 }
 
 /** Splits the text of a job key into queue name and job number. Returns null for other keys. */
@@ -94,13 +94,13 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
 }
 
 /** Returns the key range of the claim records for the jobs from `start` to `end`. */
-export function claimsOf(start: Uint8Array, end: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
+export function claimRecordRange(start: Uint8Array, end: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
   // The expiry records of data keys follow the last claim record.
-  return { start: claimKey(start), end: end === null ? deadlineKey(Uint8Array.of(1)) : claimKey(end) };
+  return { start: claimKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : claimKey(end) };
 }
 
 /** Returns whether a claim on `queue` can deliver a key. Longer keys cannot have a claim record. */
-export function isJobOf(queue: string, key: string): boolean {
+export function belongsToQueue(queue: string, key: string): boolean {
   return (
     key.startsWith(queue) &&
     key.length <= expiringKeyBytesMax &&
@@ -119,16 +119,16 @@ export function skipDeadLetters(queue: string, place: string): string {
  * replaces an earlier one that had the same key.
  */
 export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq }: Version): Uint8Array {
-  const text = keyText(job);
+  const text = toKeyString(job);
   const suffix = `~${epoch.toString(36)}-${seq.toString(36)}`;
-  return bytesOfKeyText(text.slice(0, queueBytes) + deadLetterSegment + text.slice(queueBytes) + suffix);
+  return keyStringToBytes(text.slice(0, queueBytes) + deadLetterSegment + text.slice(queueBytes) + suffix);
 }
 
 /** Returns the key that a dead-lettered job had in its queue, or null for any other key. */
 export function originalJobKey(deadLetter: Uint8Array): Uint8Array | null {
-  const text = keyText(deadLetter);
+  const text = toKeyString(deadLetter);
   const [at, suffixAt] = [text.lastIndexOf(deadLetterSegment), text.search(deadLetterSuffix)];
   // The tag must precede the segment, or the two keys could be in different partitions.
-  if (at < 0 || suffixAt < 0 || !hasTag(deadLetter.subarray(0, at))) return null;
-  return bytesOfKeyText(text.slice(0, at) + text.slice(at + deadLetterSegment.length, suffixAt));
+  if (at < 0 || suffixAt < 0 || !hasHashTag(deadLetter.subarray(0, at))) return null;
+  return keyStringToBytes(text.slice(0, at) + text.slice(at + deadLetterSegment.length, suffixAt));
 }

@@ -1,22 +1,22 @@
 /** Range queries from clients and their results. */
 import type { KeyRange } from './key-range.js';
 import type { Consistency, NotApplied } from './operation.js';
-import type { RangePart, Wanted } from './range-read.js';
+import type { RangeChunk, RangeProjection } from './range-read.js';
 
 /**
  * Parameters of a hierarchical listing. Keys more than one level below the prefix are grouped into one row
  * per common prefix.
  */
-export interface Levels {
+export interface DelimiterGrouping {
   /** The prefix that all listed keys share. */
   prefix: Uint8Array;
   /** The separator between levels. Empty for a flat listing. */
   delimiter: Uint8Array;
 }
 
-export interface RangeQuery extends Levels {
+export interface RangeQuery extends DelimiterGrouping {
   range: KeyRange;
-  wanted: Wanted;
+  wanted: RangeProjection;
   isReverse: boolean;
   /** Maximum number of rows. */
   limit: number;
@@ -27,4 +27,4 @@ export interface RangeQuery extends Levels {
 
 export type RangeResult =
   /** If the page is full, `next` is the position at which the next page starts. */
-  ({ type: 'found' } & RangePart) | NotApplied;
+  ({ type: 'found' } & RangeChunk) | NotApplied;

@@ -3,30 +3,30 @@
  * partitions merges such parts.
  */
 import {
-  consistency,
-  detailText,
-  entryBytes,
-  notAppliedReason,
-  optionalVersion,
-  partition,
-  shortText,
+  consistencyCodec,
+  detailTextCodec,
+  entryBytesCodec,
+  notAppliedReasonCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  shortTextCodec,
 } from './message-fields.js';
-import { endOfPrefix, placeAfter } from './key-range.js';
+import { endOfPrefix, positionAfterKey } from './key-range.js';
 import type { KeyRange } from './key-range.js';
 import type { Consistency, NotApplied, Version } from './operation.js';
-import { boolean, bytes, list, optional, position, struct, u32, word } from './wire.js';
+import { boolean, bytes, list, optional, positionCodec, struct, u32, stringEnum } from './wire.js';
 import type { Decoded } from './wire.js';
 
 /**
  * The content of a range read: keys and versions (`keys`), also the values (`values`), or only the number of
  * keys (`count`).
  */
-export type Wanted = 'keys' | 'values' | 'count';
+export type RangeProjection = 'keys' | 'values' | 'count';
 
 /** A range read on one partition. */
 export interface RangeRead {
   range: KeyRange;
-  wanted: Wanted;
+  wanted: RangeProjection;
   isReverse: boolean;
   /** Maximum number of keys. For a count, the approximate number of keys to scan. */
   limit: number;
@@ -56,31 +56,31 @@ export interface RangeRow {
  * The ordered rows of a range, complete up to `next`. `next` is the position at which to resume, or null if
  * nothing remains. For a reverse read, it is the exclusive end of the remaining range.
  */
-export interface RangePart {
+export interface RangeChunk {
   rows: RangeRow[];
   count: number;
   next: Uint8Array | null;
 }
 
-export type RangeOutcome = ({ type: 'found' } & RangePart) | NotApplied;
+export type RangeOutcome = ({ type: 'found' } & RangeChunk) | NotApplied;
 
 /** The result of a range read from the table only, without unapplied entries. */
-export interface TableRange extends RangePart {
+export interface TableRange extends RangeChunk {
   /** The result reflects exactly the entries up to this position. */
   appliedSeq: number;
 }
 
 /** Returns the position at which a read resumes after this row, or null if no key can follow it. */
-export function placeBehind({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
+export function resumePositionAfter({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
   if (isReverse) return key;
-  return version === null ? endOfPrefix(key) : placeAfter(key);
+  return version === null ? endOfPrefix(key) : positionAfterKey(key);
 }
 
 /**
  * Truncates a part to `limit` rows and `bytesMax` bytes of values. The first row is kept regardless of its
  * size.
  */
-export function cutPart(part: RangePart, limit: number, bytesMax: number, isReverse: boolean): RangePart {
+export function truncateChunk(part: RangeChunk, limit: number, bytesMax: number, isReverse: boolean): RangeChunk {
   let bytes = 0;
   let length = 0;
   for (const { value } of part.rows) {
@@ -90,43 +90,43 @@ export function cutPart(part: RangePart, limit: number, bytesMax: number, isReve
   }
   const last = part.rows[length - 1];
   if (length === part.rows.length || last === undefined) return part;
-  return { ...part, rows: part.rows.slice(0, length), next: placeBehind(last, isReverse) };
+  return { ...part, rows: part.rows.slice(0, length), next: resumePositionAfter(last, isReverse) };
 }
 
-/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `placeAfter`). */
-export const placeBytesMax = 1_025;
+/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `positionAfterKey`). */
+export const maxRangeBoundBytes = 1_025;
 export const delimiterBytesMax = 255;
-const place = bytes(placeBytesMax);
+const place = bytes(maxRangeBoundBytes);
 const partitionsMax = 65_536;
 const rowsMax = 65_536;
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
-export const rangeQuestionCodec = struct({
-  partitions: list(struct({ partition, epoch: position }), partitionsMax),
+export const rangeRequestCodec = struct({
+  partitions: list(struct({ partition: partitionCodec, epoch: positionCodec }), partitionsMax),
   start: place,
   end: optional(place),
-  wanted: word(['keys', 'values', 'count']),
+  wanted: stringEnum(['keys', 'values', 'count']),
   isReverse: boolean,
   /** `limit` and `bytesMax` apply to all partitions together. */
   limit: u32,
   bytesMax: u32,
-  consistency,
+  consistency: consistencyCodec,
   /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
   prefix: place,
   delimiter: bytes(delimiterBytesMax),
 });
-export type RangeQuestion = Decoded<typeof rangeQuestionCodec>;
+export type RangeRequest = Decoded<typeof rangeRequestCodec>;
 
-export const rangeAnswerCodec = struct({
+export const rangeResponseCodec = struct({
   rows: list(
-    struct({ key: place, version: optionalVersion, contentType: shortText, value: entryBytes }),
+    struct({ key: place, version: optionalVersionCodec, contentType: shortTextCodec, value: entryBytesCodec }),
     rowsMax,
   ),
-  count: position,
+  count: positionCodec,
   next: optional(place),
   /** Partitions that could not be read and are missing from the result. */
-  refused: list(struct({ partition, reason: notAppliedReason, detail: detailText }), partitionsMax),
+  refused: list(struct({ partition: partitionCodec, reason: notAppliedReasonCodec, detail: detailTextCodec }), partitionsMax),
   /** The responder's ring version. */
-  ringVersion: position,
+  ringVersion: positionCodec,
 });
-export type RangeAnswer = Decoded<typeof rangeAnswerCodec>;
+export type RangeResponse = Decoded<typeof rangeResponseCodec>;

@@ -5,7 +5,7 @@
 import { ringRecordCodec } from './control-message.js';
 import { getUint16 } from './big-endian.js';
 import { decode, encode, WireError } from './wire.js';
-import { newestFormat, obsoleteFormatMessage, oldestFormat } from '../ring/data-format.js';
+import { latestFormat, obsoleteFormatMessage, oldestFormat } from '../ring/data-format.js';
 import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 export function encodeRing(record: RingRecord): Uint8Array {
@@ -26,7 +26,7 @@ export function decodeRing(payload: Uint8Array): RingRecord {
   const decoded = decode(ringRecordCodec, payload);
   const { formatVersion } = decoded;
   if (formatVersion < oldestFormat) throw new WireError(obsoleteFormatMessage('the ring'));
-  if (formatVersion > newestFormat()) throw new WireError(`ring format ${formatVersion} is not known`);
+  if (formatVersion > latestFormat()) throw new WireError(`ring format ${formatVersion} is not known`);
   if (decoded.partitions.length !== decoded.partitionCount)
     throw new WireError('the ring lacks some of its partitions');
   const members: Record<WorkerId, Member> = {};
@@ -37,6 +37,6 @@ export function decodeRing(payload: Uint8Array): RingRecord {
 /**
  * Returns the data format that an encoded ring allows workers to write. It is the first field of the payload.
  */
-export function formatOfPayload(payload: Uint8Array): number {
+export function encodedRingDataFormat(payload: Uint8Array): number {
   return payload.length < 2 ? oldestFormat : getUint16(payload, 0);
 }

@@ -7,10 +7,10 @@
  *
  * The deployment ID (`home`) identifies the location of the ring store. It is passed to the process at
  * startup and never read from disk, so a clone of a cluster that is started elsewhere does not inherit it.
- * Capabilities (`Ability`) list the kinds of messages that the process supports.
+ * Capabilities (`Capability`) list the kinds of messages that the process supports.
  */
 import { assert } from '../assert.js';
-import { holds } from '../rules.js';
+import { isRuleEnabled } from '../rules.js';
 
 /**
  * A capability that some supported releases lack.
@@ -21,7 +21,7 @@ import { holds } from '../rules.js';
  * - `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
  * - `formatN`: a worker reads data format N (`data-format.ts`).
  */
-export type Ability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
+export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 
 /**
  * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does: it
@@ -31,7 +31,7 @@ export type Ability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 const baselineAbilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
 
 /** The capabilities of this release, in addition to the baseline. */
-export const ownAbilities: readonly Ability[] = ['cfg', 'rpo', 'idem', 'tx'];
+export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'idem', 'tx'];
 
 const separator = '.';
 const homeMark = '@';
@@ -41,7 +41,7 @@ const randomLengthMin = 16;
 const homePattern = /^[\w-]{0,64}$/;
 
 /** Returns whether `text` is a valid deployment ID. */
-export function isHome(text: string): boolean {
+export function isDeploymentId(text: string): boolean {
   return homePattern.test(text);
 }
 
@@ -50,8 +50,8 @@ export function isHome(text: string): boolean {
  *
  * @param home - The deployment ID, or '' if there is none.
  */
-export function formatRunId(random: string, home: string, abilities: readonly Ability[]): string {
-  assert(isHome(home), 'a home is a short text of letters, digits, _ and -');
+export function formatBootId(random: string, home: string, abilities: readonly Capability[]): string {
+  assert(isDeploymentId(home), 'a home is a short text of letters, digits, _ and -');
   const parts = home === '' ? [] : [`${homeMark}${home}`];
   const suffix = ['', ...parts, ...baselineAbilities, ...abilities].join(separator);
   const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
@@ -60,13 +60,13 @@ export function formatRunId(random: string, home: string, abilities: readonly Ab
 }
 
 /** Returns the deployment ID in a run ID, or '' if it has none. */
-export function homeOfRun(runId: string): string {
+export function parseDeploymentId(runId: string): string {
   const home = runId.split(separator).find((part, at) => at > 0 && part.startsWith(homeMark));
   return home?.slice(homeMark.length) ?? '';
 }
 
 /** Returns whether a run ID advertises a capability. */
-export function isAble(runId: string, ability: Ability): boolean {
+export function hasCapability(runId: string, ability: Capability): boolean {
   return runId.split(separator).indexOf(ability) > 0;
 }
 
@@ -74,7 +74,7 @@ export function isAble(runId: string, ability: Ability): boolean {
  * Returns whether two deployment IDs are compatible. An empty ID, as used by a manually started process,
  * matches any other.
  */
-export function isSameHome(own: string, other: string): boolean {
-  if (!holds('peer-matches-deployment')) return true;
+export function isSameDeployment(own: string, other: string): boolean {
+  if (!isRuleEnabled('peer-matches-deployment')) return true;
   return own === '' || other === '' || own === other;
 }

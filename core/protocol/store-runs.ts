@@ -1,6 +1,6 @@
 /** Detects a stale disk by comparing the boot history of a local store with its last known state. */
-import type { PeerRun, StoreRun } from './log-command.js';
-import { holds } from '../rules.js';
+import type { PeerBoot, BootRecord } from './log-command.js';
+import { isRuleEnabled } from '../rules.js';
 
 /**
  * Starts the `doubt` of a store report if the store must be replaced but keeps its vote until the controller
@@ -10,7 +10,7 @@ import { holds } from '../rules.js';
 export const retiringPrefix = 'retiring: ';
 
 /** The last known state of a local store: its latest boot and its durable position. */
-export interface HeardRun {
+export interface LastKnownBoot {
   bootCount: number;
   runId: string;
   position: number;
@@ -21,9 +21,9 @@ export interface HeardRun {
  * or '' if it may be current. The position never decreases within a boot, and each boot starts at the
  * position that the previous one reached.
  */
-export function doubtByRuns(heard: HeardRun, runs: readonly StoreRun[]): string {
-  if (!holds('stale-disk-has-no-vote')) return '';
-  if (!isRunOf(heard, runs)) return 'it is an older image: it lacks a run that was seen';
+export function detectStaleDisk(heard: LastKnownBoot, runs: readonly BootRecord[]): string {
+  if (!isRuleEnabled('stale-disk-has-no-vote')) return '';
+  if (!isBootInHistory(heard, runs)) return 'it is an older image: it lacks a run that was seen';
   const at = runs.findIndex(({ runId }) => runId === heard.runId);
   const next = at < 0 ? undefined : runs[at + 1];
   const isShort = next !== undefined && next.begunAt < heard.position;
@@ -33,7 +33,7 @@ export function doubtByRuns(heard: HeardRun, runs: readonly StoreRun[]): string 
 /**
  * Returns whether a boot is consistent with a boot history: it is listed, or predates the oldest listed boot.
  */
-export function isRunOf(run: Pick<PeerRun, 'bootCount' | 'runId'>, runs: readonly StoreRun[]): boolean {
+export function isBootInHistory(run: Pick<PeerBoot, 'bootCount' | 'runId'>, runs: readonly BootRecord[]): boolean {
   const { bootCount, runId } = run;
   if (runs.some((listed) => listed.runId === runId)) return true;
   const [first] = runs;

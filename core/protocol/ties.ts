@@ -6,14 +6,14 @@
  *   \0w OWNER \0      -> empty: the dependents marker, rewritten whenever a dependent is added
  *   \0w OWNER \0 KEY  -> empty: one per dependent key
  */
-import { deadlineKey } from './expiry.js';
+import { expiryRecordKey } from './expiry.js';
 import type { KeyRange } from './key-range.js';
 
 const byOwner = 0x77;
 const noKey = new Uint8Array(0);
 
 /** Returns the internal key that records `key` as a dependent of `owner`. */
-export function tieKey(owner: Uint8Array, key: Uint8Array): Uint8Array {
+export function dependentRecordKey(owner: Uint8Array, key: Uint8Array): Uint8Array {
   const name = new Uint8Array(3 + owner.length + key.length);
   name[1] = byOwner;
   name.set(owner, 2);
@@ -22,28 +22,28 @@ export function tieKey(owner: Uint8Array, key: Uint8Array): Uint8Array {
 }
 
 /** Returns the internal key of an owner's dependents marker, which exists as long as it has dependents. */
-export function markKey(owner: Uint8Array): Uint8Array {
-  return tieKey(owner, noKey);
+export function dependentsMarkerKey(owner: Uint8Array): Uint8Array {
+  return dependentRecordKey(owner, noKey);
 }
 
 /** Returns the key range that contains an owner's marker, followed by the records of all its dependents. */
-export function tiesOf(owner: Uint8Array): { start: Uint8Array; end: Uint8Array } {
-  const end = markKey(owner);
+export function dependentRecordRange(owner: Uint8Array): { start: Uint8Array; end: Uint8Array } {
+  const end = dependentsMarkerKey(owner);
   end[end.length - 1] = 1;
-  return { start: markKey(owner), end };
+  return { start: dependentsMarkerKey(owner), end };
 }
 
-/** Extracts the dependent key from a `tieKey` of `owner`. */
-export function tiedKey(name: Uint8Array, owner: Uint8Array): Uint8Array {
+/** Extracts the dependent key from a `dependentRecordKey` of `owner`. */
+export function parseDependentKey(name: Uint8Array, owner: Uint8Array): Uint8Array {
   return name.slice(3 + owner.length);
 }
 
 /** The key range of the markers and dependent records of all owners. */
-export const allTies: KeyRange = { start: Uint8Array.of(0, byOwner), end: Uint8Array.of(0, byOwner + 1) };
+export const allDependentRecordsRange: KeyRange = { start: Uint8Array.of(0, byOwner), end: Uint8Array.of(0, byOwner + 1) };
 
 /**
  * Returns the keys that must be read to attach `key` to `owner`, other than the key and its expiry record.
  */
-export function keysOfTie(key: Uint8Array, owner: Uint8Array): Uint8Array[] {
-  return [owner, deadlineKey(owner), markKey(owner), markKey(key)];
+export function keysToAttachDependent(key: Uint8Array, owner: Uint8Array): Uint8Array[] {
+  return [owner, expiryRecordKey(owner), dependentsMarkerKey(owner), dependentsMarkerKey(key)];
 }

@@ -3,13 +3,13 @@
  * as the value of a write and becomes one log entry. Its result contains the rows that it read and the
  * numbers that it computed.
  */
-import { keyText } from './entry.js';
-import { deadlineKey } from './expiry.js';
+import { toKeyString } from './entry.js';
+import { expiryRecordKey } from './expiry.js';
 import { attemptsKey } from './job-records.js';
 import { claimKey, originalJobKey } from './queue.js';
-import { keysOfTie } from './ties.js';
-import { entryBytes, key, optionalVersion, shortText } from './message-fields.js';
-import { boolean, decode, encode, list, optional, struct, time, WireError, word } from './wire.js';
+import { keysToAttachDependent } from './ties.js';
+import { entryBytesCodec, keyCodec, optionalVersionCodec, shortTextCodec } from './message-fields.js';
+import { boolean, decode, encode, list, optional, struct, timeCodec, WireError, stringEnum } from './wire.js';
 import type { Decoded } from './wire.js';
 
 /** The data format that transactions require. */
@@ -20,9 +20,9 @@ export const transactionItemsMax = 1_000;
  * Allowance in a request beyond one value of the maximum size, for the key and for operations such as setting
  * a TTL.
  */
-export const besideValueBytesMax = 8 * 1024;
+export const maxRequestOverheadBytes = 8 * 1024;
 /** Maximum total size of the values in a result, which must fit in one message. */
-export const resultValuesMax = 8 * 1024 * 1024;
+export const maxResultValueBytes = 8 * 1024 * 1024;
 
 const operation = struct({
   /**
@@ -54,19 +54,19 @@ const operation = struct({
    *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
-  type: word([
+  type: stringEnum([
     ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
     ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
     'checkpointClock',
     'redrive',
   ]),
-  key,
-  contentType: shortText,
-  value: entryBytes,
+  key: keyCodec,
+  contentType: shortTextCodec,
+  value: entryBytesCodec,
   /** For an increment, the amount to add. `min` and `max` are inclusive bounds on the result. */
-  by: time,
-  min: optional(time),
-  max: optional(time),
+  by: timeCodec,
+  min: optional(timeCodec),
+  max: optional(timeCodec),
 });
 
 const requestCodec = struct({
@@ -74,25 +74,25 @@ const requestCodec = struct({
    * `exists` states whether the key must exist in `version`, or in any version if that is null. A version with
    * `exists: false` requires the `tx` capability.
    */
-  conditions: list(struct({ key, version: optionalVersion, exists: boolean }), transactionItemsMax),
+  conditions: list(struct({ key: keyCodec, version: optionalVersionCodec, exists: boolean }), transactionItemsMax),
   operations: list(operation, transactionItemsMax),
-  reads: list(key, transactionItemsMax),
+  reads: list(keyCodec, transactionItemsMax),
 });
 export type Transaction = Decoded<typeof requestCodec>;
 export type TransactionOperation = Transaction['operations'][number];
 
-const row = struct({ key, version: optionalVersion, contentType: shortText, value: entryBytes });
+const row = struct({ key: keyCodec, version: optionalVersionCodec, contentType: shortTextCodec, value: entryBytesCodec });
 export type TransactionRow = Decoded<typeof row>;
 
 const resultCodec = struct({
   /** `done`, or why nothing was applied. */
-  outcome: word(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
+  outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
   /**
    * In the order of the operations: the new value of each increment, and the remaining milliseconds (or -1)
    * for `keep` and `left`. A renewal adds the remaining milliseconds of a claim; for a TTL, and only with
    * `headOnly`, it adds -1 followed by the remaining milliseconds.
    */
-  numbers: list(time, transactionItemsMax),
+  numbers: list(timeCodec, transactionItemsMax),
   /**
    * The rows that were read or, if a condition failed, the rows of the conditions. A null version means that
    * the key does not exist.
@@ -102,14 +102,14 @@ const resultCodec = struct({
 export type TransactionResult = Decoded<typeof resultCodec>;
 
 export const encodeTransaction = (request: Transaction): Uint8Array => encode(requestCodec, request);
-export const encodeResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
+export const encodeTransactionResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
 /** Decodes a transaction request. Throws a `WireError` if it is malformed. */
 export const decodeTransaction = (bytes: Uint8Array): Transaction => decode(requestCodec, bytes);
 /**
  * Returns the transaction in a write's value, or null if it is malformed. The result is cached on the
  * operation.
  */
-export function transactionOf(operation: {
+export function tryDecodeTransaction(operation: {
   value: Uint8Array;
   transaction?: Transaction;
 }): Transaction | null {
@@ -124,23 +124,23 @@ export function transactionOf(operation: {
 }
 
 /** Decodes a transaction result. Throws a `WireError` if it is malformed. */
-export const decodeResult = (bytes: Uint8Array): TransactionResult => decode(resultCodec, bytes);
+export const decodeTransactionResult = (bytes: Uint8Array): TransactionResult => decode(resultCodec, bytes);
 
 /**
  * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs, claims
  * and dependents.
  */
-export function keysOf({ conditions, operations, reads }: Transaction): Uint8Array[] {
+export function transactionKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
   const keys = new Map<string, Uint8Array>();
-  const add = (each: Uint8Array) => keys.set(keyText(each), each);
+  const add = (each: Uint8Array) => keys.set(toKeyString(each), each);
   for (const item of conditions) add(item.key);
   for (const item of operations) {
     if (item.type === 'append' || item.type === 'claim' || item.type === 'checkpointClock') continue;
     add(item.key);
-    if (item.type !== 'put' && item.type !== 'delete') add(deadlineKey(item.key));
+    if (item.type !== 'put' && item.type !== 'delete') add(expiryRecordKey(item.key));
     if (mayBeClaimed(item, operations)) add(claimKey(item.key));
     keysOfJobOperation(item).forEach(add);
-    if (item.type === 'tie') keysOfTie(item.key, item.value).forEach(add);
+    if (item.type === 'tie') keysToAttachDependent(item.key, item.value).forEach(add);
   }
   for (const each of reads) add(each);
   return [...keys.values()];
@@ -162,7 +162,7 @@ export const observesDependentMarker = 1;
 export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
   if (type === 'release' || type === 'defer') return [attemptsKey(key)];
   const original = type === 'redrive' ? originalJobKey(key) : null;
-  return original === null ? [] : [original, deadlineKey(original)];
+  return original === null ? [] : [original, expiryRecordKey(original)];
 }
 
 /**

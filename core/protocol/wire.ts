@@ -191,9 +191,9 @@ function isPosition(value: number): boolean {
 }
 
 /** Codec for an integer from 0 to 2^53-1, such as an epoch, a log position, a version or a count. */
-export const position = float64(isPosition, 'position');
+export const positionCodec = float64(isPosition, 'position');
 /** Codec for a finite number, usually a time in fractional milliseconds. */
-export const time = float64((value) => Number.isFinite(value), 'time');
+export const timeCodec = float64((value) => Number.isFinite(value), 'time');
 
 export const boolean: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, value ? 1 : 0),
@@ -280,7 +280,7 @@ export function optional<T>(item: Codec<T>): Codec<T | null> {
 }
 
 /** Returns a codec for a string enum, encoded by index. Add new values only at the end. */
-export function word<const W extends readonly string[]>(words: W): Codec<W[number]> {
+export function stringEnum<const W extends readonly string[]>(words: W): Codec<W[number]> {
   return {
     write(writer, value) {
       const index = words.indexOf(value);
@@ -318,7 +318,7 @@ type TaggedOf<V> = { [K in keyof V]: { type: K } & Decoded<V[K]> }[keyof V];
  * Returns a codec for a union of structs, discriminated by `type` and encoded by index. Add new variants only
  * at the end.
  */
-export function tagged<V extends Record<string, Codec<object>>>(variants: V): Codec<TaggedOf<V>> {
+export function taggedUnion<V extends Record<string, Codec<object>>>(variants: V): Codec<TaggedOf<V>> {
   const names = Object.keys(variants);
   const codecs: Codec<object>[] = Object.values(variants);
   const codeOf = new Map(names.map((name, code) => [name, code]));

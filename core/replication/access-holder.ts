@@ -8,10 +8,10 @@
  * A disk may have been rolled back to an earlier state. The policy found on disk at startup therefore takes
  * effect only after another process has reported its own version.
  */
-import type { AccessCopy } from '../protocol/access-copy.js';
+import type { SerializedPolicy } from '../protocol/access-copy.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import { holds } from '../rules.js';
-import type { Context, PeerState } from './state/context.js';
+import { isRuleEnabled } from '../rules.js';
+import type { ReplicaContext, PeerState } from './state/context.js';
 
 /**
  * Minimum interval between two sends of the same policy version to one peer, in milliseconds. The peer's
@@ -20,30 +20,30 @@ import type { Context, PeerState } from './state/context.js';
 const resendMs = 1_000;
 
 /** Persists, activates and propagates the access policy. */
-export class AccessHolder {
+export class PolicyReplicator {
   private isOn = false;
-  private held: AccessCopy | null = null;
+  private held: SerializedPolicy | null = null;
   /** Latest policy version that is persisted or being persisted. */
   private newest = 0;
   private isCompared = false;
   private readonly sent = new WeakMap<PeerState, { version: number; at: number }>();
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReplicaContext) {}
 
   /**
    * Initializes the holder with the policy found on disk, or null if there is none. Until this is called, all
    * offered policies are ignored.
    */
-  open(found: AccessCopy | null): void {
+  open(found: SerializedPolicy | null): void {
     this.isOn = true;
     this.held = found;
     this.newest = found?.version ?? 0;
   }
 
-  offer(copy: AccessCopy, from: 'controller' | 'peer'): void {
+  offer(copy: SerializedPolicy, from: 'controller' | 'peer'): void {
     const { context } = this;
     if (!this.isOn) return;
-    if (copy.version <= this.newest && holds('policy-version-monotonic')) {
+    if (copy.version <= this.newest && isRuleEnabled('policy-version-monotonic')) {
       if (from === 'controller') this.compared();
       return;
     }
@@ -56,7 +56,7 @@ export class AccessHolder {
   }
 
   /** Activates and announces a persisted policy. `isGood` is false if the body does not match its hash. */
-  private kept(copy: AccessCopy, isGood: boolean): void {
+  private kept(copy: SerializedPolicy, isGood: boolean): void {
     if (!isGood) {
       if (this.newest === copy.version) this.newest = this.held?.version ?? 0;
       return;
@@ -102,7 +102,7 @@ export class AccessHolder {
     if (held !== null && version < own) this.send(peer, held);
   }
 
-  private send(peer: PeerState, copy: AccessCopy): void {
+  private send(peer: PeerState, copy: SerializedPolicy): void {
     const { now } = this.context;
     const before = this.sent.get(peer);
     if (before?.version === copy.version && now - before.at < resendMs) return;

@@ -1,25 +1,25 @@
 /** Routes controller commands to the components of the replica state machine. */
 import type { ControlRequest } from '../protocol/control-message.js';
-import type { AccessHolder } from './access-holder.js';
-import type { Context } from './state/context.js';
+import type { PolicyReplicator } from './access-holder.js';
+import type { ReplicaContext } from './state/context.js';
 import type { Fencing } from './roles/fencing.js';
 import type { Handover } from './roles/handover.js';
 import type { Heartbeat } from './heartbeat.js';
 import type { Leadership } from './roles/leadership.js';
-import type { RingChange } from './roles/ring-change.js';
-import type { WriteHold } from './primary/write-hold.js';
+import type { RingReconciler } from './roles/ring-change.js';
+import type { WriteBarrier } from './primary/write-hold.js';
 import { encodeRing } from '../protocol/ring-payload.js';
 
-export class ControllerRequests {
+export class ControllerCommandRouter {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly fencing: Fencing,
     private readonly leadership: Leadership,
     private readonly handover: Handover,
-    private readonly ringChange: RingChange,
+    private readonly ringChange: RingReconciler,
     private readonly heartbeat: Heartbeat,
-    private readonly writeHold: WriteHold,
-    private readonly access: AccessHolder,
+    private readonly writeHold: WriteBarrier,
+    private readonly access: PolicyReplicator,
   ) {}
 
   order(controller: string, request: ControlRequest): void {

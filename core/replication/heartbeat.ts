@@ -3,20 +3,20 @@
  * changed. Every heartbeat also reports which peers are reachable.
  */
 import type { ReplicaReport } from '../protocol/control-message.js';
-import type { Context, ControllerState } from './state/context.js';
-import type { Progress } from './state/leader.js';
+import type { ReplicaContext, ControllerConnectionState } from './state/context.js';
+import type { FollowerProgress } from './state/leader.js';
 import { isServing } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';
 
 /** Maximum lag, in entries, at which a follower still counts as caught up. */
 const caughtUpLagMax = 4_096;
 
-function isCaughtUp(replica: Replica, { synced, state, matchSeq }: Progress): boolean {
+function isCaughtUp(replica: Replica, { synced, state, matchSeq }: FollowerProgress): boolean {
   return synced && state === 'inSync' && replica.log.lastSeq - matchSeq <= caughtUpLagMax;
 }
 
 /** Builds the status of a replica that is reported to the controller. */
-export function replicaReport(replica: Replica): ReplicaReport {
+export function buildReplicaReport(replica: Replica): ReplicaReport {
   const serving = isServing(replica);
   const followers = [];
   for (const progress of replica.leader?.peers.values() ?? []) {
@@ -48,7 +48,7 @@ export class Heartbeat {
   private isWanted = false;
   private toldDiskPressure = false;
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReplicaContext) {}
 
   tick(): void {
     const { now, limits } = this.context;
@@ -84,7 +84,7 @@ export class Heartbeat {
     this.isWanted = true;
   }
 
-  private send(controller: string, state: ControllerState): void {
+  private send(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
     // Report the local store first, because it determines whether the replica reports can be trusted.
     this.tellOfStore(controller, state);
@@ -93,7 +93,7 @@ export class Heartbeat {
       this.noteCaughtUp(replica);
       if (!state.full && state.reported.get(replica.partition) === replica.reportVersion) continue;
       state.reported.set(replica.partition, replica.reportVersion);
-      replicas.push(replicaReport(replica));
+      replicas.push(buildReplicaReport(replica));
     }
     const { storeId, bootCount, runId } = context.self;
     context.report(controller, {
@@ -113,7 +113,7 @@ export class Heartbeat {
     this.reportConfiguration(controller, state);
   }
 
-  private reportConfiguration(controller: string, state: ControllerState): void {
+  private reportConfiguration(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
     const rejected = state.takesConfiguration ? context.rejectedConfiguration?.() : undefined;
     if (rejected === undefined || rejected.join() === state.reportedConfiguration) return;
@@ -122,7 +122,7 @@ export class Heartbeat {
     context.report(controller, { type: 'configuration', storeId, bootCount, rejected });
   }
 
-  private tellOfStore(controller: string, state: ControllerState): void {
+  private tellOfStore(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
     const report = context.standing.report();
     const beside = report.putAside.map(({ number, bytes }) => `${number}:${bytes}`).join();

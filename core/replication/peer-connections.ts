@@ -2,28 +2,28 @@
  * Handles the opening and closing of peer connections: records the peer's identity and resets the replication
  * progress of its replicas.
  */
-import type { PeerRun } from '../protocol/log-command.js';
-import { leapMax } from '../ring/epoch-values.js';
+import type { PeerBoot } from '../protocol/log-command.js';
+import { maxEpochJump } from '../ring/epoch-values.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import { holds } from '../rules.js';
-import type { AccessHolder } from './access-holder.js';
-import type { CatchUp } from './backup/catch-up.js';
+import { isRuleEnabled } from '../rules.js';
+import type { PolicyReplicator } from './access-holder.js';
+import type { FollowerCatchUp } from './backup/catch-up.js';
 import type { Heartbeat } from './heartbeat.js';
-import { StreamShare } from './primary/stream-share.js';
-import type { CopySender } from './primary/copy-sender.js';
-import type { Context } from './state/context.js';
+import { PeerFlowControl } from './primary/stream-share.js';
+import type { SnapshotSender } from './primary/copy-sender.js';
+import type { ReplicaContext } from './state/context.js';
 import { isMember } from './strangers.js';
 
 export class PeerConnections {
   constructor(
-    private readonly context: Context,
-    private readonly catchUp: CatchUp,
-    private readonly copies: CopySender,
+    private readonly context: ReplicaContext,
+    private readonly catchUp: FollowerCatchUp,
+    private readonly copies: SnapshotSender,
     private readonly heartbeat: Heartbeat,
-    private readonly access: AccessHolder,
+    private readonly access: PolicyReplicator,
   ) {}
 
-  connected(run: PeerRun): void {
+  connected(run: PeerBoot): void {
     const { context } = this;
     this.disconnected(run.id);
     const seen = context.peerMemory.of(run.id, run.storeId);
@@ -32,7 +32,7 @@ export class PeerConnections {
     const told = { isCompared: false, hasCompared: false, toldPosition: -1 };
     const standing = { distrusted, isMember: isMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
-    const share = new StreamShare(() => context.queuedTo(run.id));
+    const share = new PeerFlowControl(() => context.queuedTo(run.id));
     const peer = { run, isRemembered, heardAt: context.now, clock, share, ...told, ...standing };
     context.peers.set(run.id, peer);
     context.writesScopedRecords = null;
@@ -65,7 +65,7 @@ export class PeerConnections {
       if (replica.leader === null || progress === undefined || progress.state === 'distrusted') continue;
       this.copies.end(progress);
       progress.state = 'unknown';
-      if (holds('lease-ends-with-connection')) progress.leaseUntil = -Infinity;
+      if (isRuleEnabled('lease-ends-with-connection')) progress.leaseUntil = -Infinity;
       progress.nextSeq = progress.matchSeq + 1;
       progress.syncNumber += 1;
       this.context.changed(replica);
@@ -77,6 +77,6 @@ export class PeerConnections {
  * Returns whether a boot count is implausibly high. Recording it would make every real boot of that local
  * store look like a stale disk.
  */
-function hasImpossibleCount({ bootCount }: PeerRun, seen: PeerRun | undefined): boolean {
-  return bootCount > (seen?.bootCount ?? 0) + leapMax && holds('epoch-in-range');
+function hasImpossibleCount({ bootCount }: PeerBoot, seen: PeerBoot | undefined): boolean {
+  return bootCount > (seen?.bootCount ?? 0) + maxEpochJump && isRuleEnabled('epoch-in-range');
 }

@@ -1,34 +1,34 @@
 /** Routes messages from other workers to the components of the replica state machine. */
 import type { PeerMessage, PeerMessageOf } from '../protocol/peer-message.js';
 import { encodeRing } from '../protocol/ring-payload.js';
-import { doubtByRuns } from '../protocol/store-runs.js';
+import { detectStaleDisk } from '../protocol/store-runs.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import type { AccessHolder } from './access-holder.js';
-import type { Context } from './state/context.js';
-import type { CopySender } from './primary/copy-sender.js';
+import type { PolicyReplicator } from './access-holder.js';
+import type { ReplicaContext } from './state/context.js';
+import type { SnapshotSender } from './primary/copy-sender.js';
 import type { LogReceiver } from './backup/log-receiver.js';
 import type { Handover } from './roles/handover.js';
-import type { CatchUp } from './backup/catch-up.js';
+import type { FollowerCatchUp } from './backup/catch-up.js';
 import type { LogSender } from './primary/log-sender.js';
-import type { RingChange } from './roles/ring-change.js';
-import type { LogRepair } from './primary/log-repair.js';
+import type { RingReconciler } from './roles/ring-change.js';
+import type { LogReconciler } from './primary/log-repair.js';
 
 /** The components that handle peer messages. */
-export interface PeerFacing {
+export interface PeerMessageHandlers {
   logReceiver: LogReceiver;
-  catchUp: CatchUp;
+  catchUp: FollowerCatchUp;
   logSender: LogSender;
-  logRepair: LogRepair;
-  copies: CopySender;
+  logRepair: LogReconciler;
+  copies: SnapshotSender;
   handover: Handover;
-  ringChange: RingChange;
-  access: AccessHolder;
+  ringChange: RingReconciler;
+  access: PolicyReplicator;
 }
 
-export class PeerDispatch {
+export class PeerMessageRouter {
   constructor(
-    private readonly context: Context,
-    private readonly parts: PeerFacing,
+    private readonly context: ReplicaContext,
+    private readonly parts: PeerMessageHandlers,
   ) {}
 
   take(from: WorkerId, message: PeerMessage): void {
@@ -123,7 +123,7 @@ export class PeerDispatch {
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
     const { peerMemory } = this.context;
     const heard = peerMemory.positionOf(from, storeId);
-    const doubt = heard === undefined ? '' : doubtByRuns(heard, runs);
+    const doubt = heard === undefined ? '' : detectStaleDisk(heard, runs);
     const bootCount = runs.at(-1)?.bootCount ?? 0;
     if (doubt === '') peerMemory.heard(from, storeId, { bootCount, runId, position });
     const peer = this.context.peers.get(from);

@@ -2,58 +2,58 @@
  * The replica state machine of one worker, covering all its partitions. It consumes timestamped events and
  * returns effects; it accesses no clock, disk or socket. See `docs/architecture.md` for the protocol.
  *
- * Each public method that takes an `Instant` is one event. The caller runs the returned effects in order, and
+ * Each public method that takes an `ClockReading` is one event. The caller runs the returned effects in order, and
  * calls `resume` when an asynchronous effect completes.
  */
 import type { Limits } from '../limits.js';
-import type { AccessCopy } from '../protocol/access-copy.js';
+import type { SerializedPolicy } from '../protocol/access-copy.js';
 import type { ControlRequest } from '../protocol/control-message.js';
 import type { Checksum } from '../protocol/entry.js';
-import type { PeerRun, RecoveredStore } from '../protocol/log-command.js';
+import type { PeerBoot, RecoveredLocalStore } from '../protocol/log-command.js';
 import type { NotApplied, Operation, ReadOperation, Row, WriteOperation } from '../protocol/operation.js';
 import type { PeerMessage } from '../protocol/peer-message.js';
 import type { ChangesRead } from '../protocol/changes.js';
-import type { PastRead } from '../protocol/history.js';
+import type { HistoryRead } from '../protocol/history.js';
 import type { RangeRead, TableRange } from '../protocol/range-read.js';
 import { decodeRing } from '../protocol/ring-payload.js';
-import { homeOfRun, isAble } from '../protocol/run-id.js';
+import { parseDeploymentId, hasCapability } from '../protocol/run-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import { holds } from '../rules.js';
-import { notApplied, refusalToServe } from './primary/admission.js';
-import type { ChangesDone, PastDone } from './primary/change-reads.js';
-import { QueueReads } from './primary/queue-reads.js';
-import type { RangeDone } from './primary/range-reads.js';
-import type { ReadRight } from './primary/read-lease.js';
-import type { Stored } from './primary/writes.js';
-import { ReplicaParts } from './replica-parts.js';
-import { ReplicaTicks } from './replica-ticks.js';
-import type { Instant, Self } from './state/context.js';
-import { Context } from './state/context.js';
+import { isRuleEnabled } from '../rules.js';
+import { notApplied, checkCanServe } from './primary/admission.js';
+import type { ChangesCallback, HistoryReadCallback } from './primary/change-reads.js';
+import { QueueReader } from './primary/queue-reads.js';
+import type { RangeCallback } from './primary/range-reads.js';
+import type { ReadMode } from './primary/read-lease.js';
+import type { StoredWriteState } from './primary/writes.js';
+import { ReplicaComponents } from './replica-parts.js';
+import { ReplicaTimers } from './replica-ticks.js';
+import type { ClockReading, LocalIdentity } from './state/context.js';
+import { ReplicaContext } from './state/context.js';
 import type { DiskSpace } from './state/disk-pressure.js';
-import type { Effect, ReadDone, WriteDone } from './state/effect.js';
-import { countAwake, gotNewest, learnedLogTime, nextLogTime } from './state/log-time.js';
-import type { Measurements } from './state/measurements.js';
+import type { Effect, ReadCallback, WriteCallback } from './state/effect.js';
+import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/log-time.js';
+import type { ReplicaStats } from './state/measurements.js';
 import { recoveredReplica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
-import { isTakenFromStranger } from './strangers.js';
+import { isAllowedFromNonMember } from './strangers.js';
 
-export interface MachineOptions {
+export interface ReplicaMachineOptions {
   id: WorkerId;
   clusterId: string;
   runId: string;
   limits: Limits;
   checksum: Checksum;
-  recovered: RecoveredStore;
+  recovered: RecoveredLocalStore;
   /** The read mode. Defaults to `lease`. */
-  reads?: ReadRight;
+  reads?: ReadMode;
   /** The stats to update. Defaults to a new instance. */
-  measurements?: Measurements;
+  measurements?: ReplicaStats;
   /**
    * The access policy found on disk, or null if there is none. If omitted, the machine ignores access
    * policies.
    */
-  heldAccess?: AccessCopy | null;
-  rejectedConfiguration?: Context['rejectedConfiguration'];
+  heldAccess?: SerializedPolicy | null;
+  rejectedConfiguration?: ReplicaContext['rejectedConfiguration'];
   /** Returns the durable position of the local store. */
   position?: () => number;
   /** Returns the size of a peer's send queue, in bytes. */
@@ -62,36 +62,36 @@ export interface MachineOptions {
 
 /** The deterministic state machine that makes all replication decisions of a worker. */
 export class ReplicaMachine {
-  readonly context: Context;
+  readonly context: ReplicaContext;
   /** Queue state that must be loaded before a job can be delivered. */
-  readonly queues: QueueReads;
-  private readonly parts: ReplicaParts;
-  private readonly ticks: ReplicaTicks;
+  readonly queues: QueueReader;
+  private readonly parts: ReplicaComponents;
+  private readonly ticks: ReplicaTimers;
 
-  constructor(options: MachineOptions) {
+  constructor(options: ReplicaMachineOptions) {
     const { recovered, limits } = options;
-    const self: Self = {
+    const self: LocalIdentity = {
       id: options.id,
       storeId: recovered.storeId,
       bootCount: recovered.bootCount,
       runId: options.runId,
     };
     const { clusterId, checksum, measurements } = options;
-    const context = new Context(self, clusterId, limits, checksum, measurements, options.position);
+    const context = new ReplicaContext(self, clusterId, limits, checksum, measurements, options.position);
     this.context = context;
-    this.queues = new QueueReads(context);
+    this.queues = new QueueReader(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
     context.rejectedConfiguration = options.rejectedConfiguration ?? null;
-    this.parts = new ReplicaParts(context);
-    this.ticks = new ReplicaTicks(this.parts);
+    this.parts = new ReplicaComponents(context);
+    this.ticks = new ReplicaTimers(this.parts);
     if (options.heldAccess !== undefined) this.parts.access.open(options.heldAccess);
     for (const found of recovered.replicas) context.replicas.set(found.partition, recoveredReplica(found));
     for (const run of recovered.peerRuns) context.peerMemory.remember(run);
   }
 
   /** Handles the first event. `recovered` must be the value that was passed to the constructor. */
-  start(at: Instant, recovered: RecoveredStore): Effect[] {
+  start(at: ClockReading, recovered: RecoveredLocalStore): Effect[] {
     return this.step(at, () => {
       const { context } = this;
       // The previous boot may have granted leases of the configured duration before that duration was
@@ -102,21 +102,21 @@ export class ReplicaMachine {
         context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
       }
       context.standing.opened(recovered);
-      const home = homeOfRun(context.self.runId);
+      const home = parseDeploymentId(context.self.runId);
       context.addressesKnown =
-        (home !== '' && recovered.home === home) || !holds('addresses-match-deployment');
+        (home !== '' && recovered.home === home) || !isRuleEnabled('addresses-match-deployment');
       if (recovered.ring !== null) this.parts.ringChange.adopt(decodeRing(recovered.ring));
       for (const { partition, appliedLogTime, tail } of recovered.replicas) {
         const replica = context.replica(partition);
-        learnedLogTime(context, replica, appliedLogTime);
-        gotNewest(context, replica, tail.at(-1));
+        resetLogTime(context, replica, appliedLogTime);
+        resetLogTimeFromEntry(context, replica, tail.at(-1));
       }
       for (const replica of context.replicas.values()) this.parts.applier.wake(replica);
     });
   }
 
   /** Runs the `done` callback of a completed effect. */
-  resume(at: Instant, run: () => void): Effect[] {
+  resume(at: ClockReading, run: () => void): Effect[] {
     if (!this.begin(at)) return [];
     run();
     return this.end();
@@ -135,16 +135,16 @@ export class ReplicaMachine {
   }
 
   write(
-    at: Instant,
+    at: ClockReading,
     partition: number,
     epoch: number,
     operation: WriteOperation,
-    stored: Stored,
-    done: WriteDone,
+    stored: StoredWriteState,
+    done: WriteCallback,
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    const refusal = refusalToServe(replica, epoch);
+    const refusal = checkCanServe(replica, epoch);
     if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
     else this.parts.writes.write(replica, operation, stored, done);
     return this.end();
@@ -155,17 +155,17 @@ export class ReplicaMachine {
   }
 
   read(
-    at: Instant,
+    at: ClockReading,
     partition: number,
     epoch: number,
     operation: ReadOperation,
     row: Row | null,
-    done: ReadDone,
+    done: ReadCallback,
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.parts.reads.readAsReplica(replica, operation, row, done)) {
-      const refusal = refusalToServe(replica, epoch);
+      const refusal = checkCanServe(replica, epoch);
       if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
       else this.parts.reads.read(replica, operation, row, done);
     }
@@ -174,27 +174,27 @@ export class ReplicaMachine {
 
   /** Reads a key range. `table` must have been read in the same event loop iteration. */
   readRange(
-    at: Instant,
+    at: ClockReading,
     partition: number,
     epoch: number,
     read: RangeRead,
     table: TableRange,
-    done: RangeDone,
+    done: RangeCallback,
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.parts.rangeReads.readAsReplica(replica, read, table, done)) {
-      const refusal = refusalToServe(replica, epoch);
+      const refusal = checkCanServe(replica, epoch);
       if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
       else this.parts.rangeReads.read(replica, read, table, done);
     }
     return this.end();
   }
 
-  readChanges(at: Instant, partition: number, epoch: number, read: ChangesRead, done: ChangesDone): Effect[] {
+  readChanges(at: ClockReading, partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    const refusal = refusalToServe(replica, epoch);
+    const refusal = checkCanServe(replica, epoch);
     const leader = replica?.leader ?? null;
     if (refusal !== null || replica === undefined || leader === null)
       this.refuse(done, refusal ?? unservable);
@@ -203,7 +203,7 @@ export class ReplicaMachine {
   }
 
   /** Reads committed entries. Any replica can serve this. */
-  readPast(at: Instant, partition: number, read: PastRead, done: PastDone): Effect[] {
+  readPast(at: ClockReading, partition: number, read: HistoryRead, done: HistoryReadCallback): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined) this.refuse(done, unservable);
@@ -212,7 +212,7 @@ export class ReplicaMachine {
   }
 
   /** Returns the current log time of a partition, or null if this worker is not its active leader. */
-  logTime(at: Instant, partition: number): number | null {
+  logTime(at: ClockReading, partition: number): number | null {
     const replica = this.context.replicas.get(partition);
     if (replica?.leader?.active !== true || !this.begin(at)) return null;
     return nextLogTime(this.context, replica);
@@ -230,15 +230,15 @@ export class ReplicaMachine {
     return replica === undefined ? undefined : this.parts.reads.known(replica, operation, isRead);
   }
 
-  peerConnected(at: Instant, run: PeerRun): Effect[] {
+  peerConnected(at: ClockReading, run: PeerBoot): Effect[] {
     return this.step(at, () => this.parts.peerConnections.connected(run));
   }
 
-  peerDisconnected(at: Instant, peer: WorkerId): Effect[] {
+  peerDisconnected(at: ClockReading, peer: WorkerId): Effect[] {
     return this.step(at, () => this.parts.peerConnections.disconnected(peer));
   }
 
-  peerMessages(at: Instant, from: WorkerId, messages: readonly PeerMessage[]): Effect[] {
+  peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): Effect[] {
     if (!this.begin(at)) return [];
     const peer = this.context.peers.get(from);
     if (peer !== undefined) {
@@ -246,7 +246,7 @@ export class ReplicaMachine {
       for (const message of messages) {
         if (this.context.stopped) break;
         if (peer.distrusted && message.type !== 'remembered') continue;
-        if (!peer.isMember && !isTakenFromStranger(this.context, peer, message)) continue;
+        if (!peer.isMember && !isAllowedFromNonMember(this.context, peer, message)) continue;
         if (message.type === 'append') this.parts.clocks.heard(peer.clock, message.sentAt);
         this.parts.peerDispatch.take(from, message);
       }
@@ -255,13 +255,13 @@ export class ReplicaMachine {
   }
 
   /** Registers a controller connection. `runId` is the run ID of the controller process. */
-  controllerConnected(at: Instant, controller: string, runId: string): Effect[] {
+  controllerConnected(at: ClockReading, controller: string, runId: string): Effect[] {
     return this.step(at, () => {
       this.context.controllers.set(controller, {
         reported: new Map(),
         full: true,
         toldOfStore: '',
-        takesConfiguration: isAble(runId, 'cfg'),
+        takesConfiguration: hasCapability(runId, 'cfg'),
         reportedConfiguration: null,
       });
       this.parts.access.tellController(controller);
@@ -270,17 +270,17 @@ export class ReplicaMachine {
     });
   }
 
-  controllerDisconnected(at: Instant, controller: string): Effect[] {
+  controllerDisconnected(at: ClockReading, controller: string): Effect[] {
     return this.step(at, () => {
       this.context.controllers.delete(controller);
     });
   }
 
-  controllerRequest(at: Instant, controller: string, request: ControlRequest): Effect[] {
+  controllerRequest(at: ClockReading, controller: string, request: ControlRequest): Effect[] {
     return this.step(at, () => this.parts.controllerRequests.order(controller, request));
   }
 
-  checkpointed(at: Instant, positions: { partition: number; seq: number }[]): Effect[] {
+  checkpointed(at: ClockReading, positions: { partition: number; seq: number }[]): Effect[] {
     return this.step(at, () => this.parts.applier.checkpointed(positions));
   }
 
@@ -288,7 +288,7 @@ export class ReplicaMachine {
    * Handles a corrupt row in a partition. A null `partition` means that a structure shared by all partitions
    * is corrupt.
    */
-  foundCorruption(at: Instant, partition: number | null): Effect[] {
+  foundCorruption(at: ClockReading, partition: number | null): Effect[] {
     return this.step(at, () => {
       if (partition === null) return this.context.standing.breaks('the structure of its table is damaged');
       const replica = this.context.replicas.get(partition);
@@ -300,12 +300,12 @@ export class ReplicaMachine {
     });
   }
 
-  diskMeasured(at: Instant, space: DiskSpace): Effect[] {
+  diskMeasured(at: ClockReading, space: DiskSpace): Effect[] {
     return this.step(at, () => this.parts.applier.measured(space));
   }
 
   /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
-  leave(at: Instant): Effect[] {
+  leave(at: ClockReading): Effect[] {
     return this.step(at, () => {
       this.context.leaving = true;
       this.parts.heartbeat.sendSoon();
@@ -314,7 +314,7 @@ export class ReplicaMachine {
   }
 
   /** Writes and sends the batched entries. Called at the end of an event loop iteration. */
-  flush(at: Instant): Effect[] {
+  flush(at: ClockReading): Effect[] {
     if (!this.begin(at)) return [];
     const { dirty } = this.context;
     this.context.dirty = [];
@@ -336,22 +336,22 @@ export class ReplicaMachine {
     return this.parts.applier.isFinishing;
   }
 
-  tick(at: Instant): Effect[] {
+  tick(at: ClockReading): Effect[] {
     const scope = this.ticks.scope(at.now);
     return this.step(at, () => this.ticks.tick(scope));
   }
 
-  private step(at: Instant, run: () => void): Effect[] {
+  private step(at: ClockReading, run: () => void): Effect[] {
     if (!this.begin(at)) return [];
     run();
     return this.end();
   }
 
   /** Starts a step. Returns false if the machine has stopped, in which case the event must be ignored. */
-  private begin(at: Instant): boolean {
+  private begin(at: ClockReading): boolean {
     const { context } = this;
     if (context.stopped) return false;
-    countAwake(context, at.now);
+    advanceUptime(context, at.now);
     context.earlier = context.now;
     context.now = at.now;
     context.wall = at.wall;

@@ -1,74 +1,74 @@
 /**
  * Creates and connects the components of the replica state machine. They share their state through one
- * `Context`.
+ * `ReplicaContext`.
  */
-import { AccessHolder } from './access-holder.js';
-import { CatchUp } from './backup/catch-up.js';
+import { PolicyReplicator } from './access-holder.js';
+import { FollowerCatchUp } from './backup/catch-up.js';
 import { LogReceiver } from './backup/log-receiver.js';
-import { ControllerRequests } from './controller-requests.js';
+import { ControllerCommandRouter } from './controller-requests.js';
 import { Heartbeat } from './heartbeat.js';
 import { PeerConnections } from './peer-connections.js';
-import { PeerDispatch } from './peer-dispatch.js';
-import { ChangeReads } from './primary/change-reads.js';
-import { ClockComparison } from './primary/clock-comparison.js';
-import { CopySender } from './primary/copy-sender.js';
-import { LogRepair } from './primary/log-repair.js';
+import { PeerMessageRouter } from './peer-dispatch.js';
+import { ChangeFeedReader } from './primary/change-reads.js';
+import { ClockJumpDetector } from './primary/clock-comparison.js';
+import { SnapshotSender } from './primary/copy-sender.js';
+import { LogReconciler } from './primary/log-repair.js';
 import { LogSender } from './primary/log-sender.js';
-import { RangeReads } from './primary/range-reads.js';
-import { Reads } from './primary/reads.js';
-import { WriteHold } from './primary/write-hold.js';
-import { Writes } from './primary/writes.js';
+import { RangeReader } from './primary/range-reads.js';
+import { ReadHandler } from './primary/reads.js';
+import { WriteBarrier } from './primary/write-hold.js';
+import { WriteHandler } from './primary/writes.js';
 import { Fencing } from './roles/fencing.js';
 import { Handover } from './roles/handover.js';
 import { Leadership } from './roles/leadership.js';
 import { ReplicaRemoval } from './roles/replica-removal.js';
-import { RingChange } from './roles/ring-change.js';
-import type { Context } from './state/context.js';
+import { RingReconciler } from './roles/ring-change.js';
+import type { ReplicaContext } from './state/context.js';
 import type { Replica } from './state/replica.js';
 import { Applier } from './table/applier.js';
 
-export class ReplicaParts {
+export class ReplicaComponents {
   readonly applier: Applier;
-  readonly clocks: ClockComparison;
+  readonly clocks: ClockJumpDetector;
   readonly heartbeat: Heartbeat;
-  readonly access: AccessHolder;
+  readonly access: PolicyReplicator;
 
   /** Components of the primary role. */
-  readonly reads: Reads;
-  readonly rangeReads: RangeReads;
-  readonly changeReads: ChangeReads;
-  readonly writes: Writes;
-  readonly writeHold: WriteHold;
-  readonly copies: CopySender;
+  readonly reads: ReadHandler;
+  readonly rangeReads: RangeReader;
+  readonly changeReads: ChangeFeedReader;
+  readonly writes: WriteHandler;
+  readonly writeHold: WriteBarrier;
+  readonly copies: SnapshotSender;
   readonly logSender: LogSender;
-  readonly logRepair: LogRepair;
+  readonly logRepair: LogReconciler;
 
   /** Components of the follower and learner roles. */
-  readonly catchUp: CatchUp;
+  readonly catchUp: FollowerCatchUp;
   readonly logReceiver: LogReceiver;
 
   /** Components that handle role transitions. */
   readonly leadership: Leadership;
   readonly fencing: Fencing;
   readonly handover: Handover;
-  readonly ringChange: RingChange;
+  readonly ringChange: RingReconciler;
 
   /** Components that route incoming messages. */
-  readonly peerDispatch: PeerDispatch;
+  readonly peerDispatch: PeerMessageRouter;
   readonly peerConnections: PeerConnections;
-  readonly controllerRequests: ControllerRequests;
+  readonly controllerRequests: ControllerCommandRouter;
 
-  constructor(readonly context: Context) {
+  constructor(readonly context: ReplicaContext) {
     this.applier = new Applier(context);
-    this.clocks = new ClockComparison(context);
+    this.clocks = new ClockJumpDetector(context);
     this.heartbeat = new Heartbeat(context);
-    this.access = new AccessHolder(context);
-    this.copies = new CopySender(context);
-    this.reads = new Reads(context);
-    this.rangeReads = new RangeReads(context, this.reads);
-    this.changeReads = new ChangeReads(context, this.reads);
-    this.writes = new Writes(context, this.applier, this.reads);
-    this.writeHold = new WriteHold(context, this.reads);
+    this.access = new PolicyReplicator(context);
+    this.copies = new SnapshotSender(context);
+    this.reads = new ReadHandler(context);
+    this.rangeReads = new RangeReader(context, this.reads);
+    this.changeReads = new ChangeFeedReader(context, this.reads);
+    this.writes = new WriteHandler(context, this.applier, this.reads);
+    this.writeHold = new WriteBarrier(context, this.reads);
     this.leadership = new Leadership(context, this.applier, this.copies);
     const stepDown = (replica: Replica, reason: string) => this.leadership.stepDown(replica, reason);
     this.logSender = new LogSender(
@@ -78,13 +78,13 @@ export class ReplicaParts {
       (replica, leader) => this.leadership.attemptProgressed(replica, leader),
       stepDown,
     );
-    this.logRepair = new LogRepair(context, this.copies);
-    this.catchUp = new CatchUp(context, this.applier);
+    this.logRepair = new LogReconciler(context, this.copies);
+    this.catchUp = new FollowerCatchUp(context, this.applier);
     this.logReceiver = new LogReceiver(context, this.applier, this.catchUp, stepDown);
     this.fencing = new Fencing(context, this.logReceiver);
     this.handover = new Handover(context);
-    this.ringChange = new RingChange(context, this.leadership, new ReplicaRemoval(context));
-    this.peerDispatch = new PeerDispatch(context, this);
+    this.ringChange = new RingReconciler(context, this.leadership, new ReplicaRemoval(context));
+    this.peerDispatch = new PeerMessageRouter(context, this);
     this.peerConnections = new PeerConnections(
       context,
       this.catchUp,
@@ -92,7 +92,7 @@ export class ReplicaParts {
       this.heartbeat,
       this.access,
     );
-    this.controllerRequests = new ControllerRequests(
+    this.controllerRequests = new ControllerCommandRouter(
       context,
       this.fencing,
       this.leadership,

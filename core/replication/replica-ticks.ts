@@ -2,16 +2,16 @@
  * Timer-driven work of the replica state machine: deadlines, lease renewals, retries and heartbeats. Most
  * ticks skip idle replicas.
  */
-import type { ReplicaParts } from './replica-parts.js';
+import type { ReplicaComponents } from './replica-parts.js';
 import type { Replica } from './state/replica.js';
 import { isIdle } from './state/replica.js';
 import { TickPlan } from './tick-plan.js';
 import type { TickScope } from './tick-plan.js';
 
-export class ReplicaTicks {
+export class ReplicaTimers {
   private readonly plan = new TickPlan();
 
-  constructor(private readonly parts: ReplicaParts) {}
+  constructor(private readonly parts: ReplicaComponents) {}
 
   /** Records activity, so that the next tick checks every replica. */
   wake(): void {

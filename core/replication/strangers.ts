@@ -7,8 +7,8 @@
  */
 import type { PeerMessage } from '../protocol/peer-message.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
-import { holds } from '../rules.js';
-import type { Context, PeerState } from './state/context.js';
+import { isRuleEnabled } from '../rules.js';
+import type { ReplicaContext, PeerState } from './state/context.js';
 
 const leading = new Set<PeerMessage['type']>([
   'append',
@@ -32,9 +32,9 @@ export function isMember(ring: RingRecord | null, id: WorkerId): boolean {
 }
 
 /** Returns whether a message from a non-member is accepted. Rejected messages are counted and logged. */
-export function isTakenFromStranger(context: Context, peer: PeerState, message: PeerMessage): boolean {
+export function isAllowedFromNonMember(context: ReplicaContext, peer: PeerState, message: PeerMessage): boolean {
   const isJudgement = message.type === 'compared' && message.doubt !== '';
-  if ((!isJudgement && !leading.has(message.type)) || !holds('non-members-rejected')) return true;
+  if ((!isJudgement && !leading.has(message.type)) || !isRuleEnabled('non-members-rejected')) return true;
   context.measured.strangersIgnored += 1;
   const { id, runId } = peer.run;
   context.logSeldom('not followed: the ring does not name it', { peer: id, runId, message: message.type });

@@ -12,12 +12,12 @@ export const oldestFormat = 2;
 const releases = ['0.2.0'];
 
 /** Returns the latest data format that this release reads and writes. */
-export function newestFormat(): number {
+export function latestFormat(): number {
   return oldestFormat + releases.length - 1;
 }
 
 /** Returns the earliest release that reads a supported format. */
-export function releaseOfFormat(format: number): string {
+export function minReleaseForFormat(format: number): string {
   const release = releases[format - oldestFormat];
   assert(release !== undefined, 'the data format is supported', { format });
   return release;
@@ -41,7 +41,7 @@ export function addTestFormat(release: string): () => void {
 export function obsoleteFormatMessage(subject: string): string {
   return (
     `${subject} predates data format ${oldestFormat}, the oldest that this release supports; nothing was changed. ` +
-    `Run release ${releaseOfFormat(oldestFormat)} until the data format is ${oldestFormat} ` +
+    `Run release ${minReleaseForFormat(oldestFormat)} until the data format is ${oldestFormat} ` +
     "(formatVersion in a worker's /v1/ring; it is raised after --rollback-window), then upgrade"
   );
 }
@@ -51,16 +51,16 @@ export function obsoleteFormatMessage(subject: string): string {
  *
  * @param subject - The name to use in the message.
  */
-export function backupFormatProblem(
+export function checkBackupFormat(
   subject: string,
   { dataFormat, release }: { dataFormat: number; release: string },
 ): string | null {
-  if (dataFormat > newestFormat())
+  if (dataFormat > latestFormat())
     return `${subject} has a newer data format. Restore it with release ${release}.`;
   if (dataFormat >= oldestFormat) return null;
   return (
     `${subject} has data format ${dataFormat}, which this release does not support; nothing was changed. ` +
-    `Restore it with release ${releaseOfFormat(oldestFormat)}, ` +
+    `Restore it with release ${minReleaseForFormat(oldestFormat)}, ` +
     `run that release until the data format is ${oldestFormat}, then upgrade.`
   );
 }

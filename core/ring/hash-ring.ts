@@ -44,8 +44,8 @@ export class HashRing {
   }
 
   /** Returns all workers in clockwise order from the start of the partition's hash range. */
-  preference(partition: number, partitionCount: number): Preference {
-    return new Preference((length) => this.#firstMet(partition / partitionCount, length));
+  preference(partition: number, partitionCount: number): WorkerPreference {
+    return new WorkerPreference((length) => this.#firstMet(partition / partitionCount, length));
   }
 
   /** Returns up to `length` distinct workers, walking clockwise from `start`. */
@@ -82,7 +82,7 @@ export class HashRing {
  * A lazily computed preference order of all workers. Most searches end within the first few, and with a
  * thousand workers, computing every complete order would dominate the planning time.
  */
-export class Preference {
+export class WorkerPreference {
   readonly #first: (length: number) => number[];
   #known: number[] = [];
   #asked = 0;

@@ -41,14 +41,14 @@ export function hashKey(key: Uint8Array): Hash64 {
 }
 
 /** Returns the key's hash tag as a string with one character per byte, or null if it has none. */
-export function tagOf(key: Uint8Array): string | null {
-  if (!hasTag(key)) return null;
+export function hashTagOf(key: Uint8Array): string | null {
+  if (!hasHashTag(key)) return null;
   const opening = indexOf(key, openingBrace, 0);
   return String.fromCharCode(...key.subarray(opening + 1, indexOf(key, closingBrace, opening + 1)));
 }
 
 /** Returns whether a key or prefix has a complete hash tag, which fixes the partition whatever follows it. */
-export function hasTag(beginning: Uint8Array): boolean {
+export function hasHashTag(beginning: Uint8Array): boolean {
   const opening = indexOf(beginning, openingBrace, 0);
   return opening !== -1 && indexOf(beginning, closingBrace, opening + 1) > opening + 1;
 }

@@ -17,7 +17,7 @@ import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
 import { HashRing } from './hash-ring.js';
 import { PrimaryAssignment } from './primary-assignment.js';
-import { nobody, ReplicaAssignment } from './replica-assignment.js';
+import { noWorker, ReplicaAssignment } from './replica-assignment.js';
 import type { WorkerId } from './ring-record.js';
 
 /** The member fields that placement uses. Omit any worker that must not host replicas. */
@@ -65,7 +65,7 @@ export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
 }
 
 /** Returns the maximum number of `total` replicas or primaries that one of `workers` workers may host. */
-export function loadBound(total: number, workers: number): number {
+export function maxLoadPerWorker(total: number, workers: number): number {
   return Math.ceil((loadBoundTenths * total) / (10 * workers));
 }
 
@@ -75,14 +75,14 @@ export function loadBound(total: number, workers: number): number {
  *
  * @param zoneSizes - The number of workers in each zone.
  */
-export function replicaBound(
+export function maxReplicasPerWorker(
   partitionCount: number,
   voterCount: number,
   zoneSizes: readonly number[],
 ): number {
   const total = partitionCount * voterCount;
   const workers = zoneSizes.reduce((sum, size) => sum + size, 0);
-  const usual = loadBound(total, workers);
+  const usual = maxLoadPerWorker(total, workers);
   if (zoneSizes.length < voterCount) return usual;
   const roomAt = (load: number) =>
     zoneSizes.reduce((sum, size) => sum + Math.min(size * load, partitionCount), 0);
@@ -107,7 +107,7 @@ class PlacementPlan {
   readonly #replicaCount: number;
   readonly #replicasPerZone: number;
   readonly #currentVoters: readonly (readonly number[])[];
-  /** The current primary of each partition, or `nobody` if it is no longer a member. */
+  /** The current primary of each partition, or `noWorker` if it is no longer a member. */
   readonly #currentPrimaries: readonly number[];
   readonly #loadMax: number;
   readonly #assignment: ReplicaAssignment;
@@ -123,15 +123,15 @@ class PlacementPlan {
     this.#replicaCount = voterCount * request.partitionCount;
     this.#replicasPerZone = Math.ceil(voterCount / zoneNames.length);
     const zoneSizes = zoneNames.map((_, zone) => this.#zones.filter((other) => other === zone).length);
-    this.#loadMax = replicaBound(request.partitionCount, voterCount, zoneSizes);
+    this.#loadMax = maxReplicasPerWorker(request.partitionCount, voterCount, zoneSizes);
 
     const indexes = new Map(this.#ids.map((id, index) => [id, index]));
     assert(indexes.size === members.length, 'the ids of the members are distinct');
     const partitions = Array.from({ length: request.partitionCount }, (_, partition) => partition);
     this.#currentVoters = partitions.map((partition) =>
-      [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? nobody),
+      [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? noWorker),
     );
-    this.#currentPrimaries = this.#currentVoters.map((voters) => voters[0] ?? nobody);
+    this.#currentPrimaries = this.#currentVoters.map((voters) => voters[0] ?? noWorker);
 
     const ring = new HashRing(this.#ids);
     this.#assignment = new ReplicaAssignment(
@@ -152,19 +152,19 @@ class PlacementPlan {
    */
   #slotsFor(current: readonly number[], voterCount: number): number[] {
     const slots = [...current];
-    while (slots.length < voterCount) slots.push(nobody);
+    while (slots.length < voterCount) slots.push(noWorker);
     while (slots.length > voterCount) slots.splice(this.#leastWorthKeeping(slots), 1);
     return slots;
   }
 
   #leastWorthKeeping(slots: readonly number[]): number {
-    const vacant = slots.indexOf(nobody);
+    const vacant = slots.indexOf(noWorker);
     if (vacant !== -1) return vacant;
     const sharesZone = (worker: number) =>
       slots.filter((other) => this.#zones[other] === this.#zones[worker]).length > 1;
     // The first slot is the primary, which is kept as long as another slot can be removed.
     const candidates = slots.slice(1).filter(sharesZone);
-    return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? nobody);
+    return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? noWorker);
   }
 
   /** Fills all vacant slots, starting with those that can be filled within the zone limit. */
@@ -172,10 +172,10 @@ class PlacementPlan {
     const assignment = this.#assignment;
     assignment.slots.forEach((slots, partition) => {
       // Each iteration fills one slot.
-      while (slots.includes(nobody) && assignment.placeStrictly(partition, nobody));
+      while (slots.includes(noWorker) && assignment.placeStrictly(partition, noWorker));
     });
     assignment.slots.forEach((slots, partition) => {
-      while (slots.includes(nobody)) assignment.place(partition, nobody);
+      while (slots.includes(noWorker)) assignment.place(partition, noWorker);
     });
   }
 
@@ -260,22 +260,22 @@ class PlacementPlan {
   withPrimaries(): PartitionPlacement[] {
     const voters = this.#assignment.slots;
     const kept = voters.map((workers, partition) => {
-      const primary = this.#currentPrimaries[partition] ?? nobody;
-      return workers.includes(primary) ? primary : nobody;
+      const primary = this.#currentPrimaries[partition] ?? noWorker;
+      return workers.includes(primary) ? primary : noWorker;
     });
     const primaries = new PrimaryAssignment(voters, kept, this.#ids.length, {
-      loadMax: loadBound(this.#partitionCount, this.#ids.length),
+      loadMax: maxLoadPerWorker(this.#partitionCount, this.#ids.length),
       loadMin: loadFloor(this.#partitionCount, this.#ids.length),
       loadTarget: Math.floor(this.#partitionCount / this.#ids.length),
     });
     voters.forEach((_, partition) => {
-      if (primaries.primaries[partition] !== nobody) return;
+      if (primaries.primaries[partition] !== noWorker) return;
       primaries.choose(partition, this.#currentVoters[partition] ?? []);
     });
     primaries.even();
     return voters.map((workers, partition) => ({
       voters: workers.map((worker) => this.#idOf(worker)),
-      primary: this.#idOf(primaries.primaries[partition] ?? nobody),
+      primary: this.#idOf(primaries.primaries[partition] ?? noWorker),
     }));
   }
 

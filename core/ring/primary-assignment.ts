@@ -7,7 +7,7 @@
  * met (Hall's theorem: if every voter gets an equal fraction of its partition, no worker exceeds its bound).
  */
 import { assert } from '../assert.js';
-import { nobody } from './replica-assignment.js';
+import { noWorker } from './replica-assignment.js';
 
 export interface PrimaryLimits {
   readonly loadMax: number;
@@ -17,7 +17,7 @@ export interface PrimaryLimits {
 }
 
 export class PrimaryAssignment {
-  /** The primary of each partition, or {@link nobody} until one is chosen. */
+  /** The primary of each partition, or {@link noWorker} until one is chosen. */
   readonly primaries: number[];
   readonly #voters: readonly (readonly number[])[];
   readonly #limits: PrimaryLimits;
@@ -37,8 +37,8 @@ export class PrimaryAssignment {
     this.#heldBy = Array.from({ length: workerCount }, () => []);
     voters.forEach((workers, partition) => {
       for (const worker of workers) this.#heldBy[worker]?.push(partition);
-      const primary = primaries[partition] ?? nobody;
-      if (primary !== nobody) this.#add(primary, 1);
+      const primary = primaries[partition] ?? noWorker;
+      if (primary !== noWorker) this.#add(primary, 1);
     });
   }
 
@@ -138,8 +138,8 @@ export class PrimaryAssignment {
 
   #partitionsFollowedBy(worker: number): Change[] {
     return this.#held(worker).flatMap((partition) => {
-      const from = this.primaries[partition] ?? nobody;
-      return from === worker || from === nobody ? [] : [{ partition, from, to: worker }];
+      const from = this.primaries[partition] ?? noWorker;
+      return from === worker || from === noWorker ? [] : [{ partition, from, to: worker }];
     });
   }
 

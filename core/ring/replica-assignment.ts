@@ -11,10 +11,10 @@
  * - Both of these without the zone limit.
  */
 import { assert } from '../assert.js';
-import type { Preference } from './hash-ring.js';
+import type { WorkerPreference } from './hash-ring.js';
 
 /** Sentinel for "no worker": a vacant slot, or a move in which no worker leaves. */
-export const nobody = -1;
+export const noWorker = -1;
 
 export interface AssignmentLimits {
   /** Workers below this number of replicas are filled before any worker exceeds it. */
@@ -40,13 +40,13 @@ interface Search {
 const notReached = -2;
 
 export class ReplicaAssignment {
-  /** The slots of each partition, each holding a worker or {@link nobody}. */
+  /** The slots of each partition, each holding a worker or {@link noWorker}. */
   readonly slots: number[][];
   readonly #held: Set<number>[];
   readonly #zones: readonly number[];
   readonly #limits: AssignmentLimits;
   /** The hash ring's preference order of workers for each partition. */
-  readonly #preference: readonly Preference[];
+  readonly #preference: readonly WorkerPreference[];
   /** Flags workers from which a strict search found no capacity. Valid until a load decreases. */
   readonly #exhausted: Uint8Array;
   #changeCount = 0;
@@ -54,7 +54,7 @@ export class ReplicaAssignment {
   constructor(
     slots: number[][],
     zones: readonly number[],
-    preference: readonly Preference[],
+    preference: readonly WorkerPreference[],
     limits: AssignmentLimits,
   ) {
     this.slots = slots;
@@ -64,7 +64,7 @@ export class ReplicaAssignment {
     this.#held = zones.map(() => new Set<number>());
     this.#exhausted = new Uint8Array(zones.length);
     slots.forEach((workers, partition) => {
-      for (const worker of workers) if (worker !== nobody) this.#heldBy(worker).add(partition);
+      for (const worker of workers) if (worker !== noWorker) this.#heldBy(worker).add(partition);
     });
   }
 
@@ -87,7 +87,7 @@ export class ReplicaAssignment {
     const zone = this.#zones[worker];
     let count = 0;
     for (const other of this.#slotsOf(partition)) {
-      if (other !== nobody && other !== leaving && this.#zones[other] === zone) count += 1;
+      if (other !== noWorker && other !== leaving && this.#zones[other] === zone) count += 1;
     }
     return count;
   }
@@ -101,13 +101,13 @@ export class ReplicaAssignment {
     return this.inZoneOf(worker, partition, leaving) < this.#limits.replicasPerZone;
   }
 
-  /** Puts `to` into the slot of `from`. Pass {@link nobody} as `from` to fill a vacant slot. */
+  /** Puts `to` into the slot of `from`. Pass {@link noWorker} as `from` to fill a vacant slot. */
   replace(partition: number, from: number, to: number): void {
     const workers = this.#slotsOf(partition);
     const slot = workers.indexOf(from);
     assert(slot !== -1 && !workers.includes(to), 'a replica is replaced by a worker that holds none');
     workers[slot] = to;
-    if (from !== nobody) this.#heldBy(from).delete(partition);
+    if (from !== noWorker) this.#heldBy(from).delete(partition);
     this.#heldBy(to).add(partition);
     this.#changeCount += 1;
   }
@@ -190,7 +190,7 @@ export class ReplicaAssignment {
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
       if (!this.#mayEnter(worker, partition, leaving, rule === 'strict')) continue;
       if (worker === leaving || (rule === 'strict' && this.#exhausted[worker] === 1)) continue;
-      search.from[worker] = nobody;
+      search.from[worker] = noWorker;
       search.partition[worker] = partition;
       queue.push(worker);
     }
@@ -239,9 +239,9 @@ export class ReplicaAssignment {
    */
   #isOnPath(worker: number, partition: number, search: Search): boolean {
     let at = worker;
-    while (at !== nobody) {
+    while (at !== noWorker) {
       if (search.partition[at] === partition) return true;
-      at = search.from[at] ?? nobody;
+      at = search.from[at] ?? noWorker;
     }
     return false;
   }
@@ -250,10 +250,10 @@ export class ReplicaAssignment {
   #passOn(end: number, leaving: number, search: Search): void {
     let to = end;
     for (;;) {
-      const from = search.from[to] ?? nobody;
+      const from = search.from[to] ?? noWorker;
       const partition = search.partition[to] ?? 0;
-      this.replace(partition, from === nobody ? leaving : from, to);
-      if (from === nobody) return;
+      this.replace(partition, from === noWorker ? leaving : from, to);
+      if (from === noWorker) return;
       to = from;
     }
   }
@@ -270,7 +270,7 @@ export class ReplicaAssignment {
     return partitions;
   }
 
-  #preferenceOf(partition: number): Preference {
+  #preferenceOf(partition: number): WorkerPreference {
     const order = this.#preference[partition];
     assert(order !== undefined, 'the partition has its order of preference');
     return order;

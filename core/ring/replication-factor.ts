@@ -9,7 +9,7 @@
  */
 export const safeReplicationFactor = 3;
 
-export interface ReplicationFacts {
+export interface ReplicationFactorInput {
   /** The configured replication factor, or null if none is set. */
   chosen: number | null;
   /** Number of workers that are not being removed. */
@@ -19,6 +19,6 @@ export interface ReplicationFacts {
 }
 
 /** Returns the desired replication factor. Removing workers never lowers the default. */
-export function replicationFactorOf({ chosen, workers, before }: ReplicationFacts): number {
+export function desiredReplicationFactor({ chosen, workers, before }: ReplicationFactorInput): number {
   return chosen ?? Math.max(1, Math.min(safeReplicationFactor, Math.max(workers, before)));
 }

@@ -3,7 +3,7 @@
  * be corrupt or edited by hand. Invalid text is an error, and is never treated as a missing ring.
  */
 import type {
-  Identity,
+  ReplicaIdentity,
   Member,
   PartitionRecord,
   PrimaryIdentity,
@@ -11,7 +11,7 @@ import type {
   WorkerId,
 } from './ring-record.js';
 import { epochsMax } from './epoch-values.js';
-import { newestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
+import { latestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
 
 /** An invalid persisted ring. The message states the location and what was expected. */
 export class RingJsonError extends Error {
@@ -28,13 +28,13 @@ const partitionsMax = 65_536;
 const replicasMax = 15;
 
 /** Returns the record in its stored form. */
-export function ringDocument(record: RingRecord): RingRecord {
+export function toPersistedRing(record: RingRecord): RingRecord {
   return { ...record, formatVersion: record.formatVersion + documentFormatOffset };
 }
 
 /** Serializes the ring with one partition per line, which keeps it readable and its diffs small. */
 export function formatRing(record: RingRecord): string {
-  const { partitions, ...head } = ringDocument(record);
+  const { partitions, ...head } = toPersistedRing(record);
   const lines = partitions.map((partition) => `  ${JSON.stringify(partition)}`);
   const open = JSON.stringify(head, null, 1).slice(0, -2);
   return `${open},\n "partitions": [\n${lines.join(',\n')}\n ]\n}`;
@@ -48,11 +48,11 @@ export function parseRing(text: string): RingRecord {
   } catch {
     throw new RingJsonError('the ring record is not JSON');
   }
-  return ringOf(document);
+  return parseRingJson(document);
 }
 
 /** Validates a parsed JSON value as a ring. @throws RingJsonError */
-export function ringOf(document: unknown): RingRecord {
+export function parseRingJson(document: unknown): RingRecord {
   const formatVersion = dataFormatOf(document);
   const fields = fieldsOf(document, 'ring', [
     'formatVersion',
@@ -96,7 +96,7 @@ function dataFormatOf(document: unknown): number {
   const format = version - documentFormatOffset;
   if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the ring document'));
   require(format <=
-    newestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
+    latestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
   return format;
 }
 
@@ -174,7 +174,7 @@ function memberOf(value: unknown, place: string): Member {
   };
 }
 
-function identityOf(value: unknown, place: string): Identity {
+function identityOf(value: unknown, place: string): ReplicaIdentity {
   const fields = fieldsOf(value, place, ['id', 'storeId']);
   return {
     id: workerId(fields.id, `${place}.id`),

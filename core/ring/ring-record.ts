@@ -7,19 +7,19 @@
  * identities that matter for safety (store ID, boot count) are in each partition's own record, taken from the
  * reports of its own sync.
  */
-import { releaseOfFormat } from './data-format.js';
+import { minReleaseForFormat } from './data-format.js';
 
 export type WorkerId = string;
 /** Random hexadecimal ID of a local store, written to both database files when they are created. */
-export type StoreId = string;
+export type LocalStoreId = string;
 
 /** Identifies a replica's owner: a worker together with its local store. */
-export interface Identity {
+export interface ReplicaIdentity {
   id: WorkerId;
-  storeId: StoreId;
+  storeId: LocalStoreId;
 }
 
-export interface PrimaryIdentity extends Identity {
+export interface PrimaryIdentity extends ReplicaIdentity {
   /** Incremented durably at every start of the worker. */
   bootCount: number;
 }
@@ -29,8 +29,8 @@ export interface PartitionRecord {
   /** The latest epoch allocated for this partition. It equals `epoch` unless a reconfiguration is pending. */
   attempt: number;
   primary: PrimaryIdentity;
-  voters: Identity[];
-  learners: Identity[];
+  voters: ReplicaIdentity[];
+  learners: ReplicaIdentity[];
 }
 
 export type MemberState = 'active' | 'draining';
@@ -62,13 +62,13 @@ export interface RingRecord {
  * Returns whether an administrator has confirmed the loss of a majority of the partition's disks. The
  * partition then has no configuration, and is reinitialized from the data of all its listed voters.
  */
-export function isLossAccepted({ epoch, primary }: PartitionRecord): boolean {
+export function isDataLossConfirmed({ epoch, primary }: PartitionRecord): boolean {
   return epoch === 0 && primary.storeId !== '';
 }
 
 /** Returns the earliest release to which the cluster can be rolled back. */
 export function minRollbackVersion({ formatVersion }: RingRecord): string {
-  return releaseOfFormat(formatVersion);
+  return minReleaseForFormat(formatVersion);
 }
 
 /** Returns the number of votes that commit an entry: floor(n/2) + 1 of n voters, including the primary. */
@@ -82,21 +82,21 @@ export function fenceQuorum(voterCount: number): number {
 }
 
 /** Returns a string key that identifies one local store of one worker. */
-export function storeKey({ id, storeId }: Identity): string {
+export function localStoreKey({ id, storeId }: ReplicaIdentity): string {
   return `${id} ${storeId}`;
 }
 
-export function sameIdentity(a: Identity, b: Identity): boolean {
+export function sameIdentity(a: ReplicaIdentity, b: ReplicaIdentity): boolean {
   return a.id === b.id && a.storeId === b.storeId;
 }
 
 /** Returns whether the store is a voter or learner of any partition. */
-export function isNamedIn({ partitions }: RingRecord, store: Identity): boolean {
+export function hostsAnyReplica({ partitions }: RingRecord, store: ReplicaIdentity): boolean {
   return partitions.some(
     ({ voters, learners }) => hasIdentity(voters, store) || hasIdentity(learners, store),
   );
 }
 
-export function hasIdentity(list: readonly Identity[], wanted: Identity): boolean {
+export function hasIdentity(list: readonly ReplicaIdentity[], wanted: ReplicaIdentity): boolean {
   return list.some((identity) => sameIdentity(identity, wanted));
 }

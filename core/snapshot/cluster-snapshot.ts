@@ -8,7 +8,7 @@ import type { WorkerId } from '../ring/ring-record.js';
  * The overall health of the cluster. `lowReplicationFactor` means healthy, but with a replication factor below 3.
  * `standby` means that another operator is active and this one has no information about the workers.
  */
-export type Condition =
+export type ClusterHealth =
   'starting' | 'healthy' | 'lowReplicationFactor' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
 
 /** The backup status of the cluster. */
@@ -28,8 +28,8 @@ export interface BackupSnapshot {
 }
 
 /** The cluster-wide part of a snapshot. */
-export interface ClusterHead {
-  condition: Condition;
+export interface ClusterSummary {
+  condition: ClusterHealth;
   clusterId: string;
   /** The controller that produced the snapshot. */
   controller: string;
@@ -61,7 +61,7 @@ export interface ClusterHead {
 export type WorkerState = 'starting' | 'ready' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
 
 /** Whether it is safe to restart a worker now. */
-export interface RestartSnapshot {
+export interface RestartSafetySnapshot {
   /** True if a restart loses no data and all keys remain available. */
   safe: boolean;
   /** Number of available partitions that would lose their quorum while the worker is down. */
@@ -87,7 +87,7 @@ export interface WorkerSnapshot {
   disk: { used: number; free: number } | null;
   /** Recent rate of acknowledged writes, or null if unknown. */
   writesPerSecond: number | null;
-  restart: RestartSnapshot;
+  restart: RestartSafetySnapshot;
 }
 
 /**
@@ -113,7 +113,7 @@ export interface PartitionSnapshot {
 }
 
 /** An operation in progress. */
-export interface WorkSnapshot {
+export interface OperationSnapshot {
   /**
    * The kind of reconfiguration, or `copy` for a replica rebuild, or `absence` for a dead worker whose
    * replicas are waiting to be rebuilt elsewhere.
@@ -170,13 +170,13 @@ export interface EventSnapshot {
 }
 
 export interface ClusterSnapshot {
-  head: ClusterHead;
+  head: ClusterSummary;
   workers: WorkerSnapshot[];
   /** For each worker, the time since its last heartbeat in milliseconds, or null if there was none. */
   ages: (number | null)[];
   /** One string per partition, in the format of `partition-text.ts`. */
   partitions: string[];
-  works: WorkSnapshot[];
+  works: OperationSnapshot[];
   latency: LatencySnapshot;
   events: EventSnapshot[];
   /** The controller's wall clock time when the snapshot was taken. */

@@ -28,11 +28,11 @@ export interface SlotCounts {
   counts: [bucket: number, writes: number][];
 }
 
-export function slotAt(wallMs: number): number {
+export function timeSlotAt(wallMs: number): number {
   return Math.floor(wallMs / slotMs);
 }
 
-export function bucketOf(latencyMs: number): number {
+export function latencyBucketIndex(latencyMs: number): number {
   if (latencyMs <= firstBucketMs) return 0;
   const bucket = Math.ceil(Math.log2(latencyMs / firstBucketMs) * bucketsPerOctave);
   return Math.min(bucket, bucketCount - 1);
@@ -49,7 +49,7 @@ export class LatencyHistory {
   private readonly writes = new Float64Array(slotsMax * bucketCount);
 
   acknowledged(wallMs: number, latencyMs: number): void {
-    const at = this.rowOf(wallMs) * bucketCount + bucketOf(latencyMs);
+    const at = this.rowOf(wallMs) * bucketCount + latencyBucketIndex(latencyMs);
     this.writes[at] = (this.writes[at] ?? 0) + 1;
   }
 
@@ -60,7 +60,7 @@ export class LatencyHistory {
 
   /** Returns the counts of the retained slots from number `since` onward, in order. */
   from(since: number, wallMs: number): SlotCounts[] {
-    const newest = slotAt(wallMs);
+    const newest = timeSlotAt(wallMs);
     const told: SlotCounts[] = [];
     for (let slot = Math.max(since, newest - slotsMax + 1); slot <= newest; slot += 1) {
       const row = slot % slotsMax;
@@ -73,7 +73,7 @@ export class LatencyHistory {
   }
 
   private rowOf(wallMs: number): number {
-    const slot = slotAt(wallMs);
+    const slot = timeSlotAt(wallMs);
     const row = slot % slotsMax;
     if (this.slots[row] !== slot) {
       this.slots[row] = slot;
@@ -85,7 +85,7 @@ export class LatencyHistory {
 }
 
 /** Merges the counts of several workers for one slot, and computes the quantiles. */
-export function mergedSlot(slot: number, parts: readonly SlotCounts[]): LatencySlot {
+export function mergeLatencySlots(slot: number, parts: readonly SlotCounts[]): LatencySlot {
   const totals = new Float64Array(bucketCount);
   let failed = 0;
   let writes = 0;

@@ -1,10 +1,10 @@
 /** Summarizes in one sentence which workers can be restarted safely. */
 import type { WorkerId } from '../ring/ring-record.js';
-import type { RestartSnapshot } from './cluster-snapshot.js';
+import type { RestartSafetySnapshot } from './cluster-snapshot.js';
 
 const namesMax = 3;
 
-export function restartText(workers: readonly ({ id: WorkerId } & RestartSnapshot)[]): string {
+export function formatRestartSafety(workers: readonly ({ id: WorkerId } & RestartSafetySnapshot)[]): string {
   const kept = workers.filter(({ safe }) => !safe);
   const [first] = kept;
   if (first === undefined) return workers.length === 0 ? '' : 'Any one worker can be restarted now.';

@@ -1,23 +1,23 @@
 /**
  * Computes and applies the difference between two cluster snapshots, such that `applied(before,
- * changeBetween(before, after))` equals `after`. Latency slots and events may only be added at the end and
+ * diffSnapshots(before, after))` equals `after`. Latency slots and events may only be added at the end and
  * dropped from the front.
  */
 import type {
-  ClusterHead,
+  ClusterSummary,
   ClusterSnapshot,
   EventSnapshot,
   LatencySlot,
   WorkerSnapshot,
-  WorkSnapshot,
+  OperationSnapshot,
 } from './cluster-snapshot.js';
 
 export interface SnapshotDelta {
   at: number;
-  head?: ClusterHead;
+  head?: ClusterSummary;
   workers?: WorkerSnapshot[];
   ages?: (number | null)[];
-  works?: WorkSnapshot[];
+  works?: OperationSnapshot[];
   /** The new partition count, and the changed partitions by number. */
   partitions?: { count: number; changed: Record<string, string> };
   /** The first retained slot, and the slots that changed. */
@@ -27,7 +27,7 @@ export interface SnapshotDelta {
 }
 
 /** Returns the difference between two snapshots, or null if only their timestamps differ. */
-export function changeBetween(before: ClusterSnapshot, after: ClusterSnapshot): SnapshotDelta | null {
+export function diffSnapshots(before: ClusterSnapshot, after: ClusterSnapshot): SnapshotDelta | null {
   const change: SnapshotDelta = { at: after.at };
   if (differs(before.head, after.head)) change.head = after.head;
   if (differs(before.workers, after.workers)) change.workers = after.workers;
@@ -43,7 +43,7 @@ export function changeBetween(before: ClusterSnapshot, after: ClusterSnapshot): 
 }
 
 /** Returns the snapshot that results from applying `change`. `before` is not modified. */
-export function applied(before: ClusterSnapshot, change: SnapshotDelta): ClusterSnapshot {
+export function applySnapshotDelta(before: ClusterSnapshot, change: SnapshotDelta): ClusterSnapshot {
   return {
     at: change.at,
     head: change.head ?? before.head,

@@ -1,5 +1,5 @@
 /** Availability alerts: unavailable partitions, failing requests, and processes that are down. */
-import { select, theCluster, theProcess, theWorker } from '../alert.js';
+import { select, clusterTemplate, processTemplate, workerTemplate } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels, workerHeartbeat } from '../promql.js';
 
@@ -19,7 +19,7 @@ export const availabilityAlerts: AlertGroup = {
       expr: `max by (${clusterLabels}) (${select('kvorum_cluster_partitions', 'state="without_quorum"')}) > 0`,
       meaning:
         'partitions are unavailable: too few of their workers are up, or no replica is eligible as primary',
-      summary: `Partitions of ${theCluster} have no quorum`,
+      summary: `Partitions of ${clusterTemplate} have no quorum`,
       description:
         '{{ $value }} partitions cannot be read or written because too few of their workers are up or no ' +
         'replica is eligible as primary. Waiting loses no data. Do not delete any volume.',
@@ -30,7 +30,7 @@ export const availabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${requests('code=~"5.."')} / ${requests('')} > 0.01`,
       meaning: 'more than 1% of requests fail with a server error',
-      summary: `Requests to ${theCluster} are failing`,
+      summary: `Requests to ${clusterTemplate} are failing`,
       description: '{{ $value | humanizePercentage }} of requests fail with a 5xx status.',
     },
     {
@@ -39,7 +39,7 @@ export const availabilityAlerts: AlertGroup = {
       holdsFor: '1m',
       expr: `max by (${clusterLabels}, worker) (${heartbeatAge}) > 15`,
       meaning: 'the controller receives no heartbeats from a worker',
-      summary: `Worker ${theWorker} is down`,
+      summary: `Worker ${workerTemplate} is down`,
       description:
         'The last heartbeat was {{ $value | humanizeDuration }} ago. Its partitions have one replica ' +
         'fewer until it recovers or is replaced.',
@@ -50,7 +50,7 @@ export const availabilityAlerts: AlertGroup = {
       holdsFor: '0s',
       expr: `changes(${select('process_start_time_seconds', 'component="worker"')}[30m]) > 2`,
       meaning: 'a worker restarted at least three times in 30 minutes',
-      summary: `Worker ${theProcess} is restarting repeatedly`,
+      summary: `Worker ${processTemplate} is restarting repeatedly`,
       description:
         'The worker restarted {{ $value }} times in 30 minutes. Check the log of its previous process.',
     },
@@ -60,7 +60,7 @@ export const availabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${select('kvorum_peer_connected')} == 0 and on (${clusterLabels}, peer) ${heard}`,
       meaning: 'a worker cannot connect to a peer that the controller can reach',
-      summary: `${theProcess} cannot reach {{ $labels.peer }}`,
+      summary: `${processTemplate} cannot reach {{ $labels.peer }}`,
       description:
         'The controller receives heartbeats from {{ $labels.peer }}, but the two workers are not ' +
         'connected. This indicates a network partition.',
@@ -71,7 +71,7 @@ export const availabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${select('up')} == 0`,
       meaning: 'Prometheus has discovered a process but cannot scrape it',
-      summary: `Prometheus cannot scrape ${theProcess}`,
+      summary: `Prometheus cannot scrape ${processTemplate}`,
       description: 'This {{ $labels.component }} is down, unresponsive or unreachable from Prometheus.',
     },
     {

@@ -1,7 +1,7 @@
 /** Control plane alerts: the controller, failovers, the ring store and the Kubernetes API server. */
-import { select, theCluster, theProcess } from '../alert.js';
+import { select, clusterTemplate, processTemplate } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
-import { clusterLabels, quantileOf } from '../promql.js';
+import { clusterLabels, histogramQuantile } from '../promql.js';
 
 const increaseOf = (metric: string, matchers: string, window: string) =>
   `sum by (${clusterLabels}) (increase(${select(metric, matchers)}[${window}]))`;
@@ -19,7 +19,7 @@ export const controlAlerts: AlertGroup = {
         `count by (${clusterLabels}) (${select('kvorum_primaries')}) ` +
         `unless on (${clusterLabels}) ${select('kvorum_controller_leader')} == 1`,
       meaning: 'workers are up but no controller is active, so failover is unavailable',
-      summary: `${theCluster} has no active controller`,
+      summary: `${clusterTemplate} has no active controller`,
       description:
         '{{ $value }} workers are still serving requests, but a worker failure would not trigger a ' +
         'failover.',
@@ -30,7 +30,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '30s',
       expr: `max by (${clusterLabels}) (${select('kvorum_controller_halted')}) == 1`,
       meaning: 'the controller has halted and requires manual intervention',
-      summary: `The controller of ${theCluster} has halted`,
+      summary: `The controller of ${clusterTemplate} has halted`,
       description:
         'The controller makes no changes, including failovers, until an administrator intervenes. Its ' +
         'status and log report the reason.',
@@ -41,7 +41,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '2m',
       expr: `sum by (${clusterLabels}) (${select('kvorum_controller_leader')}) > 1`,
       meaning: 'more than one controller is active; data is safe, but recovery is slower',
-      summary: `${theCluster} has multiple active controllers`,
+      summary: `${clusterTemplate} has multiple active controllers`,
       description:
         '{{ $value }} controllers report that they are the leader. Data is safe, but their conflicts ' +
         'slow down recovery.',
@@ -52,16 +52,16 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '0s',
       expr: `${increaseOf('kvorum_controller_workers_declared_dead_total', '', '1h')} > 4`,
       meaning: 'workers were declared dead more than four times in an hour',
-      summary: `Workers of ${theCluster} are flapping`,
+      summary: `Workers of ${clusterTemplate} are flapping`,
       description: 'Workers were declared dead {{ $value | humanize }} times in the last hour.',
     },
     {
       name: 'KvorumFailoverSlow',
       severity: 'warning',
       holdsFor: '0s',
-      expr: `${quantileOf(select, 0.9, 'kvorum_controller_failover_duration_seconds', failover)} > 10`,
+      expr: `${histogramQuantile(select, 0.9, 'kvorum_controller_failover_duration_seconds', failover)} > 10`,
       meaning: 'the p90 failover duration is above 10 s; about 5 s is normal',
-      summary: `Failovers in ${theCluster} are slow`,
+      summary: `Failovers in ${clusterTemplate} are slow`,
       description: 'The p90 failover duration over the last 30 minutes is {{ $value | humanizeDuration }}.',
     },
     {
@@ -70,7 +70,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '10m',
       expr: `${increaseOf('kvorum_controller_reconfigurations_total', 'result="failed"', '5m')} > 0`,
       meaning: 'failovers, handovers or replica replacements fail repeatedly',
-      summary: `Reconfigurations in ${theCluster} are failing`,
+      summary: `Reconfigurations in ${clusterTemplate} are failing`,
       description:
         '{{ $value | humanize }} partition reconfigurations failed in the last 5 minutes. They are retried.',
     },
@@ -82,7 +82,7 @@ export const controlAlerts: AlertGroup = {
         `${select('kvorum_ring_version')} < on (${clusterLabels}) group_left () ` +
         `max by (${clusterLabels}) (${select('kvorum_cluster_ring_version')} offset 2m)`,
       meaning: 'a worker has not received a ring update that is minutes old',
-      summary: `${theProcess} has a stale ring`,
+      summary: `${processTemplate} has a stale ring`,
       description: 'The worker has ring version {{ $value }}, which was superseded more than 2 minutes ago.',
     },
     {
@@ -91,7 +91,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${increaseOf('kvorum_controller_ring_writes_total', 'result="unknown"', '5m')} > 0`,
       meaning: 'writes to the ring store get no response, which blocks failover',
-      summary: `The controller of ${theCluster} cannot write the ring`,
+      summary: `The controller of ${clusterTemplate} cannot write the ring`,
       description:
         '{{ $value | humanize }} ring writes had an unknown outcome in the last 5 minutes. Failover ' +
         'requires a ring write.',
@@ -102,7 +102,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '10m',
       expr: `${increaseOf('kvorum_controller_reconciles_total', 'result="failed"', '5m')} > 0`,
       meaning: 'the operator fails to reconcile the KvorumCluster',
-      summary: `The operator of ${theCluster} is failing to reconcile`,
+      summary: `The operator of ${clusterTemplate} is failing to reconcile`,
       description: '{{ $value | humanize }} reconciliations failed in the last 5 minutes.',
     },
     {
@@ -111,7 +111,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '10m',
       expr: `${increaseOf('kvorum_controller_api_requests_total', 'result=~"rejected|failed|no_response"', '5m')} > 5`,
       meaning: 'the operator’s requests to the Kubernetes API server fail',
-      summary: `Kubernetes API requests of ${theCluster} are failing`,
+      summary: `Kubernetes API requests of ${clusterTemplate} are failing`,
       description:
         '{{ $value | humanize }} requests were rejected, failed or received no response in the last 5 ' +
         'minutes.',
@@ -122,7 +122,7 @@ export const controlAlerts: AlertGroup = {
       holdsFor: '1h',
       expr: `count by (${clusterLabels}) (count by (${clusterLabels}, version) (${select('kvorum_build_info')})) > 1`,
       meaning: 'different Kvorum versions have been running for an hour',
-      summary: `The rollout of ${theCluster} is stuck`,
+      summary: `The rollout of ${clusterTemplate} is stuck`,
       description: '{{ $value }} different versions have been running for more than an hour.',
     },
   ],

@@ -1,5 +1,5 @@
 /** Durability alerts: under-replication, corruption and backups. */
-import { select, theCluster, theProcess } from '../alert.js';
+import { select, clusterTemplate, processTemplate } from '../alert.js';
 import type { AlertGroup } from '../alert.js';
 import { clusterLabels } from '../promql.js';
 
@@ -19,7 +19,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '15m',
       expr: `${greatest('kvorum_cluster_partitions', 'state="under_replicated"')} > 0`,
       meaning: 'partitions are available but have fewer in-sync replicas than configured',
-      summary: `Partitions of ${theCluster} are under-replicated`,
+      summary: `Partitions of ${clusterTemplate} are under-replicated`,
       description:
         '{{ $value }} partitions have fewer in-sync replicas than configured. Another worker failure may ' +
         'make them unavailable.',
@@ -30,7 +30,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '15m',
       expr: `${greatest('kvorum_cluster_partitions_low_replication_factor')} > 0`,
       meaning: 'partitions have fewer than three replicas, even if that is the configured factor',
-      summary: `Partitions of ${theCluster} have fewer than three replicas`,
+      summary: `Partitions of ${clusterTemplate} have fewer than three replicas`,
       description:
         '{{ $value }} partitions have only one or two replicas. Losing one worker loses their data or ' +
         'blocks writes to them.',
@@ -43,7 +43,7 @@ export const durabilityAlerts: AlertGroup = {
         `${greatest('kvorum_cluster_replicas_missing')} + ${greatest('kvorum_cluster_replicas_misplaced')} > 0 ` +
         `and ${copied} == 0`,
       meaning: 'replicas must be rebuilt or moved, but no data is being transferred',
-      summary: `Replica repair in ${theCluster} has stalled`,
+      summary: `Replica repair in ${clusterTemplate} has stalled`,
       description:
         '{{ $value }} replicas must be rebuilt or moved, but no data was transferred in the last 15 ' +
         'minutes.',
@@ -54,7 +54,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${select('kvorum_slowest_replica_lag_seconds')} > 30`,
       meaning: 'the slowest replica of a partition is more than 30 s behind',
-      summary: `A follower of ${theProcess} is lagging`,
+      summary: `A follower of ${processTemplate} is lagging`,
       description:
         'The slowest replica of a partition has been behind for {{ $value | humanizeDuration }}. Newer ' +
         'writes are stored on only a bare majority of replicas.',
@@ -65,7 +65,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '0s',
       expr: `increase(${select('kvorum_scrub_corruptions_total')}[1h]) > 0`,
       meaning: 'stored data failed its checksum; the replica is rebuilt from an intact one',
-      summary: `Data corruption detected on ${theProcess}`,
+      summary: `Data corruption detected on ${processTemplate}`,
       description:
         'Corruptions detected in the table in the last hour: {{ $value | humanize }}. The disk or memory ' +
         'of this host may be faulty.',
@@ -76,7 +76,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '30m',
       expr: `${greatest('kvorum_cluster_corrupt_replicas')} > 0`,
       meaning: 'corrupt replicas have not been rebuilt',
-      summary: `Corrupt replicas of ${theCluster} have not been repaired`,
+      summary: `Corrupt replicas of ${clusterTemplate} have not been repaired`,
       description: '{{ $value }} replicas are corrupt and have not been rebuilt from an intact replica.',
     },
     {
@@ -85,7 +85,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '0s',
       expr: `${select('kvorum_quarantined_bytes', 'kind="retained"')} > 0`,
       meaning: 'a quarantined local store may contain the only copy of some data',
-      summary: `Quarantined data on ${theProcess} needs review`,
+      summary: `Quarantined data on ${processTemplate} needs review`,
       description:
         '{{ $value | humanize1024 }}B of quarantined data may contain committed writes that no other ' +
         'replica has, or data of another cluster. It is never deleted automatically.',
@@ -98,7 +98,7 @@ export const durabilityAlerts: AlertGroup = {
         `time() - ${select('process_start_time_seconds', 'component="worker"')} > 14 * 86400 ` +
         `unless ${select('kvorum_scrub_last_pass_timestamp_seconds')} > time() - 14 * 86400`,
       meaning: 'a worker has not completed a scrub in 14 days',
-      summary: `The scrub of ${theProcess} is overdue`,
+      summary: `The scrub of ${processTemplate} is overdue`,
       description:
         'The worker has been running for {{ $value | humanizeDuration }} and has not completed a scrub ' +
         'in the last 14 days.',
@@ -109,7 +109,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${greatest('kvorum_backup_overdue_seconds')} > 0`,
       meaning: 'a scheduled backup has not completed in time',
-      summary: `The backup of ${theCluster} is overdue`,
+      summary: `The backup of ${clusterTemplate} is overdue`,
       description: 'The next successful backup is overdue by {{ $value | humanizeDuration }}.',
     },
     {
@@ -118,7 +118,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '1m',
       expr: `${greatest('kvorum_log_archive_lag_seconds')} > ${greatest('kvorum_backup_recovery_point_objective_seconds')} + 15`,
       meaning: 'the latest restore point is older than the recovery point objective',
-      summary: `${theCluster} is missing its recovery point objective`,
+      summary: `${clusterTemplate} is missing its recovery point objective`,
       description:
         'The latest restore point is {{ $value | humanizeDuration }} old. Later writes would be lost if ' +
         'all disks failed.',
@@ -129,7 +129,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '0s',
       expr: `${greatest('kvorum_backup_last_failed')} == 1`,
       meaning: 'the last backup failed or is partial, or the backups have disappeared from the target',
-      summary: `The last backup of ${theCluster} failed`,
+      summary: `The last backup of ${clusterTemplate} failed`,
       description:
         'See the controller log and the list of backups for the reason. The next backup starts from the ' +
         'beginning.',
@@ -140,7 +140,7 @@ export const durabilityAlerts: AlertGroup = {
       holdsFor: '5m',
       expr: `${greatest('kvorum_backup_test_restore_overdue_seconds')} > 0`,
       meaning: 'no test restore has succeeded within the configured interval plus one day',
-      summary: `The test restore of ${theCluster} is overdue`,
+      summary: `The test restore of ${clusterTemplate} is overdue`,
       description:
         'A successful test restore is overdue by {{ $value | humanizeDuration }}. See the status of the ' +
         'KvorumBackupSchedule for the reason.',

@@ -1,10 +1,10 @@
 /**
  * The cluster overview dashboard. Its top row shows availability, durability and latency as colored stats.
  */
-import { quantileOf } from '../promql.js';
+import { histogramQuantile } from '../promql.js';
 import { dashboard } from './dashboard.js';
 import type { Row } from './dashboard.js';
-import { fine, lines, stat } from './panel.js';
+import { okThreshold, timeSeriesPanel, statPanel } from './panel.js';
 import {
   clusterVariables,
   failoverAnnotations,
@@ -12,33 +12,33 @@ import {
   quantiles,
   quorumHeatMap,
   select,
-  window,
+  rateWindow,
 } from './shared-choices.js';
 
 const partitions = (state: string) => `max(${select('kvorum_cluster_partitions', `state="${state}"`)})`;
 const lackingCopies =
   `max(${select('kvorum_cluster_partitions', 'state="under_replicated"')} or ` +
   `${select('kvorum_cluster_partitions_low_replication_factor')})`;
-const requests = (matchers: string) => `sum(rate(${select('kvorum_requests_total', matchers)}[${window}]))`;
+const requests = (matchers: string) => `sum(rate(${select('kvorum_requests_total', matchers)}[${rateWindow}]))`;
 
 const answers: Row = {
   title: 'Summary',
   panels: [
-    stat({
+    statPanel({
       title: 'Availability: partitions without quorum',
       description: 'Keys in these partitions cannot be read or written.',
       queries: [{ expr: partitions('without_quorum') }],
       unit: 'none',
-      steps: [fine, { value: 1, color: 'red' }],
+      steps: [okThreshold, { value: 1, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Availability: workers not ready',
       description: 'Workers that are starting, suspected, unreachable, leaving or draining.',
       queries: [{ expr: `sum(max by (state) (${select('kvorum_cluster_workers', 'state!="ready"')}))` }],
       unit: 'none',
-      steps: [fine, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
+      steps: [okThreshold, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Availability: active controller',
       description: 'Without an active controller, requests are served but failover is unavailable.',
       queries: [{ expr: `max(${select('kvorum_controller_leader')})` }],
@@ -49,28 +49,28 @@ const answers: Row = {
       ],
       words: { 0: 'no', 1: 'yes' },
     }),
-    stat({
+    statPanel({
       title: 'Durability: under-replicated partitions',
       description: 'Available partitions with fewer in-sync replicas than configured, or fewer than three.',
       queries: [{ expr: lackingCopies }],
       unit: 'none',
-      steps: [fine, { value: 1, color: 'orange' }],
+      steps: [okThreshold, { value: 1, color: 'orange' }],
     }),
-    stat({
+    statPanel({
       title: 'Performance: p99 write latency',
       description: 'Time from the acceptance of a write until it is durable on a quorum.',
       queries: [
-        { expr: quantileOf(select, 0.99, 'kvorum_quorum_write_duration_seconds', { labels: '', window }) },
+        { expr: histogramQuantile(select, 0.99, 'kvorum_quorum_write_duration_seconds', { labels: '', window: rateWindow }) },
       ],
       unit: 's',
-      steps: [fine, { value: 0.1, color: 'orange' }, { value: 0.5, color: 'red' }],
+      steps: [okThreshold, { value: 0.1, color: 'orange' }, { value: 0.5, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Performance: error rate',
       description: 'Share of requests that fail with a 5xx status.',
       queries: [{ expr: `${requests('code=~"5.."')} / ${requests('')}` }],
       unit: 'percentunit',
-      steps: [fine, { value: 0.001, color: 'orange' }, { value: 0.01, color: 'red' }],
+      steps: [okThreshold, { value: 0.001, color: 'orange' }, { value: 0.01, color: 'red' }],
     }),
   ],
 };
@@ -79,36 +79,36 @@ const latency: Row = {
   title: 'Requests',
   panels: [
     quorumHeatMap(),
-    lines({
+    timeSeriesPanel({
       title: 'Quorum latency quantiles',
       description: 'Time from the acceptance of a write until it is durable on a quorum.',
       queries: quantiles('kvorum_quorum_write_duration_seconds'),
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Write latency by phase (p99)',
       description:
         'queue: before submission. local_fsync and first_follower run concurrently, and the slower one ' +
         'determines the commit. reply: from commit to response.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
             labels: 'phase',
-            window,
+            window: rateWindow,
           }),
           legend: '{{phase}}',
         },
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Request latency (p99)',
       description: 'Successful requests, including routing, forwarding and retries within the cluster.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_request_duration_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_request_duration_seconds', {
             labels: 'method',
-            window,
+            window: rateWindow,
             matchers: 'class="2xx"',
           }),
           legend: '{{method}}',
@@ -116,14 +116,14 @@ const latency: Row = {
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Request rate',
       description: 'Requests per second, by method and status code.',
       queries: [{ expr: perSecond('kvorum_requests_total', 'method, code'), legend: '{{method}} {{code}}' }],
       unit: 'ops',
       stacked: true,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Quorum failure rate',
       description:
         'Failures per second, by reason. outcome_unknown: a write may or may not have been applied.',
@@ -136,14 +136,14 @@ const latency: Row = {
 const replication: Row = {
   title: 'Partitions and replicas',
   panels: [
-    lines({
+    timeSeriesPanel({
       title: 'Partitions by state',
       description: 'In a healthy cluster, all partitions are fully replicated.',
       queries: [{ expr: `max by (state) (${select('kvorum_cluster_partitions')})`, legend: '{{state}}' }],
       unit: 'none',
       stacked: true,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Workers by state',
       description:
         'suspected: missed heartbeats; unreachable: declared dead; leaving: about to restart; draining: ' +
@@ -152,13 +152,13 @@ const replication: Row = {
       unit: 'none',
       stacked: true,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Replication lag',
       description: 'Time for which the slowest replica of any partition has been behind, by primary.',
       queries: [{ expr: select('kvorum_slowest_replica_lag_seconds'), legend: '{{instance}}' }],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Heartbeat age',
       description:
         'By default, the controller probes a worker after 1.5 s, and fails over if it does not respond.',
@@ -170,7 +170,7 @@ const replication: Row = {
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Replicas to rebuild or move',
       description:
         'missing: the worker or its data is gone; misplaced: must move for balancing, zone placement or ' +
@@ -182,13 +182,13 @@ const replication: Row = {
       ],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Estimated repair time',
       description: 'Time until no replica is missing or misplaced, based on recent progress.',
       queries: [{ expr: `max(${select('kvorum_cluster_repair_remaining_seconds')})`, legend: 'remaining' }],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Replica rebuild throughput',
       description:
         'Snapshot and log bytes received per second. Transfers are throttled to protect client traffic.',
@@ -204,7 +204,7 @@ const replication: Row = {
       ],
       unit: 'Bps',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Primaries by worker',
       description: 'A persistent difference between workers indicates an imbalance.',
       queries: [{ expr: select('kvorum_primaries'), legend: '{{instance}}' }],
@@ -216,7 +216,7 @@ const replication: Row = {
 const control: Row = {
   title: 'Controller',
   panels: [
-    lines({
+    timeSeriesPanel({
       title: 'Reconfigurations per minute',
       description: 'Partition reconfigurations, including failovers, by kind and result.',
       queries: [
@@ -227,27 +227,27 @@ const control: Row = {
       ],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Failover duration',
       description: 'Time from the last contact with a failed primary until the ring names its successor.',
       queries: quantiles('kvorum_controller_failover_duration_seconds').slice(0, 3),
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Ring write latency (p99)',
       description: 'A failover requires two ring writes.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_controller_ring_write_duration_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_controller_ring_write_duration_seconds', {
             labels: '',
-            window,
+            window: rateWindow,
           }),
           legend: 'p99',
         },
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Controller error rate',
       description: 'Unsuccessful ring writes, reconciliations and Kubernetes API requests per second.',
       queries: [
@@ -276,39 +276,39 @@ const control: Row = {
 const backups: Row = {
   title: 'Backups',
   panels: [
-    stat({
+    statPanel({
       title: 'Latest successful backup',
       description: 'Recovery point of the latest successful backup.',
       queries: [{ expr: `max(${select('kvorum_backup_last_success_timestamp_seconds')}) * 1000` }],
       unit: 'dateTimeFromNow',
-      steps: [fine],
+      steps: [okThreshold],
       words: { 0: 'none' },
     }),
-    stat({
+    statPanel({
       title: 'Backup overdue by',
       description: 'Time by which the next successful backup is overdue.',
       queries: [{ expr: `max(${select('kvorum_backup_overdue_seconds')})` }],
       unit: 's',
-      steps: [fine, { value: 1, color: 'red' }],
+      steps: [okThreshold, { value: 1, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Last backup result',
       description: 'The controller log and the list of backups report the reason for a failure.',
       queries: [{ expr: `max(${select('kvorum_backup_last_failed')})` }],
       unit: 'none',
-      steps: [fine, { value: 1, color: 'red' }],
+      steps: [okThreshold, { value: 1, color: 'red' }],
       words: { 0: 'no failure', 1: 'failed' },
     }),
-    stat({
+    statPanel({
       title: 'Log archive lag',
       description:
         'Age of the latest restore point. Later writes would be lost if all disks failed. 0 if log ' +
         'archiving is disabled.',
       queries: [{ expr: `max(${select('kvorum_log_archive_lag_seconds')})` }],
       unit: 's',
-      steps: [fine, { value: 300, color: 'red' }],
+      steps: [okThreshold, { value: 300, color: 'red' }],
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Backup size',
       description:
         'Compressed size of the latest successful backup. A sudden drop may indicate a mass deletion.',
@@ -323,7 +323,7 @@ const backups: Row = {
 const resources: Row = {
   title: 'Resources',
   panels: [
-    lines({
+    timeSeriesPanel({
       title: 'Free disk space',
       description: 'New values are rejected with status 507 when a disk is full.',
       queries: [
@@ -335,30 +335,30 @@ const resources: Row = {
       unit: 'percentunit',
       max: 1,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Log commit latency (p99)',
       description: 'Includes fsync. Concurrent writes share one commit.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_log_fsync_duration_seconds', { labels: 'instance', window }),
+          expr: histogramQuantile(select, 0.99, 'kvorum_log_fsync_duration_seconds', { labels: 'instance', window: rateWindow }),
           legend: '{{instance}}',
         },
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'CPU usage',
       description: 'CPU cores used by all threads of each process.',
       queries: [{ expr: perSecond('process_cpu_seconds_total', 'instance'), legend: '{{instance}}' }],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Memory usage',
       description: 'Resident memory of each process.',
       queries: [{ expr: select('process_resident_memory_bytes'), legend: '{{instance}}' }],
       unit: 'bytes',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Event loop utilization',
       description: 'Near 100%, the main thread of the process is saturated.',
       queries: [
@@ -367,7 +367,7 @@ const resources: Row = {
       unit: 'percentunit',
       max: 1,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Corruptions detected',
       description:
         'Count since the process started. Any corruption indicates a faulty disk or faulty memory.',

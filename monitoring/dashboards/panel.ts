@@ -18,7 +18,7 @@ export interface Query {
 /** Grafana unit IDs. */
 export type Unit = 's' | 'bytes' | 'Bps' | 'short' | 'ops' | 'percentunit' | 'none' | 'dateTimeFromNow';
 
-export interface Step {
+export interface ThresholdStep {
   /** Lower bound of the threshold step; null for the base step. */
   value: number | null;
   color: 'green' | 'orange' | 'red' | 'blue' | 'text';
@@ -45,11 +45,11 @@ export interface Panel {
 }
 
 /** The green base threshold step. */
-export const fine: Step = { value: null, color: 'green' };
+export const okThreshold: ThresholdStep = { value: null, color: 'green' };
 
 /** Returns a stat panel: one large value, colored by thresholds. `words` maps values to display texts. */
-export function stat(
-  input: PanelInput & { steps: readonly Step[]; words?: Readonly<Record<string, string>> },
+export function statPanel(
+  input: PanelInput & { steps: readonly ThresholdStep[]; words?: Readonly<Record<string, string>> },
 ): Panel {
   const options = Object.fromEntries(
     Object.entries(input.words ?? {}).map(([value, text], index) => [value, { text, index }]),
@@ -81,7 +81,7 @@ export function stat(
 }
 
 /** Returns a time series panel. Set `stacked` if the series add up to a total. */
-export function lines(input: PanelInput & { stacked?: boolean; max?: number }): Panel {
+export function timeSeriesPanel(input: PanelInput & { stacked?: boolean; max?: number }): Panel {
   const stacked = input.stacked === true;
   return panel(
     'timeseries',
@@ -115,7 +115,7 @@ export function lines(input: PanelInput & { stacked?: boolean; max?: number }): 
 }
 
 /** Returns a heatmap panel, which shows a histogram's distribution over time. */
-export function heatMap(input: PanelInput): Panel {
+export function heatmapPanel(input: PanelInput): Panel {
   return panel(
     'heatmap',
     { width: 12, height: 8, ...input },

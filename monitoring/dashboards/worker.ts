@@ -1,8 +1,8 @@
 /** The dashboard for a single worker: its health, requests, replication, storage and process metrics. */
-import { quantileOf } from '../promql.js';
+import { histogramQuantile } from '../promql.js';
 import { dashboard } from './dashboard.js';
 import type { Row } from './dashboard.js';
-import { fine, heatMap, lines, stat } from './panel.js';
+import { okThreshold, heatmapPanel, timeSeriesPanel, statPanel } from './panel.js';
 import {
   clusterVariables,
   failoverAnnotations,
@@ -10,7 +10,7 @@ import {
   quantiles,
   quorumHeatMap,
   select,
-  window,
+  rateWindow,
 } from './shared-choices.js';
 
 /** A worker's own series identify it by `instance`; the controller's series about it use `worker`. */
@@ -20,14 +20,14 @@ const about = 'worker="$worker"';
 const answers: Row = {
   title: 'Summary',
   panels: [
-    stat({
+    statPanel({
       title: 'Availability: heartbeat age',
       description: 'Time since the last heartbeat. By default, the controller probes the worker after 1.5 s.',
       queries: [{ expr: `max(${select('kvorum_cluster_worker_heartbeat_age_seconds', about)})` }],
       unit: 's',
-      steps: [fine, { value: 1.5, color: 'orange' }, { value: 5, color: 'red' }],
+      steps: [okThreshold, { value: 1.5, color: 'orange' }, { value: 5, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Availability: primaries',
       description:
         'Partitions for which this worker is the primary. After a restart, this is 0 until rebalancing.',
@@ -35,16 +35,16 @@ const answers: Row = {
       unit: 'none',
       steps: [{ value: null, color: 'blue' }],
     }),
-    stat({
+    statPanel({
       title: 'Durability: replication lag',
       description:
         'Time for which the slowest voter has been behind, in partitions of which this worker is the ' +
         'primary.',
       queries: [{ expr: select('kvorum_slowest_replica_lag_seconds', own) }],
       unit: 's',
-      steps: [fine, { value: 5, color: 'orange' }, { value: 30, color: 'red' }],
+      steps: [okThreshold, { value: 5, color: 'orange' }, { value: 30, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Durability: free disk space',
       description: 'When the disk is full, the worker rejects new values and hands over its primaries.',
       queries: [
@@ -57,27 +57,27 @@ const answers: Row = {
         { value: 0.15, color: 'green' },
       ],
     }),
-    stat({
+    statPanel({
       title: 'Performance: p99 log commit latency',
       description: 'Duration of a log commit, including fsync.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_log_fsync_duration_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_log_fsync_duration_seconds', {
             labels: '',
-            window,
+            window: rateWindow,
             matchers: own,
           }),
         },
       ],
       unit: 's',
-      steps: [fine, { value: 0.02, color: 'orange' }, { value: 0.1, color: 'red' }],
+      steps: [okThreshold, { value: 0.02, color: 'orange' }, { value: 0.1, color: 'red' }],
     }),
-    stat({
+    statPanel({
       title: 'Performance: event loop utilization',
       description: 'Near 100%, the main thread is saturated.',
-      queries: [{ expr: `sum(rate(${select('kvorum_event_loop_active_seconds_total', own)}[${window}]))` }],
+      queries: [{ expr: `sum(rate(${select('kvorum_event_loop_active_seconds_total', own)}[${rateWindow}]))` }],
       unit: 'percentunit',
-      steps: [fine, { value: 0.7, color: 'orange' }, { value: 0.95, color: 'red' }],
+      steps: [okThreshold, { value: 0.7, color: 'orange' }, { value: 0.95, color: 'red' }],
     }),
   ],
 };
@@ -86,23 +86,23 @@ const requests: Row = {
   title: 'Requests',
   panels: [
     quorumHeatMap(own),
-    lines({
+    timeSeriesPanel({
       title: 'Quorum latency quantiles',
       description:
         'Time until a write is durable on a quorum, in partitions of which this worker is the primary.',
       queries: quantiles('kvorum_quorum_write_duration_seconds', own),
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Write latency by phase (p99)',
       description:
         'If local_fsync exceeds first_follower, the local disk is the bottleneck; otherwise the network ' +
         'or the followers are.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_quorum_write_phase_duration_seconds', {
             labels: 'phase',
-            window,
+            window: rateWindow,
             matchers: own,
           }),
           legend: '{{phase}}',
@@ -110,7 +110,7 @@ const requests: Row = {
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Request rate',
       description: 'Client requests per second received by this worker.',
       queries: [
@@ -119,7 +119,7 @@ const requests: Row = {
       ],
       unit: 'ops',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Read rate by path',
       description:
         'lease: served under a read lease; quorum: confirmed by a quorum; replica: served by any ' +
@@ -127,7 +127,7 @@ const requests: Row = {
       queries: [{ expr: perSecond('kvorum_reads_total', 'path', own), legend: '{{path}}' }],
       unit: 'ops',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Requests in flight',
       description: 'Growth at a constant request rate indicates stalled requests.',
       queries: [
@@ -143,7 +143,7 @@ const requests: Row = {
 const replication: Row = {
   title: 'Replication',
   panels: [
-    lines({
+    timeSeriesPanel({
       title: 'Partitions',
       description: 'Partitions for which this worker is the primary, has a read lease, or stores a replica.',
       queries: [
@@ -153,7 +153,7 @@ const replication: Row = {
       ],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Fence and epoch rate',
       description:
         'Every failover and handover involves a fence and a new epoch. Activity at other times indicates ' +
@@ -165,20 +165,20 @@ const replication: Row = {
       ],
       unit: 'ops',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Peer connections',
       description:
         '1 if connected. A persistent 0 means that the peer is down or the network is partitioned.',
       queries: [{ expr: select('kvorum_peer_connected', own), legend: '{{peer}}' }],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Peer send queue',
       description: 'Near the limit (32 MiB by default), the peer is too slow and will be disconnected.',
       queries: [{ expr: select('kvorum_peer_queue_bytes', own), legend: '{{peer}}' }],
       unit: 'bytes',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Snapshot and catch-up throughput',
       description: 'Bytes per second sent and received to rebuild or catch up replicas.',
       queries: [
@@ -190,7 +190,7 @@ const replication: Row = {
       ],
       unit: 'Bps',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Ring version',
       description: 'A worker that stays behind the latest version is disconnected from the cluster.',
       queries: [
@@ -205,45 +205,45 @@ const replication: Row = {
 const storage: Row = {
   title: 'Storage',
   panels: [
-    heatMap({
+    heatmapPanel({
       title: 'Log commit latency',
       description: 'Distribution of log commit durations, including fsync.',
       queries: [
         {
-          expr: `sum by (le) (increase(${select('kvorum_log_fsync_duration_seconds_bucket', own)}[${window}]))`,
+          expr: `sum by (le) (increase(${select('kvorum_log_fsync_duration_seconds_bucket', own)}[${rateWindow}]))`,
           legend: '{{le}}',
           format: 'heatmap',
         },
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Entries per commit',
       description: 'Batches grow with load, which increases throughput without additional fsyncs.',
       queries: quantiles('kvorum_log_commit_entries', own).slice(0, 3),
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Apply lag',
       description:
         'Committed entries that have not been applied to the table. Writes are rejected at 120,000.',
       queries: [{ expr: select('kvorum_apply_lag_entries', own), legend: 'entries' }],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'File sizes',
       description: 'A WAL above 128 MiB indicates that checkpoints are falling behind.',
       queries: [{ expr: select('kvorum_store_file_bytes', own), legend: '{{file}}' }],
       unit: 'bytes',
       stacked: true,
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Scrub rate',
       description: 'Rows per second whose checksums were verified.',
       queries: [{ expr: perSecond('kvorum_scrub_rows_total', 'instance', own), legend: 'rows' }],
       unit: 'ops',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Corruptions detected',
       description: 'Any corruption indicates a faulty disk or faulty memory.',
       queries: [{ expr: select('kvorum_scrub_corruptions_total', own), legend: 'since process start' }],
@@ -255,13 +255,13 @@ const storage: Row = {
 const processRow: Row = {
   title: 'Process',
   panels: [
-    lines({
+    timeSeriesPanel({
       title: 'CPU usage',
       description: 'CPU cores used by all threads of the process.',
       queries: [{ expr: perSecond('process_cpu_seconds_total', 'instance', own), legend: 'cores' }],
       unit: 'none',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Memory usage',
       description: 'Resident memory and the JavaScript heap in use.',
       queries: [
@@ -270,14 +270,14 @@ const processRow: Row = {
       ],
       unit: 'bytes',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Event loop delay (p99)',
       description: 'Values above 50 ms indicate process pauses. A pause of 1.5 s can trigger a failover.',
       queries: [
         {
-          expr: quantileOf(select, 0.99, 'kvorum_event_loop_delay_seconds', {
+          expr: histogramQuantile(select, 0.99, 'kvorum_event_loop_delay_seconds', {
             labels: '',
-            window,
+            window: rateWindow,
             matchers: own,
           }),
           legend: 'p99',
@@ -285,7 +285,7 @@ const processRow: Row = {
       ],
       unit: 's',
     }),
-    lines({
+    timeSeriesPanel({
       title: 'Warning and error log rate',
       description: 'Log messages per second at the levels warn and error.',
       queries: [

@@ -1,11 +1,11 @@
 /**
  * REST API metrics. Requests only increment counters, which are converted to series when metrics are scraped.
  */
-import { Distribution, latencyBuckets } from '../../core/distribution.js';
+import { BucketHistogram, latencyBuckets } from '../../core/distribution.js';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import type { CoordinatorCounts } from '../coordinator/coordinator-options.js';
-import { codeClasses, requestMethods, requestMetrics } from '../metrics/worker-metrics.js';
+import { statusCodeClasses, requestMethods, requestMetrics } from '../metrics/worker-metrics.js';
 import type { failureReasons } from '../metrics/worker-metrics.js';
 import { RequestCounts } from './request-counts.js';
 
@@ -25,7 +25,7 @@ const reasonOf: Record<NotAppliedReason, FailureReason | null> = {
 export class ApiMetrics {
   private readonly requests = new RequestCounts();
   private readonly seconds = requestMethods.map(() =>
-    codeClasses.map(() => new Distribution(latencyBuckets)),
+    statusCodeClasses.map(() => new BucketHistogram(latencyBuckets)),
   );
   private readonly failures = { read: new Map<string, number>(), write: new Map<string, number>() };
 
@@ -61,7 +61,7 @@ export class ApiMetrics {
 
   private *distributions() {
     for (const [row, method] of requestMethods.entries())
-      for (const [column, codeClass] of codeClasses.entries()) {
+      for (const [column, codeClass] of statusCodeClasses.entries()) {
         const distribution = this.seconds[row]?.[column];
         if (distribution !== undefined) yield [{ method, class: codeClass }, distribution] as const;
       }
@@ -74,7 +74,7 @@ export class ApiMetrics {
 }
 
 /** Registers the coordinator's counters as metrics. */
-export function exposeGateway(
+export function registerGatewayMetrics(
   metrics: Metrics,
   gateway: { counts: CoordinatorCounts; watching: number },
 ): void {

@@ -6,33 +6,33 @@ import type { Limits } from '../../core/limits.js';
 import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
 import { systemTimers } from '../../platform/time/clock.js';
 import type { Clock } from '../../platform/time/clock.js';
-import { BrowserGuard } from '../../platform/http/browser-guard.js';
-import { LocalDoor } from '../../platform/http/pod-door.js';
+import { OriginGuard } from '../../platform/http/browser-guard.js';
+import { LoopbackBypass } from '../../platform/http/pod-door.js';
 import type { Probes } from '../../platform/http/probe-routes.js';
-import { RequestFaults } from '../../platform/http/request-faults.js';
-import type { Doors } from '../../platform/http/browser-guard.js';
+import { RequestErrorBoundary } from '../../platform/http/request-faults.js';
+import type { AllowedOrigins } from '../../platform/http/browser-guard.js';
 import type { Logger } from '../../platform/logger.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import type { Gate } from './access/gate.js';
+import type { RequestAuthorizer } from './access/gate.js';
 import { ApiMetrics } from './api-metrics.js';
 import { dataRoutes, ServedRoutes } from './data-routes.js';
 import type { DataRoute } from './data-routes.js';
-import { failStopStore } from './fail-stop-store.js';
+import { withFailStop } from './fail-stop-store.js';
 import { requestMetrics } from '../metrics/worker-metrics.js';
-import { defaultBounds } from './http/bounds.js';
-import type { HttpBounds } from './http/bounds.js';
+import { defaultHttpLimits } from './http/bounds.js';
+import type { HttpLimits } from './http/bounds.js';
 import { ClientTls } from './http/client-tls.js';
 import { HttpServer } from './http/server.js';
-import type { Store, Timers } from '../ports.js';
+import type { KvBackend, Timers } from '../ports.js';
 import { KvService } from '../service/kv-service.js';
 import { FailureLog } from './request-identity.js';
-import { createViewsApp } from './status-routes.js';
-import type { Views } from '../status/status-view.js';
+import { createStatusApp } from './status-routes.js';
+import type { StatusProviders } from '../status/status-view.js';
 
-export interface ApiOptions extends Doors {
+export interface ApiOptions extends AllowedOrigins {
   workerId: string;
-  store: Store;
-  views: Views;
+  store: KvBackend;
+  views: StatusProviders;
   probes: Probes;
   limits: Limits;
   clock: Clock;
@@ -42,24 +42,24 @@ export interface ApiOptions extends Doors {
   metrics: Metrics;
   latency: LatencyHistory;
   /** The authorizer. Without one, all requests are allowed. */
-  gate?: Gate | null;
+  gate?: RequestAuthorizer | null;
   /** URL of the controller's status page, or null if it is not configured. */
   livePage?: string | null;
   /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
   /** Loopback authentication bypass. Disabled by default. */
-  door?: LocalDoor;
+  door?: LoopbackBypass;
   /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
   /** Overrides for the default connection limits and timeouts. */
-  bounds?: Partial<HttpBounds>;
+  bounds?: Partial<HttpLimits>;
 }
 
 export interface Api {
   /** The server, which is not listening yet. */
   server: Server;
   /** Shared with the other HTTP servers of the process. */
-  faults: RequestFaults;
+  faults: RequestErrorBoundary;
   /** Keeps serving, but makes every further response ask its client to reconnect elsewhere. */
   leave(): void;
   /** Terminates long-running requests that are no longer permitted. Call after `tls` or `door` changes. */
@@ -73,11 +73,11 @@ const crowdedToldMs = 60_000;
 
 export function createApi(options: ApiOptions): Api {
   const { limits, clock, logger, metrics, latency, gate = null, timers = systemTimers } = options;
-  const faults = new RequestFaults(logger, metrics);
-  const store = failStopStore(options.store, (error) => faults.fatal(error));
-  const { tls = new ClientTls('none', null, null), door = new LocalDoor(false) } = options;
-  const guard = new BrowserGuard(options);
-  const bounds = { ...defaultBounds, ...options.bounds };
+  const faults = new RequestErrorBoundary(logger, metrics);
+  const store = withFailStop(options.store, (error) => faults.fatal(error));
+  const { tls = new ClientTls('none', null, null), door = new LoopbackBypass(false) } = options;
+  const guard = new OriginGuard(options);
+  const bounds = { ...defaultHttpLimits, ...options.bounds };
   const crowdedOut = metrics.counter(requestMetrics.crowdedOut);
   let crowdedToldAt = -Infinity;
   const failures = new FailureLog(logger, clock);
@@ -96,7 +96,7 @@ export function createApi(options: ApiOptions): Api {
     routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
     service,
     refused: (method, status) => requests.counted(method, status),
-    others: createViewsApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
+    others: createStatusApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
     clock,
     bounds,
     tls,

@@ -3,8 +3,8 @@
  * no token. It accesses keys through the API like any other client.
  */
 import type { Express } from 'express';
-import { get, json, refuseOtherMethods } from '../../platform/http/probe-routes.js';
-import { servePage } from '../../platform/http/page-routes.js';
+import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../platform/http/probe-routes.js';
+import { serveStaticAssets } from '../../platform/http/page-routes.js';
 
 export const dataBrowserPath = '/ui/';
 
@@ -19,7 +19,7 @@ export const dataBrowser = {
 export function addDataBrowser(app: Express, livePage: string | null): void {
   // A relative redirect also works behind a proxy.
   app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));
-  get(app, `${dataBrowserPath}links.json`, (_request, response) => json(response, { livePage }));
-  servePage(app, /^\/ui\//, dataBrowser);
-  refuseOtherMethods(app, dataBrowserPath);
+  addGetRoute(app, `${dataBrowserPath}links.json`, (_request, response) => jsonResponse(response, { livePage }));
+  serveStaticAssets(app, /^\/ui\//, dataBrowser);
+  rejectOtherMethods(app, dataBrowserPath);
 }

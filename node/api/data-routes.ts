@@ -7,7 +7,7 @@ import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import type { Clock } from '../../platform/time/clock.js';
 import type { ApiMetrics } from './api-metrics.js';
-import type { Call } from './calls.js';
+import type { ApiRequest } from './calls.js';
 import { BatchEndpoint } from './batch/batch-endpoint.js';
 import {
   batchOperations,
@@ -100,7 +100,7 @@ export class ServedRoute {
   }
 
   /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
-  accept(head: RequestHead, target: SplitTarget): Call {
+  accept(head: RequestHead, target: SplitTarget): ApiRequest {
     if (!this.methods.includes(head.method))
       throw new KvorumError('method-not-allowed', `This path takes ${this.allow}, not ${head.method}.`);
     const call = this.endpoint.accept(head, target);

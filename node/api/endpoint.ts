@@ -1,13 +1,13 @@
 /** The interface between HTTP connections and the routes of the data API. */
 import type { KvorumError } from '../../core/errors.js';
-import type { Reply } from '../../platform/http/reply.js';
+import type { HttpResponse } from '../../platform/http/reply.js';
 import type { Caller } from '../service/operation.js';
-import type { Call } from './calls.js';
+import type { ApiRequest } from './calls.js';
 import type { RequestHead } from './http/request-head.js';
 import type { SplitTarget } from './key-path.js';
 
 /** Parses the requests of one route and formats their responses. */
-export interface Endpoint<Request extends Call = Call> {
+export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   /** True if `perform` passes the request to `KvService.execute`, which then authorizes and audits it. */
   readonly executesCommands?: boolean;
   /** Larger request bodies are rejected, if possible before they are read. */
@@ -22,7 +22,7 @@ export interface Endpoint<Request extends Call = Call> {
     method: string,
     request: Request,
     body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void;
 }

@@ -4,10 +4,10 @@
  * Calls into the store run the coordinator and the replication state machine on the caller's stack. An
  * exception there can leave a step half done, so it must not reach the handlers that fail a single request.
  */
-import type { Store, Watch } from '../ports.js';
+import type { KvBackend, Watch } from '../ports.js';
 
 /** Returns a store that passes every exception thrown by `store`, or by one of its watches, to `fatal`. */
-export function failStopStore(store: Store, fatal: (error: unknown) => never): Store {
+export function withFailStop(store: KvBackend, fatal: (error: unknown) => never): KvBackend {
   const guarded = <T>(call: () => T): T => {
     try {
       return call();

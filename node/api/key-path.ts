@@ -64,7 +64,7 @@ function percentDecoded(text: string): Buffer | null {
  * Returns the key of a request: the path after `prefix`, or the `key` parameter if the path is shorter than
  * `prefix`. Throws `malformed-key`.
  */
-export function keyOf(
+export function parseRequestKey(
   path: string,
   parameters: ReadonlyMap<string, string>,
   maxKeyBytes: number,
@@ -78,7 +78,7 @@ export function keyOf(
   }
   if (inQuery === undefined) throw malformedKey('there is none, neither in the path nor in ?key=');
   if (inQuery === '') throw malformedKey('it is empty');
-  return checkedKey(Buffer.from(inQuery), maxKeyBytes);
+  return validateKey(Buffer.from(inQuery), maxKeyBytes);
 }
 
 /** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
@@ -91,11 +91,11 @@ export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): 
     throw malformedKey(`it is longer than ${maxKeyBytes} bytes (--max-key-bytes)`);
   const key = percentDecoded(encoded);
   if (key === null) throw malformedKey('a % is not followed by two hexadecimal digits');
-  return checkedKey(key, maxKeyBytes);
+  return validateKey(key, maxKeyBytes);
 }
 
 /** Returns `key` if it is valid UTF-8 without NUL and within the size limit. Throws `malformed-key`. */
-export function checkedKey(key: Buffer, maxKeyBytes: number): Buffer {
+export function validateKey(key: Buffer, maxKeyBytes: number): Buffer {
   if (key.length > maxKeyBytes)
     throw malformedKey(`it is ${key.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`);
   if (key.includes(0)) throw malformedKey('it contains a zero byte');

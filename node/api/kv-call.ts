@@ -1,7 +1,7 @@
 /** Parses a request for one key into a command, before its body is read. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
-import { keyBytesMost } from '../../core/limits.js';
+import { keyBytesUpperBound } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import type { Version } from '../../core/protocol/operation.js';
 import { claimSecondsMax, delaySecondsMax } from '../../core/protocol/queue.js';
@@ -13,16 +13,16 @@ import type { IncrementCommand } from '../service/operations/increment.js';
 import type { PutCommand } from '../service/operations/put.js';
 import type { ReleaseCommand } from '../service/operations/release.js';
 import type { RenewCommand } from '../service/operations/renew.js';
-import { delayMsOf } from '../service/queue-fields.js';
+import { toDelayMs } from '../service/queue-fields.js';
 import { parseVersion } from '../service/versions.js';
-import { checkTransactionalCondition, invalid, ttlMsOf } from '../service/write.js';
+import { checkTransactionalCondition, validationError, toTtlMs } from '../service/write.js';
 import type { Expiry } from '../service/write.js';
 import { parseTagCondition, writePrecondition } from './entity-tag.js';
 import type { RequestHead } from './http/request-head.js';
-import { checkedKey, keyOf, kvPrefix, parseQuery } from './key-path.js';
+import { validateKey, parseRequestKey, kvPrefix, parseQuery } from './key-path.js';
 import type { SplitTarget } from './key-path.js';
-import { checkIdempotencyKey, decimalIn, rejectConditions } from './request-fields.js';
-import { waitIn } from './watch/watch-call.js';
+import { checkIdempotencyKey, parseDecimal, rejectConditions } from './request-fields.js';
+import { parseWaitMs } from './watch/watch-call.js';
 
 type PostCommand = IncrementCommand | RenewCommand | AppendCommand | ReleaseCommand;
 /** `encodedKey`: the key as it appears in the path, or '' if it is in the query. The response reuses it. */
@@ -48,15 +48,15 @@ const noValue = new Uint8Array(0);
 const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+[ \t]*(?:;[\x20-\x7e\t]*)?$/;
 
 /** Returns the command of a request. The value of a put or append is empty. Throws {@link KvorumError}. */
-export function parseCall(head: RequestHead, { path, query }: SplitTarget, limits: Limits): KeyCommand {
+export function parseKeyCommand(head: RequestHead, { path, query }: SplitTarget, limits: Limits): KeyCommand {
   const { method } = head;
   if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
   if (method === 'PUT') {
     const parameters = parseQuery(query, putParameters);
-    return parsePut(head, keyOf(path, parameters, limits.maxKeyBytes), parameters, path);
+    return parsePut(head, parseRequestKey(path, parameters, limits.maxKeyBytes), parameters, path);
   }
   const parameters = parseQuery(query, method === 'DELETE' ? deleteParameters : readParameters);
-  const key = keyOf(path, parameters, keyBytesMost);
+  const key = parseRequestKey(path, parameters, keyBytesUpperBound);
   if (head.isChunked || (head.contentLength ?? 0) > 0)
     throw new KvorumError('unexpected-body', `${method} takes no body.`);
   if (method !== 'DELETE') return parseGet(head, key, parameters);
@@ -90,7 +90,7 @@ function parseGet(
     atLeast: minVersion === undefined ? null : versionIn('minVersion', minVersion),
     headOnly: head.method === 'HEAD',
     withExpiry: includeTtl === 'true',
-    waitMs: wait === undefined ? 0 : waitIn(wait),
+    waitMs: wait === undefined ? 0 : parseWaitMs(wait),
     ifMatch,
     ifNoneMatch,
   };
@@ -106,16 +106,16 @@ function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, pa
     condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
     expiry: parseExpiry(parameters.get('ttl'), parameters.get('owner')),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
-    waitMs: wait === undefined ? null : waitIn(wait),
+    waitMs: wait === undefined ? null : parseWaitMs(wait),
     encodedKey: path.slice(kvPrefix.length),
   };
 }
 
 function parseExpiry(ttl: string | undefined, owner: string | undefined): Expiry | null {
   if (ttl !== undefined && owner !== undefined) throw malformed('ttl and owner exclude each other');
-  if (owner !== undefined) return { type: 'owner', owner: checkedKey(Buffer.from(owner), keyBytesMost) };
+  if (owner !== undefined) return { type: 'owner', owner: validateKey(Buffer.from(owner), keyBytesUpperBound) };
   if (ttl === undefined) return null;
-  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: ttlMsOf(decimalIn(ttl), 'ttl') };
+  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: toTtlMs(parseDecimal(ttl), 'ttl') };
 }
 
 /** Checks the header fields that describe a value, and returns its content type, or '' if it has none. */
@@ -144,7 +144,7 @@ function parsePost(head: RequestHead, path: string, all: Parameters, limits: Lim
   const kind = postKinds.find((name) => parameters.has(name));
   // A stored key can exceed the limit: it was restored, or generated by an append, or the limit was lowered.
   const isForStoredKey = kind === 'renew' || kind === 'release';
-  const key = keyOf(path, parameters, isForStoredKey ? keyBytesMost : limits.maxKeyBytes);
+  const key = parseRequestKey(path, parameters, isForStoredKey ? keyBytesUpperBound : limits.maxKeyBytes);
   if (kind === undefined) throw malformed(`POST requires one of the parameters ${postKinds.join(', ')}`);
   rejectOthers(parameters, kind, postOptions[kind]);
   if (kind === 'increment') return parseIncrement(head, key, parameters);
@@ -161,7 +161,7 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
     min: integerIn(parameters, 'min'),
     max: integerIn(parameters, 'max'),
     condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
-    ttlMs: ttl === undefined ? null : ttlMsOf(decimalIn(ttl), 'ttl'),
+    ttlMs: ttl === undefined ? null : toTtlMs(parseDecimal(ttl), 'ttl'),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
   };
 }
@@ -173,7 +173,7 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
       'A renewal needs If-Match with the version, or * for any.',
     );
   const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
-  const ttlMs = ttlMsOf(decimalIn(seconds), 'renew');
+  const ttlMs = toTtlMs(parseDecimal(seconds), 'renew');
   checkTransactionalCondition(condition, null);
   const version = condition.versions?.[0] ?? null;
   return { type: 'renew', key, version, ttlMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
@@ -186,7 +186,7 @@ function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters)
   return {
     type: 'append',
     key,
-    delayMs: delayMsOf(decimalIn(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay'),
+    delayMs: toDelayMs(parseDecimal(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay'),
     value: noValue,
     contentType: contentTypeOf(head),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
@@ -198,7 +198,7 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const minAttempt = integerIn(parameters, 'minAttempt') ?? undefined;
   const isNamed = mode === 'backoff' || mode === 'cancel';
   const field = 'release, unless it is backoff or cancel,';
-  const retry = isNamed ? mode : delayMsOf(mode === '' ? 0 : decimalIn(mode), claimSecondsMax, field);
+  const retry = isNamed ? mode : toDelayMs(mode === '' ? 0 : parseDecimal(mode), claimSecondsMax, field);
   const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
@@ -235,5 +235,5 @@ function versionIn(name: string, text: string): Version {
 }
 
 function malformed(problem: string): KvorumError {
-  return invalid('malformed-query', null, problem);
+  return validationError('malformed-query', null, problem);
 }

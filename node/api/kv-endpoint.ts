@@ -1,17 +1,17 @@
 /** `/v1/kv`: requests for one key. */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
-import type { Reply } from '../../platform/http/reply.js';
+import type { HttpResponse } from '../../platform/http/reply.js';
 import { operationFor } from '../service/commands.js';
 import type { KvService } from '../service/kv-service.js';
 import type { Caller } from '../service/operation.js';
 import type { Endpoint } from './endpoint.js';
 import type { RequestHead } from './http/request-head.js';
 import type { SplitTarget } from './key-path.js';
-import { parseCall } from './kv-call.js';
+import { parseKeyCommand } from './kv-call.js';
 import type { KeyCommand } from './kv-call.js';
-import { getReply, getVersionReply, writeReply } from './kv-reply.js';
-import { appendReply, incrementReply, releaseReply } from './transactions/transaction-reply.js';
+import { getResponse, getVersionResponse, writeResponse } from './kv-reply.js';
+import { enqueueResponse, incrementResponse, releaseResponse } from './transactions/transaction-reply.js';
 
 export class KvEndpoint implements Endpoint<KeyCommand> {
   readonly executesCommands = true;
@@ -32,7 +32,7 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
   }
 
   accept(head: RequestHead, target: SplitTarget): KeyCommand {
-    const command = parseCall(head, target, this.limits);
+    const command = parseKeyCommand(head, target, this.limits);
     // Rejects an invalid request before its value is uploaded.
     operationFor(command).validate?.(command, null);
     return command;
@@ -42,28 +42,28 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
     _method: string,
     command: KeyCommand,
     body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     const { service } = this;
     switch (command.type) {
       case 'get':
-        return service.execute(caller, command, getReply, respond);
+        return service.execute(caller, command, getResponse, respond);
       case 'put':
         command.value = body;
-        return service.execute(caller, command, writeReply, respond);
+        return service.execute(caller, command, writeResponse, respond);
       case 'delete':
       case 'renew':
-        return service.execute(caller, command, writeReply, respond);
+        return service.execute(caller, command, writeResponse, respond);
       case 'getVersion':
-        return service.execute(caller, command, getVersionReply, respond);
+        return service.execute(caller, command, getVersionResponse, respond);
       case 'increment':
-        return service.execute(caller, command, incrementReply, respond);
+        return service.execute(caller, command, incrementResponse, respond);
       case 'append':
         command.value = body;
-        return service.execute(caller, command, appendReply, respond);
+        return service.execute(caller, command, enqueueResponse, respond);
       case 'release':
-        return service.execute(caller, command, releaseReply, respond);
+        return service.execute(caller, command, releaseResponse, respond);
     }
   }
 }

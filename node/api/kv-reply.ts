@@ -2,14 +2,14 @@
 import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../core/errors.js';
 import type { NotApplied, NotAppliedReason, Version } from '../../core/protocol/operation.js';
-import { asciiJson, problemReply } from '../../platform/http/reply.js';
-import type { Reply } from '../../platform/http/reply.js';
+import { toAsciiJson, problemResponse } from '../../platform/http/reply.js';
+import type { HttpResponse } from '../../platform/http/reply.js';
 import type { DeleteCommand } from '../service/operations/delete.js';
 import type { GetVersionCommand, GetVersionResult } from '../service/operations/get-version.js';
 import type { GetResult, ReadResult } from '../service/operations/get.js';
 import type { PutCommand, PutResult } from '../service/operations/put.js';
 import type { RenewCommand } from '../service/operations/renew.js';
-import type { Applied, PreconditionFailed } from '../service/store-operations.js';
+import type { AppliedWrite, PreconditionFailed } from '../service/store-operations.js';
 import { formatVersion } from '../service/versions.js';
 
 type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?: string };
@@ -28,13 +28,13 @@ const errorCodes: Record<NotAppliedReason, ErrorCode> = {
 };
 
 /** Explains the failed preconditions that a request does not state explicitly. */
-export const causeTexts: Record<NonNullable<PreconditionFailed['cause']>, string> = {
+export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
   noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
   nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
   nothingToRenew: 'the key has no TTL or claim that can be renewed',
 };
 
-export const lockLostText =
+export const lockLostMessage =
   'An earlier attempt with this Idempotency-Key acquired the lock, but the key has expired or changed since.';
 
 /** Values are untrusted: browsers must not sniff their type, run them in this origin or share them. */
@@ -43,17 +43,17 @@ const valueFields =
   'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
 
 /** Returns the error code for a request that the store did not apply. */
-export function errorCodeOf(reason: NotAppliedReason): ErrorCode {
+export function toErrorCode(reason: NotAppliedReason): ErrorCode {
   return errorCodes[reason];
 }
 
 /** Decodes a key. */
-export function textOf(bytes: Uint8Array): string {
+export function decodeKey(bytes: Uint8Array): string {
   return (bytes instanceof Buffer ? bytes : Buffer.from(bytes)).toString();
 }
 
-function notApplied(outcome: NotApplied, what: string): Reply {
-  return problemReply(errorCodeOf(outcome.reason), `${what}: ${outcome.detail}`);
+function notApplied(outcome: NotApplied, what: string): HttpResponse {
+  return problemResponse(toErrorCode(outcome.reason), `${what}: ${outcome.detail}`);
 }
 
 function tagHeaders(version: Version | null): string[] {
@@ -61,37 +61,37 @@ function tagHeaders(version: Version | null): string[] {
 }
 
 /** Adds the `Kvorum-Waited-Seconds` header to the response to a request that could wait. */
-export function withWaited(reply: Reply, waitedMs: number | undefined): Reply {
+export function withWaitedHeader(reply: HttpResponse, waitedMs: number | undefined): HttpResponse {
   if (waitedMs !== undefined)
     reply.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
   return reply;
 }
 
 /** Formats the result of a put, delete or renewal. */
-export function writeReply(command: WriteCommand, result: PutResult): Reply {
-  if (result.type !== 'applied') return withWaited(writeFailure(result), result.waitedMs);
+export function writeResponse(command: WriteCommand, result: PutResult): HttpResponse {
+  if (result.type !== 'applied') return withWaitedHeader(writeFailure(result), result.waitedMs);
   return command.type === 'delete'
     ? deleted(result)
-    : withWaited(receipt(command.key, result, command.encodedKey), result.waitedMs);
+    : withWaitedHeader(appliedWriteResponse(command.key, result, command.encodedKey), result.waitedMs);
 }
 
-function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
+function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResponse {
   switch (result.type) {
     case 'preconditionFailed': {
       const { current, cause } = result;
       const state = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
       const reason =
-        cause === undefined ? `the key does not meet the condition; ${state}` : causeTexts[cause];
-      return problemReply('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
+        cause === undefined ? `the key does not meet the condition; ${state}` : preconditionFailureMessages[cause];
+      return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
     }
     case 'absent':
-      return problemReply('key-not-found', 'Nothing was applied: there was nothing to delete.');
+      return problemResponse('key-not-found', 'Nothing was applied: there was nothing to delete.');
     case 'lockLost':
-      return problemReply('ttl-expired', lockLostText);
+      return problemResponse('ttl-expired', lockLostMessage);
     case 'notApplied':
       return notApplied(result, 'Nothing was applied');
     case 'unknown':
-      return problemReply(
+      return problemResponse(
         'outcome-unknown',
         `The write may or may not have been applied: ${result.reason}. ` +
           'Read the key, or repeat the request with a precondition or, if it had one, ' +
@@ -101,8 +101,8 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): Reply {
 }
 
 /** Returns the response to an applied write of one key. The JSON is assembled by hand for speed. */
-export function receipt(key: Uint8Array, result: Applied, encodedKey = ''): Reply {
-  const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : asciiJson(textOf(key));
+export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, encodedKey = ''): HttpResponse {
+  const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : toAsciiJson(decodeKey(key));
   const { version, partition, acks, expiresInMs, heldForMs } = result;
   const text = formatVersion(version);
   const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
@@ -119,28 +119,28 @@ export function receipt(key: Uint8Array, result: Applied, encodedKey = ''): Repl
 }
 
 /** The response contains the version of the deletion, which a later read can pass as `minVersion`. */
-function deleted(result: Applied): Reply {
+function deleted(result: AppliedWrite): HttpResponse {
   const headers = ['Kvorum-Version', formatVersion(result.version)];
   if (result.replayed) headers.push('Idempotency-Replayed', 'true');
   return { status: 204, headers, body: '' };
 }
 
 /** Formats the result of a read. */
-export function getReply(_command: unknown, result: GetResult): Reply {
-  return withWaited(readReply(result), result.waitedMs);
+export function getResponse(_command: unknown, result: GetResult): HttpResponse {
+  return withWaitedHeader(readReply(result), result.waitedMs);
 }
 
 /** Formats the result of a read of an earlier version. */
-export function getVersionReply({ version }: GetVersionCommand, result: GetVersionResult): Reply {
+export function getVersionResponse({ version }: GetVersionCommand, result: GetVersionResult): HttpResponse {
   if (result.type !== 'noValue') return readReply(result);
   const text = formatVersion(version);
   if (result.cause === 'compacted')
-    return problemReply('history-compacted', `The history does not reach back to ${text}.`);
+    return problemResponse('history-compacted', `The history does not reach back to ${text}.`);
   const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
-  return problemReply('key-not-found', `There is no value: ${text} ${reason}.`);
+  return problemResponse('key-not-found', `There is no value: ${text} ${reason}.`);
 }
 
-function readReply(result: ReadResult): Reply {
+function readReply(result: ReadResult): HttpResponse {
   if (result.type === 'notApplied') return notApplied(result, 'The key could not be read');
   const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
   if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));
@@ -151,10 +151,10 @@ function readReply(result: ReadResult): Reply {
     return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
   }
   if (result.type === 'missing')
-    return problemReply('key-not-found', 'There is no value under this key.', headers);
+    return problemResponse('key-not-found', 'There is no value under this key.', headers);
   headers.unshift(...tagHeaders(result.current));
   if (result.type === 'notModified') return { status: 304, headers, body: '' };
-  return problemReply(
+  return problemResponse(
     'precondition-failed',
     'The key is not in the version that If-Match asks for.',
     headers,

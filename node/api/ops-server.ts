@@ -5,21 +5,21 @@
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
 import express from 'express';
-import { addProbeRoutes, answerUnknown } from '../../platform/http/probe-routes.js';
+import { addProbeRoutes, installFallbackHandlers } from '../../platform/http/probe-routes.js';
 import type { ProbeOptions } from '../../platform/http/probe-routes.js';
-import type { RequestFaults } from '../../platform/http/request-faults.js';
+import type { RequestErrorBoundary } from '../../platform/http/request-faults.js';
 
 const connectionsMax = 256;
 /** A short timeout suffices because these requests have no body. */
 const requestTimeoutMs = 5_000;
 
 /** Creates the server, which is not listening yet. */
-export function createOpsServer(options: ProbeOptions, faults: RequestFaults): Server {
+export function createOpsServer(options: ProbeOptions, faults: RequestErrorBoundary): Server {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   addProbeRoutes(app, options);
-  answerUnknown(app, faults);
+  installFallbackHandlers(app, faults);
   const server = createServer({ requestTimeout: requestTimeoutMs }, app);
   server.headersTimeout = requestTimeoutMs;
   server.maxConnections = connectionsMax;

@@ -22,6 +22,6 @@ export function rejectConditions({
 }
 
 /** Parses a non-negative decimal number, as programming languages print it. Returns NaN for other text. */
-export function decimalIn(text: string): number {
+export function parseDecimal(text: string): number {
   return /^\d+(?:\.\d+)?(?:[eE]-\d+)?$/.test(text) ? Number(text) : NaN;
 }

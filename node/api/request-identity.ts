@@ -21,7 +21,7 @@ const secondMs = 1_000;
  * Returns the client's request ID, or an empty string if it is absent or invalid. An invalid ID is not an
  * error.
  */
-export function usableRequestId(sent: string | null): string {
+export function sanitizeRequestId(sent: string | null): string {
   return sent !== null && usable.test(sent) ? sent : '';
 }
 

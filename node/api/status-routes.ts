@@ -5,41 +5,41 @@
 import express from 'express';
 import type { Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
-import type { BrowserGuard } from '../../platform/http/browser-guard.js';
-import type { LocalDoor } from '../../platform/http/pod-door.js';
-import type { RequestFaults } from '../../platform/http/request-faults.js';
+import type { OriginGuard } from '../../platform/http/browser-guard.js';
+import type { LoopbackBypass } from '../../platform/http/pod-door.js';
+import type { RequestErrorBoundary } from '../../platform/http/request-faults.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import { everybody, localPerson } from './access/gate.js';
-import type { Gate, Identity } from './access/gate.js';
-import { authorizationOf, isLocal, noteLocal, permit } from './access/permit.js';
-import { keyOf, parseQuery, splitTarget } from './key-path.js';
+import { anonymousIdentity, loopbackIdentity } from './access/gate.js';
+import type { RequestAuthorizer, ClientIdentity } from './access/gate.js';
+import { getAuthorizationHeader, usesLoopbackBypass, installLoopbackDetection, authorizeRequest } from './access/permit.js';
+import { parseRequestKey, parseQuery, splitTarget } from './key-path.js';
 import { openApi30Document } from './contract/openapi30.js';
 import { openApiDocument } from './contract/openapi.js';
-import { addProbeRoutes, answerPages, answerUnknown, get, json } from '../../platform/http/probe-routes.js';
+import { addProbeRoutes, installOriginGuard, installFallbackHandlers, addGetRoute, jsonResponse } from '../../platform/http/probe-routes.js';
 import type { Probes } from '../../platform/http/probe-routes.js';
-import { readableJson } from '../../platform/http/readable-json.js';
-import { requestIdField } from '../../platform/http/reply.js';
+import { formatReadableJson } from '../../platform/http/readable-json.js';
+import { requestIdHeader } from '../../platform/http/reply.js';
 import type { KvService } from '../service/kv-service.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
 import { addImportRoute, importParameters, importPath } from './import/import-route.js';
-import { usableRequestId } from './request-identity.js';
-import { ViewTurns } from './view-turns.js';
-import { ownViewField } from '../status/status-view.js';
-import type { Views } from '../status/status-view.js';
+import { sanitizeRequestId } from './request-identity.js';
+import { StatusThrottle } from './view-turns.js';
+import { localViewHeader } from '../status/status-view.js';
+import type { StatusProviders } from '../status/status-view.js';
 
-export interface ViewsOptions {
+export interface StatusAppOptions {
   workerId: string;
-  views: Views;
+  views: StatusProviders;
   probes: Probes;
   metrics: Metrics;
   maxKeyBytes: number;
-  faults: RequestFaults;
-  guard: BrowserGuard;
+  faults: RequestErrorBoundary;
+  guard: OriginGuard;
   service: KvService;
-  gate: Gate | null;
+  gate: RequestAuthorizer | null;
   /** URL of the controller's status page, or null if it is not configured. */
   livePage?: string | null;
-  door: LocalDoor;
+  door: LoopbackBypass;
 }
 
 const explainPrefix = '/v1/explain/';
@@ -61,22 +61,22 @@ const paths = [
   '/openapi-3.0.json',
 ];
 
-export function createViewsApp(options: ViewsOptions): Express {
+export function createStatusApp(options: StatusAppOptions): Express {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   app.enable('case sensitive routing');
   app.enable('strict routing');
-  answerPages(app, options.guard);
-  noteLocal(app, options.door);
+  installOriginGuard(app, options.guard);
+  installLoopbackDetection(app, options.door);
   app.use((request, response, next) => {
-    const requestId = usableRequestId(request.get(requestIdField) ?? null);
-    if (requestId !== '') response.setHeader(requestIdField, requestId);
+    const requestId = sanitizeRequestId(request.get(requestIdHeader) ?? null);
+    if (requestId !== '') response.setHeader(requestIdHeader, requestId);
     const { path, query } = splitTarget(request.url);
     if (query !== '') parseQuery(query, parametersOf(path));
     next();
   });
-  const turns = new ViewTurns(() => performance.now());
+  const turns = new StatusThrottle(() => performance.now());
   app.use((request, _response, next) => {
     if (unhurriedPaths.has(request.path)) next();
     else if (!turns.take(next)) throw new KvorumError('overloaded', 'Too many look at this worker at once.');
@@ -88,7 +88,7 @@ export function createViewsApp(options: ViewsOptions): Express {
   addImportRoute(app, options);
   addRoutes(app, options);
   addDataBrowser(app, options.livePage ?? null);
-  answerUnknown(app, options.faults, Object.keys(openApiDocument.paths));
+  installFallbackHandlers(app, options.faults, Object.keys(openApiDocument.paths));
   return app;
 }
 
@@ -101,47 +101,47 @@ function parametersOf(path: string): string[] {
 /** Paths exempt from the status rate limiter. Probes must not be delayed, and an import is a data request. */
 const unhurriedPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
 
-function addRoutes(app: Express, options: ViewsOptions): void {
+function addRoutes(app: Express, options: StatusAppOptions): void {
   const { views, gate } = options;
-  get(app, '/', (_request, response) => json(response, index(options.workerId)));
-  get(app, '/v1/ring', (request, response) => {
-    permit(gate, request, { type: 'view' });
-    json(response, known(views.ring()));
+  addGetRoute(app, '/', (_request, response) => jsonResponse(response, index(options.workerId)));
+  addGetRoute(app, '/v1/ring', (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
+    jsonResponse(response, known(views.ring()));
   });
-  get(app, '/v1/status', (request, response) => {
-    permit(gate, request, { type: 'view' });
+  addGetRoute(app, '/v1/status', (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
     tell(response, views.status());
   });
-  get(app, explainPath, async (request, response) => {
+  addGetRoute(app, explainPath, async (request, response) => {
     const { path, query } = splitTarget(request.originalUrl);
-    const key = keyOf(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
-    const isOwn = request.get(ownViewField) !== undefined;
-    permit(gate, request, { type: 'explain', key, isOwn });
+    const key = parseRequestKey(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
+    const isOwn = request.get(localViewHeader) !== undefined;
+    authorizeRequest(gate, request, { type: 'explain', key, isOwn });
     tell(response, known(await views.explain(key, isOwn ? 'own' : 'best')));
   });
-  get(app, activityPath, async (request, response) => {
-    permit(gate, request, { type: 'view' });
+  addGetRoute(app, activityPath, async (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
     const { query } = splitTarget(request.originalUrl);
     tell(response, await views.activity(parseSlot(parseQuery(query, ['since']).get('since'))));
   });
-  get(app, '/v1/whoami', (request, response) => {
-    const { subject, access, rules } = gate === null ? everybody : identify(gate, request);
-    json(response, { subject, access, rules });
+  addGetRoute(app, '/v1/whoami', (request, response) => {
+    const { subject, access, rules } = gate === null ? anonymousIdentity : identify(gate, request);
+    jsonResponse(response, { subject, access, rules });
   });
-  get(app, '/openapi.json', (_request, response) => json(response, openApiDocument));
-  get(app, '/openapi-3.0.json', (_request, response) => json(response, openApi30Document));
+  addGetRoute(app, '/openapi.json', (_request, response) => jsonResponse(response, openApiDocument));
+  addGetRoute(app, '/openapi-3.0.json', (_request, response) => jsonResponse(response, openApi30Document));
   addProbeRoutes(app, options);
 }
 
-function identify(gate: Gate, request: Request): Identity {
-  const authorization = authorizationOf(request);
-  if (isLocal(request) && authorization === null) return localPerson;
+function identify(gate: RequestAuthorizer, request: Request): ClientIdentity {
+  const authorization = getAuthorizationHeader(request);
+  if (usesLoopbackBypass(request) && authorization === null) return loopbackIdentity;
   return gate.identify(authorization, request.socket.remoteAddress ?? '');
 }
 
 /** Sends JSON with null fields omitted, because some generated clients cannot parse null. */
 function tell(response: Response, view: object): void {
-  response.type('json').send(readableJson(view, (_name, value) => value ?? undefined));
+  response.type('json').send(formatReadableJson(view, (_name, value) => value ?? undefined));
 }
 
 function index(workerId: string): object {

@@ -5,7 +5,7 @@
 
 const waitingMax = 256;
 
-export class ViewTurns {
+export class StatusThrottle {
   private readonly waiting: (() => void)[] = [];
   private isTaken = false;
 

@@ -4,20 +4,20 @@
  * the feed only within limits (see `archive-cursors.ts`), so entries can be gone by the next poll.
  */
 import type { Entry } from '../../core/protocol/entry.js';
-import type { PastOutcome, PastRead } from '../../core/protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/history.js';
 import { retainAfter } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packGroups } from '../storage/entry-batch.js';
 
 /** The worker's replicas, as needed by the feed. */
-export interface ReplicasToFollow {
+export interface FeedReplicas {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
-  readPast(partition: number, read: PastRead, done: (outcome: PastOutcome) => void): void;
+  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
 }
 
 export interface FeedOptions {
-  replicas: ReplicasToFollow;
+  replicas: FeedReplicas;
   send: (packed: Uint8Array) => void;
   /**
    * Called when the next entry of a partition is no longer in the log.
@@ -126,7 +126,7 @@ export class CommittedFeed {
     });
   }
 
-  private wantedOf(partition: number, fromSeq: number, outcome: PastOutcome): readonly Entry[] {
+  private wantedOf(partition: number, fromSeq: number, outcome: HistoryReadOutcome): readonly Entry[] {
     if (outcome.type === 'notApplied' && outcome.reason === 'overloaded') return [];
     const entries = outcome.type === 'found' ? outcome.entries : [];
     const firstSeq = entries[0]?.seq ?? null;

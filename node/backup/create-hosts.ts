@@ -1,32 +1,32 @@
 /** Sets up this worker's part in full backups, log archiving and restores. */
 import type { WorkerReport } from '../../core/protocol/control-message.js';
 import type { Logger } from '../../platform/logger.js';
-import { againExitCode, describeFailure } from '../../platform/program.js';
+import { restartExitCode, errorLogFields } from '../../platform/program.js';
 import type { WorkerConfiguration } from '../config.js';
-import type { Archives, Clock, Store } from '../ports.js';
-import type { Store as LocalStore } from '../storage/open-store.js';
-import { KeyRestoreHost } from './restore/key-restore-host.js';
-import { StoreRestorer } from './restore/store-restorer.js';
-import { ArchiveHost } from './snapshot/backup-host.js';
-import type { ArchivedReplicas } from './snapshot/backup-session.js';
-import { LogHost } from './log/log-archive-host.js';
+import type { BackupHandlers, Clock, KvBackend } from '../ports.js';
+import type { LocalStore } from '../storage/open-store.js';
+import { KeyRestoreSupervisor } from './restore/key-restore-host.js';
+import { LocalStoreRestorer } from './restore/store-restorer.js';
+import { BackupSupervisor } from './snapshot/backup-host.js';
+import type { BackupReplicas } from './snapshot/backup-session.js';
+import { LogArchiveSupervisor } from './log/log-archive-host.js';
 
-export interface OwnArchivesOptions {
+export interface BackupHandlerOptions {
   /** Worker ID. */
   id: string;
   logger: Logger;
   tablePath: string;
   controllers: { send(controller: string, report: WorkerReport): void };
-  worker: () => ArchivedReplicas;
+  worker: () => BackupReplicas;
 }
 
 /** Creates the handlers for backup and log archive commands. Their child processes exit with the worker. */
-export function archivesOf({ id, logger, tablePath, controllers, worker }: OwnArchivesOptions): Archives {
-  const backups = new ArchiveHost({
+export function createBackupHandlers({ id, logger, tablePath, controllers, worker }: BackupHandlerOptions): BackupHandlers {
+  const backups = new BackupSupervisor({
     ...{ worker: id, tablePath, replicas: worker, logger },
     report: (controller, report) => controllers.send(controller, { type: 'backup', report }),
   });
-  const log = new LogHost({
+  const log = new LogArchiveSupervisor({
     ...{ worker: id, replicas: worker, logger },
     report: (controller, report) => controllers.send(controller, { type: 'log', report }),
   });
@@ -41,34 +41,34 @@ export function archivesOf({ id, logger, tablePath, controllers, worker }: OwnAr
 }
 
 /**
- * Returns a `KeyRestoreHost`. Its writes take the client path but skip authorization, because Kubernetes has
+ * Returns a `KeyRestoreSupervisor`. Its writes take the client path but skip authorization, because Kubernetes has
  * already authorized the restore.
  */
-export function keyRestoresOf(
+export function createKeyRestoreSupervisor(
   { limits, dataDir: workFolder }: WorkerConfiguration,
   controllers: { send(controller: string, report: WorkerReport): void },
-  store: () => Store,
-): KeyRestoreHost {
-  return new KeyRestoreHost({
+  store: () => KvBackend,
+): KeyRestoreSupervisor {
+  return new KeyRestoreSupervisor({
     ...{ limits, workFolder, store },
     report: (controller, report) => controllers.send(controller, { type: 'keyRestore', report }),
   });
 }
 
 /**
- * Returns a `StoreRestorer`. When the worker must restart on the restored local store, it calls `end` to stop
+ * Returns a `LocalStoreRestorer`. When the worker must restart on the restored local store, it calls `end` to stop
  * the worker and exits the process.
  */
-export function restorerOf(
+export function createRestorer(
   { id: worker, clusterId, dataDir, limits }: WorkerConfiguration,
   { clock, store, logger, end }: { clock: Clock; store: LocalStore; logger: Logger; end: () => void },
-): StoreRestorer {
+): LocalStoreRestorer {
   const startAgain = async (reason: string) => {
     logger.info('the worker starts again', { reason });
     end();
-    await store.close().catch((error: unknown) => logger.warn('store not closed', describeFailure(error)));
-    process.exit(againExitCode);
+    await store.close().catch((error: unknown) => logger.warn('store not closed', errorLogFields(error)));
+    process.exit(restartExitCode);
   };
   const restart = (reason: string) => void startAgain(reason);
-  return new StoreRestorer({ worker, clusterId, dataDir, limits, clock, restart });
+  return new LocalStoreRestorer({ worker, clusterId, dataDir, limits, clock, restart });
 }

@@ -4,10 +4,10 @@ import { gzip } from 'node:zlib';
 import Database from 'better-sqlite3';
 import { fileKinds, schemas, schemaVersion } from '../../backup/format/schema.js';
 import type { BackupFile } from '../../core/backup/manifest.js';
-import { StorageFailure } from '../storage/storage-error.js';
+import { StorageError } from '../storage/storage-error.js';
 
 /** Uncompressed size at which a file is full. With one maximum-size value added, it stays below 64 MiB. */
-export const fullFileBytes = 32 * 1024 * 1024;
+export const targetFileBytes = 32 * 1024 * 1024;
 const pageBytes = 4_096;
 const rowOverheadBytes = 40;
 /** Higher levels cost more CPU time than they save in upload time. */
@@ -20,7 +20,7 @@ export interface SealedFile extends Omit<BackupFile, 'name' | 'sha256' | 'bytes'
 }
 
 /** A data file that is being built in memory. */
-export class FileBeingFilled {
+export class DataFileBuilder {
   readonly database: Database.Database;
   rows = 0;
   /** Estimated size, accurate enough to decide when the file is full. */
@@ -67,7 +67,7 @@ export class FileBeingFilled {
   /**
    * Checks the file's integrity, then serializes and compresses it.
    *
-   * @throws StorageFailure if the file is corrupt, for example because of faulty memory.
+   * @throws StorageError if the file is corrupt, for example because of faulty memory.
    */
   async seal(about: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
     const { database, kind, rows, place } = this;
@@ -79,7 +79,7 @@ export class FileBeingFilled {
       .get();
     if (state !== 'ok' || counted !== rows) {
       this.discard();
-      throw new StorageFailure(`a file of the backup is damaged in memory: ${String(state)}`);
+      throw new StorageError(`a file of the backup is damaged in memory: ${String(state)}`);
     }
     const image = database.serialize({ attached: place });
     this.discard();

@@ -4,9 +4,9 @@
  * reflect a different point in time.
  */
 import { entryChanges, entryResult } from '../../core/protocol/entry-changes.js';
-import { entryContent, hasSeveralChanges } from '../../core/protocol/entry.js';
+import { entryContent, isMultiKeyEntry } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import { FileBeingFilled } from './data-file-builder.js';
+import { DataFileBuilder } from './data-file-builder.js';
 import type { SealedFile } from './data-file-builder.js';
 
 interface Range {
@@ -21,7 +21,7 @@ export class TailFile {
   private readonly replies;
 
   constructor(fileBytes: number) {
-    this.file = new FileBeingFilled('tail', fileBytes);
+    this.file = new DataFileBuilder('tail', fileBytes);
     const { database } = this.file;
     this.changes = database.prepare(
       `INSERT INTO changes (partition, epoch, seq, log_time, kind, key, content_type, value)
@@ -70,7 +70,7 @@ export class TailFile {
       this.file.added(key.length + value.length);
     }
     if (idempotencyKey === '') return;
-    const result = hasSeveralChanges(entry) ? entryResult(entry) : null;
+    const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
     const replied = kind === 'delete' ? 'delete' : 'put';
     const told = [idempotencyKey, replied, created ? 1 : 0, digest, logTime, result];
     this.replies.run(partition, seq, epoch, ...told);

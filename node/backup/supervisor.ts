@@ -4,8 +4,8 @@
  */
 import { fork } from 'node:child_process';
 import path from 'node:path';
-import { reasonText } from '../../core/backup/backup-message.js';
-import { giveWay } from '../../platform/give-way.js';
+import { sanitizeReason } from '../../core/backup/backup-message.js';
+import { lowerProcessPriority } from '../../platform/give-way.js';
 
 /** A running child process. */
 export interface Child<ToChild> {
@@ -51,12 +51,12 @@ export function startChild(
     serialization: 'advanced',
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
-  if (isLowPriority) giveWay(child.pid);
+  if (isLowPriority) lowerProcessPriority(child.pid);
   let isActive = true;
   const reportExit = (reason: string) => {
     if (!isActive) return;
     isActive = false;
-    onExit(reasonText(reason));
+    onExit(sanitizeReason(reason));
   };
   child.on('message', (message) => {
     if (isActive) onMessage(message);

@@ -1,7 +1,7 @@
 /** Options and counters of the coordinator. */
 import type { Limits } from '../../core/limits.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
-import type { Ability } from '../../core/protocol/run-id.js';
+import type { Capability } from '../../core/protocol/run-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
@@ -14,7 +14,7 @@ export interface CoordinatorOptions {
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
   /** Returns whether a connected peer has a capability. If omitted, no peer is assumed to have any. */
-  hasCapability?: (peer: WorkerId, capability: Ability) => boolean;
+  hasCapability?: (peer: WorkerId, capability: Capability) => boolean;
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo?: (peer: WorkerId) => number;
   /**

@@ -12,7 +12,7 @@
  */
 import { assert } from '../../core/assert.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import { largeBytesMin } from '../../core/limits.js';
+import { largeValueThresholdBytes } from '../../core/limits.js';
 import type {
   ReadOperation,
   ReadOutcome,
@@ -20,18 +20,18 @@ import type {
   WriteOutcome,
 } from '../../core/protocol/operation.js';
 import type { PeerMessage, PeerMessageOf } from '../../core/protocol/peer-message.js';
-import { holds } from '../../core/rules.js';
+import { isRuleEnabled } from '../../core/rules.js';
 import type { PartitionRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
 import { InFlightRequests } from './in-flight-requests.js';
-import { outcomeOf, readOutcome } from './forward-message.js';
-import { ForwardedRequests } from './forwarded-requests.js';
-import { Forwards } from './forwards.js';
-import { bytesMaxFor, LargeWrites } from './large-writes.js';
+import { replyToOutcome, toReadOutcome } from './forward-message.js';
+import { InboundForwards } from './forwarded-requests.js';
+import { OutboundForwards } from './forwards.js';
+import { inFlightByteLimit, LargeWriteLimiter } from './large-writes.js';
 import {
-  afterUnknown,
-  isForAnyVoter,
-  isWorthRetrying,
+  adjustForUnknownAttempt,
+  allowsAnyVoter,
+  isRetryable,
   readRequest,
   readTimedOut,
   valueBytes,
@@ -39,9 +39,9 @@ import {
   writeTimedOut,
 } from './request.js';
 import type { ReadRequest, Request, WriteRequest } from './request.js';
-import { Standstill } from './standstill.js';
+import { StallDetector } from './standstill.js';
 import { routeToPrimary, routeToVoter } from './route.js';
-import { WaitingRequests } from './waiting-requests.js';
+import { RetryQueue } from './waiting-requests.js';
 
 const requestsMaxDefault = 8_192;
 const requestBytesMaxDefault = 32 * 1024 * 1024;
@@ -57,23 +57,23 @@ export class Coordinator {
     expired: 0,
   };
   private readonly requests = new InFlightRequests();
-  private readonly waiting: WaitingRequests;
-  private readonly forwards: Forwards;
+  private readonly waiting: RetryQueue;
+  private readonly forwards: OutboundForwards;
   /** Requests that other workers forwarded to this one. */
-  private readonly forwarded: ForwardedRequests;
-  private readonly largeWrites: LargeWrites;
-  private readonly standstill: Standstill;
+  private readonly forwarded: InboundForwards;
+  private readonly largeWrites: LargeWriteLimiter;
+  private readonly standstill: StallDetector;
   private readonly requestsMax: number;
   private readonly requestBytesMax: number;
 
   constructor(private readonly options: CoordinatorOptions) {
     this.requestsMax = options.requestsMax ?? requestsMaxDefault;
     this.requestBytesMax = options.requestBytesMax ?? requestBytesMaxDefault;
-    this.standstill = new Standstill(options.limits, options.clock.now());
-    this.waiting = new WaitingRequests(options);
-    this.forwards = new Forwards(options);
-    this.largeWrites = new LargeWrites(options);
-    this.forwarded = new ForwardedRequests({
+    this.standstill = new StallDetector(options.limits, options.clock.now());
+    this.waiting = new RetryQueue(options);
+    this.forwards = new OutboundForwards(options);
+    this.largeWrites = new LargeWriteLimiter(options);
+    this.forwarded = new InboundForwards({
       limits: options.limits,
       local: options.local,
       send: options.send,
@@ -91,7 +91,7 @@ export class Coordinator {
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     const deadline = this.deadline();
     const mayHaveWaited = this.standstill.isJustOver(deadline - this.options.limits.requestDeadlineMs);
-    if (mayHaveWaited && holds('no-writes-after-long-pause')) {
+    if (mayHaveWaited && isRuleEnabled('no-writes-after-long-pause')) {
       const detail = 'this worker stood still, and the write may be older than the store remembers';
       return done({ type: 'notApplied', reason: 'unavailable', detail });
     }
@@ -152,7 +152,7 @@ export class Coordinator {
     }
     for (const request of this.forwards.reads()) {
       const isMoved = ring.partitions[request.partition]?.epoch !== request.epochTried;
-      if (isMoved && !isForAnyVoter(request)) this.askAgain(request);
+      if (isMoved && !allowsAnyVoter(request)) this.askAgain(request);
     }
   }
 
@@ -177,7 +177,7 @@ export class Coordinator {
 
   private begin(request: Request): void {
     const bytes = valueBytes(request);
-    const bytesMax = bytesMaxFor(bytes, this.requestBytesMax);
+    const bytesMax = inFlightByteLimit(bytes, this.requestBytesMax);
     if (this.requests.size >= this.requestsMax || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
       const detail = 'this worker has too many requests in flight';
@@ -199,7 +199,7 @@ export class Coordinator {
     const record = ring.partitions[partition];
     if (record === undefined)
       return this.waiting.pause(request, 'unavailable', `no partition ${partition}`, 0);
-    const route = isForAnyVoter(request)
+    const route = allowsAnyVoter(request)
       ? routeToVoter(this.options, partition, record, request.attempts)
       : routeToPrimary(this.options, partition, record);
     request.attempts += 1;
@@ -214,7 +214,7 @@ export class Coordinator {
           `${route.peer} must be upgraded for this request`,
           0,
         );
-      if (valueBytes(request) < largeBytesMin) this.forward(request, route.peer, record);
+      if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
       else this.forwardWhenRoom(request, route.peer, record);
       return;
     }
@@ -222,7 +222,7 @@ export class Coordinator {
     if (request.kind === 'write') {
       const { operation } = request;
       const done = (outcome: WriteOutcome) => this.writeAnswered(request, outcome, 0);
-      if (operation.value.length < largeBytesMin) local.write(partition, record.epoch, operation, done);
+      if (operation.value.length < largeValueThresholdBytes) local.write(partition, record.epoch, operation, done);
       else this.largeWrites.write(partition, record.epoch, operation, this.timeLeftMs(request), done);
     } else {
       local.read(partition, record.epoch, request.operation, (outcome) =>
@@ -253,14 +253,14 @@ export class Coordinator {
   private writeReplied(from: WorkerId, message: PeerMessageOf<'writeReply' | 'transactionReply'>): void {
     const request = this.forwards.take(from, message.id);
     if (request?.kind === 'write')
-      this.writeAnswered(request, outcomeOf(message, request.partition), message.ringVersion);
+      this.writeAnswered(request, replyToOutcome(message, request.partition), message.ringVersion);
   }
 
   private readReplied(from: WorkerId, message: PeerMessageOf<'readReply'>): void {
     const newest = this.forwards.take(from, message.id);
     const request = newest ?? this.forwards.takeEarlier(from, message.id);
     if (request?.kind !== 'read') return;
-    const outcome = readOutcome(message, request.partition);
+    const outcome = toReadOutcome(message, request.partition);
     // Ignore the rejection of an earlier attempt, because the read has already been retried.
     if (newest === null && outcome.type === 'notApplied') return;
     this.readAnswered(request, outcome, message.ringVersion);
@@ -273,15 +273,15 @@ export class Coordinator {
       this.waiting.pause(request, 'unavailable', outcome.reason, ringVersion);
       return;
     }
-    if (outcome.type === 'notApplied' && isWorthRetrying(outcome.reason))
+    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
       return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
-    request.done(request.mayBeApplied ? afterUnknown(outcome) : outcome);
+    request.done(request.mayBeApplied ? adjustForUnknownAttempt(outcome) : outcome);
   }
 
   private readAnswered(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
     if (request.stage.type === 'finished') return;
-    if (outcome.type === 'notApplied' && isWorthRetrying(outcome.reason))
+    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
       return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(outcome);

@@ -6,7 +6,7 @@
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { ReadRequest } from './request.js';
 
-export class EarlierQuestions {
+export class SupersededReads {
   private readonly questions = new Map<number, { request: ReadRequest; peer: WorkerId }>();
 
   add(number: number, peer: WorkerId, request: ReadRequest): void {

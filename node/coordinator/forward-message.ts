@@ -29,7 +29,7 @@ function wireText(text: string): string {
  *
  * @param headOnly - Requests version-only reads. The peer must have the `tx` capability.
  */
-export function forwardWrite(
+export function toForwardWriteMessage(
   header: ForwardHeader,
   operation: WriteOperation,
   headOnly = false,
@@ -49,14 +49,14 @@ export function forwardWrite(
   };
 }
 
-export function forwardedWrite(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
+export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
   const { kind, key, value, contentType, precondition, idempotencyKey } = message;
   if (kind === 'headTransaction')
     return { type: 'transaction', key, value, contentType, precondition, idempotencyKey, headOnly: true };
   return { type: kind, key, value, contentType, precondition, idempotencyKey };
 }
 
-export function forwardRead(header: ForwardHeader, operation: ReadOperation): PeerMessageOf<'forwardRead'> {
+export function toForwardReadMessage(header: ForwardHeader, operation: ReadOperation): PeerMessageOf<'forwardRead'> {
   return {
     type: 'forwardRead',
     id: header.id,
@@ -70,12 +70,12 @@ export function forwardRead(header: ForwardHeader, operation: ReadOperation): Pe
   };
 }
 
-export function forwardedRead(message: PeerMessageOf<'forwardRead'>): ReadOperation {
+export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
   const { key, consistency, atLeast, headOnly } = message;
   return { key, consistency, atLeast, headOnly };
 }
 
-export function writeReply(
+export function toWriteReply(
   id: number,
   outcome: WriteOutcome,
   ringVersion: number,
@@ -102,7 +102,7 @@ export function writeReply(
   return reply;
 }
 
-export function writeOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
+export function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
   const { version, created, replayed, acks, reason, detail } = message;
   switch (message.result) {
     case 'applied':
@@ -121,12 +121,12 @@ export function writeOutcome(message: PeerMessageOf<'writeReply'>, partition: nu
   }
 }
 
-export function transactionReply(
+export function toTransactionReply(
   id: number,
   outcome: WriteOutcome,
   ringVersion: number,
 ): PeerMessageOf<'transactionReply'> {
-  const { type: _type, created: _created, ...reply } = writeReply(id, outcome, ringVersion);
+  const { type: _type, created: _created, ...reply } = toWriteReply(id, outcome, ringVersion);
   const hasResult = outcome.type === 'applied' || outcome.type === 'unchanged';
   return { type: 'transactionReply', ...reply, body: (hasResult ? outcome.result : undefined) ?? noValue };
 }
@@ -134,17 +134,17 @@ export function transactionReply(
 /**
  * Converts a transaction response to an outcome. The result is copied, because it shares memory with a frame.
  */
-export function transactionOutcome(
+export function toTransactionOutcome(
   message: PeerMessageOf<'transactionReply'>,
   partition: number,
 ): WriteOutcome {
   const result = message.body.slice();
   if (message.result === 'unchanged') return { type: 'unchanged', result };
-  const outcome = writeOutcome({ ...message, type: 'writeReply', created: false }, partition);
+  const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
   return outcome.type === 'applied' ? { ...outcome, result } : outcome;
 }
 
-export function readReply(
+export function toReadReply(
   { id, headOnly }: Pick<PeerMessageOf<'forwardRead'>, 'id' | 'headOnly'>,
   outcome: ReadOutcome,
   ringVersion: number,
@@ -166,7 +166,7 @@ export function readReply(
   };
 }
 
-export function readOutcome(message: PeerMessageOf<'readReply'>, partition: number): ReadOutcome {
+export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: number): ReadOutcome {
   const { version, contentType, value, valueBytes, staleMs, reason, detail } = message;
   switch (message.result) {
     case 'found':
@@ -181,11 +181,11 @@ export function readOutcome(message: PeerMessageOf<'readReply'>, partition: numb
 }
 
 /** Converts the response to a plain write or a transaction to an outcome. */
-export function outcomeOf(
+export function replyToOutcome(
   message: PeerMessageOf<'writeReply' | 'transactionReply'>,
   partition: number,
 ): WriteOutcome {
   return message.type === 'writeReply'
-    ? writeOutcome(message, partition)
-    : transactionOutcome(message, partition);
+    ? toWriteOutcome(message, partition)
+    : toTransactionOutcome(message, partition);
 }

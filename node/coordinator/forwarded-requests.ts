@@ -9,16 +9,16 @@
  * duplicates.
  */
 import { partitionOf } from '../../core/ring/hash.js';
-import { keyBytesMost, largeBytesMin } from '../../core/limits.js';
+import { keyBytesUpperBound, largeValueThresholdBytes } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import type { NotApplied, ReadOutcome, WriteOutcome } from '../../core/protocol/operation.js';
-import { besideValueBytesMax } from '../../core/protocol/transaction.js';
+import { maxRequestOverheadBytes } from '../../core/protocol/transaction.js';
 import type { PeerMessage, PeerMessageOf } from '../../core/protocol/peer-message.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { LocalReplicas } from '../ports.js';
-import { bytesMaxFor } from './large-writes.js';
-import type { LargeWrites } from './large-writes.js';
-import { forwardedRead, forwardedWrite, readReply, transactionReply, writeReply } from './forward-message.js';
+import { inFlightByteLimit } from './large-writes.js';
+import type { LargeWriteLimiter } from './large-writes.js';
+import { fromForwardReadMessage, fromForwardWriteMessage, toReadReply, toTransactionReply, toWriteReply } from './forward-message.js';
 
 /**
  * Minimum distance between the request IDs of different boots. A boot's first ID is its wall clock time in
@@ -32,7 +32,7 @@ const bulkBytesMax = 32 * 1024 * 1024;
 /** Higher than the limit for reads, which are cheaper to repeat than transactions. */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
 
-export interface ForwardedRequestsOptions {
+export interface InboundForwardsOptions {
   limits: Limits;
   local: LocalReplicas;
   send: (peer: WorkerId, message: PeerMessage) => void;
@@ -44,10 +44,10 @@ export interface ForwardedRequestsOptions {
    */
   requestsMax: number;
   requestBytesMax: number;
-  largeWrites: LargeWrites;
+  largeWrites: LargeWriteLimiter;
 }
 
-export class ForwardedRequests {
+export class InboundForwards {
   /** For each peer, the highest request ID per boot seen on the current connection. */
   private readonly highestIds = new Map<WorkerId, number[]>();
   /** The trace context of each peer's next write. */
@@ -55,7 +55,7 @@ export class ForwardedRequests {
   private inWork = 0;
   private bytesInWork = 0;
 
-  constructor(private readonly options: ForwardedRequestsOptions) {}
+  constructor(private readonly options: InboundForwardsOptions) {}
 
   /** Discards the state of a peer, whose request IDs may restart on its next connection. */
   peerDisconnected(peer: WorkerId): void {
@@ -70,12 +70,12 @@ export class ForwardedRequests {
   write(from: WorkerId, message: PeerMessageOf<'forwardWrite'>): void {
     if (this.isRepeated(from, message.id)) return;
     const { local, limits, send } = this.options;
-    const operation = forwardedWrite(message);
-    const answerOf = operation.type === 'transaction' ? transactionReply : writeReply;
+    const operation = fromForwardWriteMessage(message);
+    const answerOf = operation.type === 'transaction' ? toTransactionReply : toWriteReply;
     const reply = (outcome: WriteOutcome) =>
       send(from, answerOf(message.id, outcome, local.ring()?.version ?? 0));
     const size = message.value.length;
-    const besides = operation.type === 'transaction' ? besideValueBytesMax : 0;
+    const besides = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
     const refusal =
       size > limits.maxValueBytes + besides
         ? refused('unavailable', 'the value is too large')
@@ -94,19 +94,19 @@ export class ForwardedRequests {
       reply(this.deliverable(from, outcome));
     };
     const { partition, epoch, deadlineMs } = message;
-    if (size < largeBytesMin) return local.write(partition, epoch, operation, done);
+    if (size < largeValueThresholdBytes) return local.write(partition, epoch, operation, done);
     this.options.largeWrites.write(partition, epoch, operation, deadlineMs, done);
   }
 
   read(from: WorkerId, message: PeerMessageOf<'forwardRead'>): void {
     if (this.isRepeated(from, message.id)) return;
     const { local, send } = this.options;
-    const answerTo = (outcome: ReadOutcome) => readReply(message, outcome, local.ring()?.version ?? 0);
+    const answerTo = (outcome: ReadOutcome) => toReadReply(message, outcome, local.ring()?.version ?? 0);
     const reply = (outcome: ReadOutcome) => {
       const answer = answerTo(outcome);
       // Check the queue at response time, because many reads that waited for one quorum round complete
       // together.
-      const isRefused = answer.value.length >= largeBytesMin && this.options.bulkBytesTo(from) > bulkBytesMax;
+      const isRefused = answer.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
       send(from, isRefused ? answerTo(tooManyWaiting) : answer);
     };
     const refusal = this.refuse(message, 0);
@@ -115,7 +115,7 @@ export class ForwardedRequests {
       return;
     }
     this.inWork += 1;
-    local.read(message.partition, message.epoch, forwardedRead(message), (outcome) => {
+    local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
       this.inWork -= 1;
       reply(outcome);
     });
@@ -124,7 +124,7 @@ export class ForwardedRequests {
   /** Returns the outcome, or a failure if it has a large result and the queue to the peer is full. */
   private deliverable(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
-    const isSmall = (outcome.result?.length ?? 0) < largeBytesMin;
+    const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;
     if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
     return outcome.type === 'applied' ? { type: 'unknown', reason: tooManyWaiting.detail } : tooManyWaiting;
   }
@@ -152,12 +152,12 @@ export class ForwardedRequests {
     size: number,
   ): NotApplied | null {
     const { local, requestsMax, requestBytesMax } = this.options;
-    if (this.inWork >= requestsMax || this.bytesInWork + size > bytesMaxFor(size, requestBytesMax))
+    if (this.inWork >= requestsMax || this.bytesInWork + size > inFlightByteLimit(size, requestBytesMax))
       return refused('overloaded', 'the primary has too many forwarded requests in work');
     const ring = local.ring();
     if (ring === null) return refused('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
-    if (key.length === 0 || key.length > keyBytesMost) return refused('unavailable', 'the key is malformed');
+    if (key.length === 0 || key.length > keyBytesUpperBound) return refused('unavailable', 'the key is malformed');
     if (partitionOf(key, ring.partitionCount) !== partition)
       return refused('unavailable', 'the key belongs to another partition');
     return null;

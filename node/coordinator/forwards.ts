@@ -1,8 +1,8 @@
 /** Tracks the requests that were forwarded to other workers, and matches responses to them. */
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
-import { EarlierQuestions } from './earlier-questions.js';
-import { forwardRead, forwardWrite } from './forward-message.js';
+import { SupersededReads } from './earlier-questions.js';
+import { toForwardReadMessage, toForwardWriteMessage } from './forward-message.js';
 import type { ReadRequest, Request } from './request.js';
 
 /**
@@ -11,10 +11,10 @@ import type { ReadRequest, Request } from './request.js';
  */
 const askAgainMs = 1_000;
 
-export class Forwards {
+export class OutboundForwards {
   /** Outstanding requests by offset from `firstId`. The IDs themselves are too large to be fast map keys. */
   private readonly open = new Map<number, Request>();
-  private readonly earlier = new EarlierQuestions();
+  private readonly earlier = new SupersededReads();
   /**
    * The first request ID. It is derived from the wall clock, so that a late response to an earlier boot
    * matches no request of this one.
@@ -37,11 +37,11 @@ export class Forwards {
     this.open.set(number, request);
     const deadlineMs = Math.max(0, Math.ceil(request.deadline - now));
     const header = { id, partition: request.partition, epoch, deadlineMs };
-    if (request.kind === 'read') return send(peer, forwardRead(header, request.operation));
+    if (request.kind === 'read') return send(peer, toForwardReadMessage(header, request.operation));
     const { trace } = request.operation;
     if (traces === true && trace !== undefined) send(peer, { type: 'trace', id, traceparent: trace });
     const headOnly = request.operation.headOnly === true && this.options.hasCapability?.(peer, 'tx') === true;
-    send(peer, forwardWrite(header, request.operation, headOnly));
+    send(peer, toForwardWriteMessage(header, request.operation, headOnly));
   }
 
   /**

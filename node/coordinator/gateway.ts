@@ -15,15 +15,15 @@ import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import { thresholds } from '../../core/thresholds.js';
-import type { Store, Watch, WatchRequest, WatchSink } from '../ports.js';
-import { ExpiryKeeper } from '../expiry/expiry-keeper.js';
-import { KeyHistories } from '../history/key-histories.js';
-import { TurnBudget } from '../turn-budget.js';
+import type { KvBackend, Watch, WatchRequest, WatchSink } from '../ports.js';
+import { ExpirySweeper } from '../expiry/expiry-keeper.js';
+import { HistoryService } from '../history/key-histories.js';
+import { EventLoopBudget } from '../turn-budget.js';
 import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
 import { Coordinator } from './coordinator.js';
-import { Questions } from './questions.js';
-import { Listings } from './ranges/listings.js';
-import { Watches } from '../watch/watches.js';
+import { PeerRpc } from './questions.js';
+import { RangeScanService } from './ranges/listings.js';
+import { WatchService } from '../watch/watches.js';
 
 export interface GatewayOptions extends CoordinatorOptions {
   /** Runs a function once, at the end of the current event loop iteration. */
@@ -31,25 +31,25 @@ export interface GatewayOptions extends CoordinatorOptions {
   checksum: Checksum;
 }
 
-export class Gateway implements Store {
+export class Gateway implements KvBackend {
   private readonly coordinator: Coordinator;
-  private readonly expiry: ExpiryKeeper;
-  private readonly questions: Questions;
-  private readonly listings: Listings;
-  private readonly watches: Watches;
-  private readonly histories: KeyHistories;
+  private readonly expiry: ExpirySweeper;
+  private readonly questions: PeerRpc;
+  private readonly listings: RangeScanService;
+  private readonly watches: WatchService;
+  private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
     const { id, clock, isConnected, send, limits, defer, checksum } = options;
-    this.expiry = new ExpiryKeeper(id, clock, options.local);
+    this.expiry = new ExpirySweeper(id, clock, options.local);
     const local = this.expiry.replicas;
     this.coordinator = new Coordinator({ ...options, local });
-    this.questions = new Questions({ clock, send, isConnected });
-    const turns = new TurnBudget(thresholds.listingCostPerIteration, defer);
+    this.questions = new PeerRpc({ clock, send, isConnected });
+    const turns = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
     const questions = this.questions;
-    this.listings = new Listings({ id, clock, local, isConnected, questions, turns }, limits);
-    this.histories = new KeyHistories({ id, clock, local, isConnected, questions }, limits);
-    this.watches = new Watches({ id, clock, local, isConnected, checksum, defer, questions });
+    this.listings = new RangeScanService({ id, clock, local, isConnected, questions, turns }, limits);
+    this.histories = new HistoryService({ id, clock, local, isConnected, questions }, limits);
+    this.watches = new WatchService({ id, clock, local, isConnected, checksum, defer, questions });
   }
 
   get counts(): CoordinatorCounts {

@@ -3,7 +3,7 @@
  * the replicas as the disks and peers can absorb, and the rest wait in FIFO order. A write that no longer has
  * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
  */
-import { largeBytesMin } from '../../core/limits.js';
+import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { WriteWindow } from '../../core/replication/primary/write-window.js';
@@ -43,11 +43,11 @@ interface UnderWay {
 }
 
 /** Returns the in-flight byte limit that applies to a new value of this size. */
-export function bytesMaxFor(valueBytes: number, bytesMax: number): number {
-  return valueBytes < largeBytesMin ? bytesMax : bytesMax * bytesShare;
+export function inFlightByteLimit(valueBytes: number, bytesMax: number): number {
+  return valueBytes < largeValueThresholdBytes ? bytesMax : bytesMax * bytesShare;
 }
 
-export class LargeWrites {
+export class LargeWriteLimiter {
   private readonly window: WriteWindow;
   private waiting: LargeWrite[] = [];
   private isGoingOn = false;

@@ -11,19 +11,19 @@ import type { Clock } from '../ports.js';
  * Why an RPC failed. `late`: it timed out. `gone`: the peer is not connected. `unsupported`: the peer cannot
  * decode the request.
  */
-export type Unanswered = 'late' | 'gone' | 'overloaded' | 'unsupported';
+export type RpcFailure = 'late' | 'gone' | 'overloaded' | 'unsupported';
 /** The reason for an error message, to follow the peer's name. */
-export const unansweredText: Record<Unanswered, string> = {
+export const describeRpcFailure: Record<RpcFailure, string> = {
   late: 'has not answered in time',
   gone: 'cannot be reached',
   overloaded: 'is overloaded',
   unsupported: 'does not support this request',
 };
-export type Answered = (answer: Uint8Array | Unanswered) => void;
+export type RpcCallback = (answer: Uint8Array | RpcFailure) => void;
 /** An RPC handler. It must call `answer` exactly once. */
-export type Answerer = (body: Uint8Array, answer: (body: Uint8Array) => void) => void;
+export type RpcHandler = (body: Uint8Array, answer: (body: Uint8Array) => void) => void;
 
-export interface QuestionsOptions {
+export interface PeerRpcOptions {
   clock: Clock;
   /** Sends a message to a peer. The message may be dropped. */
   send: (peer: WorkerId, message: PeerMessage) => void;
@@ -33,7 +33,7 @@ export interface QuestionsOptions {
 interface Question {
   peer: WorkerId;
   giveUpAt: number;
-  answered: Answered;
+  answered: RpcCallback;
 }
 
 /**
@@ -43,25 +43,25 @@ interface Question {
 const inWorkMax = 256;
 const noBody = new Uint8Array(0);
 
-export class Questions {
+export class PeerRpc {
   private readonly open = new Map<number, Question>();
-  private readonly answerers = new Map<string, { answerer: Answerer; inWork: number }>();
+  private readonly answerers = new Map<string, { answerer: RpcHandler; inWork: number }>();
   private nextId: number;
 
-  constructor(private readonly options: QuestionsOptions) {
+  constructor(private readonly options: PeerRpcOptions) {
     // Derive IDs from the wall clock, so that a late response to an earlier boot matches no request of this
     // one.
     this.nextId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
   }
 
-  answer(kind: string, answerer: Answerer): void {
+  answer(kind: string, answerer: RpcHandler): void {
     this.answerers.set(kind, { answerer, inWork: 0 });
   }
 
   /**
    * Sends an RPC with a timeout of `patienceMs`. `answered` is called exactly once, and never synchronously.
    */
-  ask(peer: WorkerId, kind: string, body: Uint8Array, patienceMs: number, answered: Answered): void {
+  ask(peer: WorkerId, kind: string, body: Uint8Array, patienceMs: number, answered: RpcCallback): void {
     const { clock, send, isConnected } = this.options;
     const id = this.nextId;
     this.nextId += 1;
@@ -94,7 +94,7 @@ export class Questions {
     }
   }
 
-  private settle(id: number, answer: Uint8Array | Unanswered): void {
+  private settle(id: number, answer: Uint8Array | RpcFailure): void {
     const question = this.open.get(id);
     if (question === undefined) return;
     this.open.delete(id);

@@ -117,13 +117,13 @@ export function valueBytes(request: Request): number {
  * Returns whether a request is waiting for capacity on the connection to `peer`, or on any connection if
  * `peer` is omitted.
  */
-export function isWaitingForRoom({ stage }: Request, peer?: WorkerId): boolean {
+export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boolean {
   if (stage.type !== 'waiting' || stage.roomTo === undefined) return false;
   return peer === undefined || stage.roomTo === peer;
 }
 
 /** Returns whether any voter may serve the request. */
-export function isForAnyVoter(request: Request): boolean {
+export function allowsAnyVoter(request: Request): boolean {
   return (
     request.kind === 'read' &&
     (request.operation.consistency === 'eventual' || request.operation.atLeast !== null)
@@ -134,7 +134,7 @@ export function isForAnyVoter(request: Request): boolean {
  * Returns whether a rejection is transient, so that a newer ring, a reconnected peer or a short wait may
  * resolve it.
  */
-export function isWorthRetrying(reason: NotAppliedReason): boolean {
+export function isRetryable(reason: NotAppliedReason): boolean {
   return reason === 'moved' || reason === 'moving' || reason === 'noQuorum' || reason === 'unavailable';
 }
 
@@ -142,7 +142,7 @@ export function isWorthRetrying(reason: NotAppliedReason): boolean {
  * Adjusts an outcome for a write that had an earlier attempt with an unknown outcome. It keeps only outcomes
  * that are true whether or not that attempt was applied.
  */
-export function afterUnknown(outcome: WriteOutcome): WriteOutcome {
+export function adjustForUnknownAttempt(outcome: WriteOutcome): WriteOutcome {
   if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;
   if (outcome.type === 'notApplied' && outcome.reason === 'idempotencyConflict') return outcome;
   return { type: 'unknown', reason: 'an earlier attempt was handed out and its outcome was not learnt' };

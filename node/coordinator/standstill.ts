@@ -14,7 +14,7 @@ const catchUpMs = 1_000;
  */
 const longPart = 1 / 6;
 
-export class Standstill {
+export class StallDetector {
   private readonly longMs: number;
   private overSince = -Infinity;
 

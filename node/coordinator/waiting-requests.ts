@@ -5,13 +5,13 @@
 import type { NotAppliedReason } from '../../core/protocol/operation.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
-import { isWaitingForRoom } from './request.js';
+import { isWaitingForCapacity } from './request.js';
 import type { Request } from './request.js';
 
 const pauseFirstMs = 25;
 const pauseMaxMs = 200;
 
-export class WaitingRequests {
+export class RetryQueue {
   private readonly requests = new Set<Request>();
 
   constructor(private readonly options: CoordinatorOptions) {}
@@ -57,12 +57,12 @@ export class WaitingRequests {
 
   /** Yields the requests that a new peer connection may unblock. */
   forConnection(): Iterable<Request> {
-    return this.those((request) => request.reason !== 'moving' && !isWaitingForRoom(request));
+    return this.those((request) => request.reason !== 'moving' && !isWaitingForCapacity(request));
   }
 
   /** Yields the requests that were waiting for capacity on a connection that has closed. */
   forRoomTo(peer: WorkerId): Iterable<Request> {
-    return this.those((request) => isWaitingForRoom(request, peer));
+    return this.those((request) => isWaitingForCapacity(request, peer));
   }
 
   /** Yields the requests that were waiting for this ring, or whose partition has another epoch in it. */

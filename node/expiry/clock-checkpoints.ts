@@ -5,7 +5,7 @@
  * entries. A replica that restarts, receives a snapshot or is restored from a backup resumes the clock at the
  * latest entry. Without checkpoints, that would extend every TTL by the partition's idle time.
  */
-import { holds } from '../../core/rules.js';
+import { isRuleEnabled } from '../../core/rules.js';
 import type { Clock } from '../ports.js';
 
 /** Bounds the elapsed time that a partition loses when all of its replicas restart. */
@@ -47,7 +47,7 @@ export class ClockCheckpoints {
   writeAll(): void {
     this.lastAt = this.clock.now();
     this.nextAt = this.lastAt + intervalMs;
-    if (!holds('ttl-clock-is-persisted')) return;
+    if (!isRuleEnabled('ttl-clock-is-persisted')) return;
     for (const partition of this.partitions) this.write(partition);
   }
 }

@@ -6,7 +6,7 @@
  * its scan schedule in memory, so a new primary resumes where the previous one stopped. Partitions without
  * expiry times are not scanned periodically.
  */
-import { clockKey, dueKey, parseDueKey } from '../../core/protocol/expiry.js';
+import { logClockKey, expiryIndexKey, parseExpiryIndexKey } from '../../core/protocol/expiry.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { jobOfClaim } from '../../core/protocol/queue.js';
 import { encodeTransaction } from '../../core/protocol/transaction.js';
@@ -15,8 +15,8 @@ import type { WorkerId } from '../../core/ring/ring-record.js';
 import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
-import { firstRows } from './first-rows.js';
-import { TiedKeys } from './tied-keys.js';
+import { scanFirstRows } from './first-rows.js';
+import { CascadeDeleter } from './tied-keys.js';
 
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
@@ -24,7 +24,7 @@ const patienceMs = 100;
 const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, min: null, max: null };
 
-export class ExpiryKeeper {
+export class ExpirySweeper {
   /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
   private readonly lookAt = new Map<number, number>();
   /** Current epoch of each partition that this worker leads. */
@@ -34,14 +34,14 @@ export class ExpiryKeeper {
   /** Wraps the local replicas to observe new expiry times and to cascade deletes to dependent keys. */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
-  private readonly tied: TiedKeys;
+  private readonly tied: CascadeDeleter;
 
   constructor(
     private readonly id: WorkerId,
     private readonly clock: Clock,
     private readonly local: LocalReplicas,
   ) {
-    this.tied = new TiedKeys(local, clock);
+    this.tied = new CascadeDeleter(local, clock);
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
     this.replicas = {
       write: (partition, epoch, operation, done) => {
@@ -104,7 +104,7 @@ export class ExpiryKeeper {
   private checkpointClock(partition: number): void {
     const epoch = this.led.get(partition);
     if (epoch === undefined) return;
-    const operation = operationOf([{ ...plain, type: 'checkpointClock', key: clockKey, by: 0 }]);
+    const operation = operationOf([{ ...plain, type: 'checkpointClock', key: logClockKey, by: 0 }]);
     this.local.write(partition, epoch, operation, () => undefined);
   }
 
@@ -125,11 +125,11 @@ export class ExpiryKeeper {
     this.looked.add(partition);
     // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
     // before deletion.
-    const range = { start: dueKey(0, nothing), end: dueKey(Number.MAX_SAFE_INTEGER, nothing) };
+    const range = { start: expiryIndexKey(0, nothing), end: expiryIndexKey(Number.MAX_SAFE_INTEGER, nothing) };
     const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
-    firstRows(this.local, partition, epoch, read, (outcome) => {
+    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
       if (outcome.type === 'notApplied') return this.lookWithin(partition, retryMs);
-      const deadlines = outcome.rows.map(({ key }) => parseDueKey(key));
+      const deadlines = outcome.rows.map(({ key }) => parseExpiryIndexKey(key));
       const due = deadlines.filter(({ at }) => at <= logTime);
       const next = deadlines[due.length];
       // A TTL that was written during this read has scheduled another scan.

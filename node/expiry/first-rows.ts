@@ -6,7 +6,7 @@ import type { RangeOutcome, RangeRead, RangeRow } from '../../core/protocol/rang
 import type { LocalReplicas } from '../ports.js';
 
 /** Reads until it has `read.limit` rows or the range is exhausted. Returns at most twice the limit. */
-export function firstRows(
+export function scanFirstRows(
   local: LocalReplicas,
   partition: number,
   epoch: number,
@@ -21,6 +21,6 @@ export function firstRows(
     const rows = [...before, ...outcome.rows];
     if (next === null || rows.length >= read.limit) return done({ ...outcome, rows });
     const range = { ...read.range, start: next };
-    firstRows(local, partition, epoch, { ...read, range }, done, rows);
+    scanFirstRows(local, partition, epoch, { ...read, range }, done, rows);
   });
 }

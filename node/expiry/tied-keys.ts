@@ -6,15 +6,15 @@
  * partition without dependent keys, the overhead per delete is one in-memory lookup.
  */
 import type { NotApplied, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
-import type { RangePart } from '../../core/protocol/range-read.js';
-import { allTies, markKey, tiedKey, tiesOf } from '../../core/protocol/ties.js';
-import { encodeTransaction, transactionItemsMax, transactionOf } from '../../core/protocol/transaction.js';
+import type { RangeChunk } from '../../core/protocol/range-read.js';
+import { allDependentRecordsRange, dependentsMarkerKey, parseDependentKey, dependentRecordRange } from '../../core/protocol/ties.js';
+import { encodeTransaction, transactionItemsMax, tryDecodeTransaction } from '../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../core/protocol/transaction.js';
-import { ownersIn } from '../../core/replication/primary/ties.js';
-import type { Owner } from '../../core/replication/primary/ties.js';
+import { blockingOwners } from '../../core/replication/primary/ties.js';
+import type { BlockingOwner } from '../../core/replication/primary/ties.js';
 import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
-import { firstRows } from './first-rows.js';
+import { scanFirstRows } from './first-rows.js';
 
 type Group = Transaction;
 type Done = (outcome: WriteOutcome) => void;
@@ -41,7 +41,7 @@ const nothing = new Uint8Array(0);
 const plain = { contentType: '', value: nothing, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
-export class TiedKeys {
+export class CascadeDeleter {
   /** Partitions known to have no dependent keys. */
   private readonly free = new Set<number>();
   private tiesSeen = 0;
@@ -66,11 +66,11 @@ export class TiedKeys {
     const seen = this.tiesSeen;
     // An eventual read suffices: the primary has every entry committed before it started serving.
     const read = {
-      range: allTies,
+      range: allDependentRecordsRange,
       consistency: 'eventual',
       limit: thresholds.dependentKeysPerWrite,
     } as const;
-    firstRows(this.local, partition, epoch, read, (outcome) => {
+    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
       const isFree = outcome.type === 'found' && outcome.rows.length === 0;
       if (isFree && this.tiesSeen === seen) this.free.add(partition);
     });
@@ -88,7 +88,7 @@ export class TiedKeys {
   /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
   write(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
     this.attempt(partition, epoch, operation, (outcome) => {
-      if (ownersIn(outcome) === null) return done(outcome);
+      if (blockingOwners(outcome) === null) return done(outcome);
       const giveUpAt = this.clock.now() + patienceMs;
       this.advance({ partition, epoch, operation, done, giveUpAt, mayHaveDeleted: false }, outcome);
     });
@@ -97,7 +97,7 @@ export class TiedKeys {
   /** Handles an outcome of the request: deletes the next batch if dependents block it, or else reports it. */
   private advance(cascade: Cascade, outcome: WriteOutcome): void {
     const { partition, epoch, operation } = cascade;
-    const owners = ownersIn(outcome);
+    const owners = blockingOwners(outcome);
     if (owners === null || outcome.type !== 'notApplied') return finish(cascade, outcome);
     const { type, reason, detail } = outcome;
     if (this.clock.now() >= cascade.giveUpAt) return finish(cascade, { type, reason, detail });
@@ -141,7 +141,7 @@ export class TiedKeys {
    */
   private submitWithRequest(cascade: Cascade, group: Group, ended: Ended): void {
     const { partition, epoch, operation } = cascade;
-    const own = operation.type === 'transaction' ? (transactionOf(operation)?.conditions ?? []) : [];
+    const own = operation.type === 'transaction' ? (tryDecodeTransaction(operation)?.conditions ?? []) : [];
     const conditions = [...group.conditions, ...own].slice(0, transactionItemsMax);
     let progress: Progress | null = null;
     let outcome: WriteOutcome | null = null;
@@ -173,15 +173,15 @@ export class TiedKeys {
   private readBatch(
     partition: number,
     epoch: number,
-    owners: readonly Owner[],
+    owners: readonly BlockingOwner[],
     done: (batch: Group | NotApplied) => void,
   ): void {
     const group: Group = { conditions: [], operations: [], reads: [] };
-    const gather = ([owner, ...others]: readonly Owner[]): void => {
+    const gather = ([owner, ...others]: readonly BlockingOwner[]): void => {
       const room = thresholds.dependentKeysPerWrite - group.operations.length;
       if (owner === undefined || room <= 0) return done(group);
-      const read = { range: tiesOf(owner.key), consistency, limit: room + 1 };
-      firstRows(this.local, partition, epoch, read, (outcome) => {
+      const read = { range: dependentRecordRange(owner.key), consistency, limit: room + 1 };
+      scanFirstRows(this.local, partition, epoch, read, (outcome) => {
         if (outcome.type === 'notApplied') return done(outcome);
         addTies(group, owner, outcome);
         gather(others);
@@ -217,24 +217,24 @@ function finish({ done, mayHaveDeleted }: Cascade, outcome: WriteOutcome): void 
 }
 
 function hasTies(operation: WriteOperation): boolean {
-  return transactionOf(operation)?.operations.some(({ type }) => type === 'tie') === true;
+  return tryDecodeTransaction(operation)?.operations.some(({ type }) => type === 'tie') === true;
 }
 
 /**
  * Adds the deletion of an owner's dependents to an atomic batch. The batch's conditions fail, causing a
  * retry, if the owner has changed or has gained dependents.
  */
-function addTies({ conditions, operations }: Group, owner: Owner, { rows, next }: RangePart): void {
+function addTies({ conditions, operations }: Group, owner: BlockingOwner, { rows, next }: RangeChunk): void {
   const { key, version, dueAt } = owner;
   const [mark, ...ties] = rows;
   if (mark === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
   if (dueAt !== null) operations.push({ ...plain, type: 'close', key, by: dueAt });
   const endOf = ({ key: name }: { key: Uint8Array }): TransactionOperation => {
-    return { ...plain, type: 'endTied', key: tiedKey(name, key), value: key };
+    return { ...plain, type: 'endTied', key: parseDependentKey(name, key), value: key };
   };
   operations.push(...ties.map(endOf));
   if (next !== null) return;
-  conditions.push({ key: markKey(key), version: mark.version, exists: true });
-  operations.push({ ...plain, type: 'delete', key: markKey(key) });
+  conditions.push({ key: dependentsMarkerKey(key), version: mark.version, exists: true });
+  operations.push({ ...plain, type: 'delete', key: dependentsMarkerKey(key) });
 }

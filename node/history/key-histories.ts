@@ -3,22 +3,22 @@
  * compacted the requested version, queries the other voters, whose logs may go back further.
  */
 import type { Limits } from '../../core/limits.js';
-import { historyAnswerCodec, historyQuestionCodec } from '../../core/protocol/history.js';
-import type { HistoryAnswer, HistoryQuery, HistoryResult } from '../../core/protocol/history.js';
+import { historyResponseCodec, historyRequestCodec } from '../../core/protocol/history.js';
+import type { HistoryResponse, HistoryQuery, HistoryResult } from '../../core/protocol/history.js';
 import { decode, encode, WireError } from '../../core/protocol/wire.js';
-import { ownerOf } from '../../core/protocol/expiry.js';
+import { dataKeyOf } from '../../core/protocol/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
-import type { Questions } from '../coordinator/questions.js';
+import type { PeerRpc } from '../coordinator/questions.js';
 import type { Clock, LocalReplicas } from '../ports.js';
-import { lookBack } from './look-back.js';
+import { scanHistory } from './look-back.js';
 
-export interface KeyHistoriesOptions {
+export interface HistoryServiceOptions {
   id: WorkerId;
   clock: Clock;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: Questions;
+  questions: PeerRpc;
 }
 
 const historyKind = 'history';
@@ -45,17 +45,17 @@ interface Round {
   gone: number;
 }
 
-export class KeyHistories {
+export class HistoryService {
   private readonly open = new Set<Asked>();
 
   constructor(
-    private readonly options: KeyHistoriesOptions,
+    private readonly options: HistoryServiceOptions,
     private readonly limits: Limits,
   ) {
     const { questions, local } = options;
     questions.answer(historyKind, (body, answer) =>
-      lookBack(local, decode(historyQuestionCodec, body), (found) =>
-        answer(encode(historyAnswerCodec, found)),
+      scanHistory(local, decode(historyRequestCodec, body), (found) =>
+        answer(encode(historyResponseCodec, found)),
       ),
     );
   }
@@ -93,7 +93,7 @@ export class KeyHistories {
     asked.retryAt = Infinity;
     const ring = local.ring();
     // An internal key is stored in the partition of the key that it belongs to.
-    const partition = partitionOf(ownerOf(asked.query.key), ring?.partitionCount ?? 1);
+    const partition = partitionOf(dataKeyOf(asked.query.key), ring?.partitionCount ?? 1);
     const record = ring?.partitions[partition];
     const primary = record?.primary.id ?? '';
     const canAsk = (worker: WorkerId) => worker === id || isConnected(worker);
@@ -121,7 +121,7 @@ export class KeyHistories {
     }
     const { id, local, questions, clock } = this.options;
     const question = { ...asked.query, partition, epoch };
-    const answered = (answer: HistoryAnswer | null) => {
+    const answered = (answer: HistoryResponse | null) => {
       if (answer?.state === 'found') {
         this.finish(asked, { type: 'found', ...answer });
         return;
@@ -131,19 +131,19 @@ export class KeyHistories {
       this.askNext(asked, round, at + 1);
     };
     if (worker === id) {
-      lookBack(local, question, answered);
+      scanHistory(local, question, answered);
       return;
     }
     const leftMs = Math.min(patienceMs, asked.deadline - clock.now());
-    questions.ask(worker, historyKind, encode(historyQuestionCodec, question), leftMs, (answer) => {
+    questions.ask(worker, historyKind, encode(historyRequestCodec, question), leftMs, (answer) => {
       answered(answer instanceof Uint8Array ? decodeAnswer(answer) : null);
     });
   }
 }
 
-function decodeAnswer(bytes: Uint8Array): HistoryAnswer | null {
+function decodeAnswer(bytes: Uint8Array): HistoryResponse | null {
   try {
-    return decode(historyAnswerCodec, bytes);
+    return decode(historyResponseCodec, bytes);
   } catch (error) {
     if (error instanceof WireError) return null;
     throw error;

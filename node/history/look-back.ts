@@ -4,13 +4,13 @@
  */
 import { entryChanges } from '../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../core/protocol/entry-changes.js';
-import { entryKey, hasSeveralChanges, keyText } from '../../core/protocol/entry.js';
+import { entryKey, isMultiKeyEntry, toKeyString } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import type { HistoryAnswer, HistoryQuestion, PastChange, PastOutcome } from '../../core/protocol/history.js';
+import type { HistoryResponse, HistoryRequest, HistoricalVersion, HistoryReadOutcome } from '../../core/protocol/history.js';
 import type { Version } from '../../core/protocol/operation.js';
 import type { LocalReplicas } from '../ports.js';
 
-export type HistoryDone = (answer: HistoryAnswer) => void;
+export type HistoryCallback = (answer: HistoryResponse) => void;
 
 /** Number of entries after which a scan stops. The next request continues from `nextSeq`. */
 const entriesMax = 16_384;
@@ -20,9 +20,9 @@ const stretchBytesMax = 1024 * 1024;
 /** Soft limit on the total size of values in one response. At least one change is always returned. */
 const valueBytesMax = 4 * 1024 * 1024;
 const noValue = new Uint8Array(0);
-const nothing: HistoryAnswer = { state: 'found', changes: [], nextSeq: 0, detail: '' };
+const nothing: HistoryResponse = { state: 'found', changes: [], nextSeq: 0, detail: '' };
 
-export function lookBack(local: LocalReplicas, question: HistoryQuestion, done: HistoryDone): void {
+export function scanHistory(local: LocalReplicas, question: HistoryRequest, done: HistoryCallback): void {
   const { partition, epoch, version, throughSeq } = question;
   if (version !== null) return lookAt(local, question, version, done);
   if (throughSeq > 0) return new LookBack(local, question, throughSeq, done).step();
@@ -33,15 +33,15 @@ export function lookBack(local: LocalReplicas, question: HistoryQuestion, done: 
   });
 }
 
-function refused(detail: string): HistoryAnswer {
+function refused(detail: string): HistoryResponse {
   return { ...nothing, state: 'refused', detail };
 }
 
 function lookAt(
   local: LocalReplicas,
-  question: HistoryQuestion,
+  question: HistoryRequest,
   { epoch, seq }: Version,
-  done: HistoryDone,
+  done: HistoryCallback,
 ): void {
   const { partition } = question;
   local.readPast(partition, { fromSeq: seq, throughSeq: seq, bytesMax: 1 }, (outcome) => {
@@ -58,17 +58,17 @@ function lookAt(
 }
 
 class LookBack {
-  private readonly changes: PastChange[] = [];
+  private readonly changes: HistoricalVersion[] = [];
   private bytes = 0;
   private looked = 0;
   private stretch = firstStretch;
 
   constructor(
     private readonly local: LocalReplicas,
-    private readonly question: HistoryQuestion,
+    private readonly question: HistoryRequest,
     /** Highest sequence number that has not been scanned yet. */
     private through: number,
-    private readonly done: HistoryDone,
+    private readonly done: HistoryCallback,
   ) {}
 
   step(): void {
@@ -78,7 +78,7 @@ class LookBack {
     this.local.readPast(this.question.partition, read, (outcome) => this.take(fromSeq, outcome));
   }
 
-  private take(fromSeq: number, outcome: PastOutcome): void {
+  private take(fromSeq: number, outcome: HistoryReadOutcome): void {
     if (outcome.type === 'notApplied') return this.done(refused(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
     if (this.through > lastSeq) {
@@ -105,7 +105,7 @@ class LookBack {
     this.step();
   }
 
-  private add(change: PastChange): void {
+  private add(change: HistoricalVersion): void {
     this.changes.push(change);
     this.bytes += change.value.length;
   }
@@ -120,16 +120,16 @@ class LookBack {
 }
 
 /** Returns the change of a key in an entry, or the last one if the entry has several. */
-function changesIn(entry: Entry, { key, hasValues }: HistoryQuestion, epoch: number): PastChange[] {
-  const text = keyText(key);
-  if (entry.epoch !== epoch || (!hasSeveralChanges(entry) && keyText(entryKey(entry)) !== text)) return [];
+function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
+  const text = toKeyString(key);
+  if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(entryKey(entry)) !== text)) return [];
   return entryChanges(entry)
-    .filter((change) => keyText(change.key) === text)
+    .filter((change) => toKeyString(change.key) === text)
     .slice(-1)
     .map((change) => told(change, hasValues));
 }
 
-function told({ kind, version, created, contentType, value }: EntryChange, hasValue: boolean): PastChange {
+function told({ kind, version, created, contentType, value }: EntryChange, hasValue: boolean): HistoricalVersion {
   const form = { version, isDelete: kind === 'delete', created, contentType };
   return { ...form, valueBytes: value.length, value: hasValue ? value : noValue };
 }

@@ -6,17 +6,17 @@ import { stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import type { StatsFs } from 'node:fs';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import type { StorageMeasurements } from '../storage/storage-measurements.js';
+import type { StorageStats } from '../storage/storage-measurements.js';
 import { storageMetrics } from './worker-metrics.js';
 
-export interface ShownStore {
-  measured: StorageMeasurements;
+export interface StorageMetricsSource {
+  measured: StorageStats;
   paths: { log: string; table: string };
   log: { readonly queuedBytes: number; readonly commitsHere: number };
   table: { readonly emptyBytes: number };
 }
 
-export function exposeStore(metrics: Metrics, { measured, paths, log, table }: ShownStore): void {
+export function registerStorageMetrics(metrics: Metrics, { measured, paths, log, table }: StorageMetricsSource): void {
   metrics.histogram(storageMetrics.batch, () => measured.commitEntries);
   metrics.histogram(storageMetrics.fsync, () => measured.commitSeconds);
   metrics.histogram(storageMetrics.apply, () => measured.applySeconds);

@@ -14,7 +14,7 @@ import {
   storageMetrics,
 } from './worker-metrics.js';
 
-export interface ShownWorker {
+export interface WorkerMetricsSource {
   id: WorkerId;
   worker: Worker;
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; silentForMs: number } | null };
@@ -24,7 +24,7 @@ export interface ShownWorker {
   now: () => number;
 }
 
-export function exposeWorker(metrics: Metrics, shown: ShownWorker): void {
+export function registerWorkerMetrics(metrics: Metrics, shown: WorkerMetricsSource): void {
   const { worker } = shown;
   metrics.gauge(replicationMetrics.primaries, () => worker.leading);
   metrics.gauge(replicationMetrics.replicas, () => worker.inspect().length);
@@ -89,7 +89,7 @@ function exposeMeasured(metrics: Metrics, { measured }: Worker): void {
   ]);
 }
 
-function exposeReplicas(metrics: Metrics, { worker, now }: ShownWorker): void {
+function exposeReplicas(metrics: Metrics, { worker, now }: WorkerMetricsSource): void {
   const sum = (of: (replica: Replica) => number) => () =>
     worker.inspect().reduce((total, replica) => total + of(replica), 0);
   const most = (of: (replica: Replica, leader: Leader) => number) => () =>
@@ -162,7 +162,7 @@ function exposePartitions(metrics: Metrics, worker: Worker): void {
   );
 }
 
-function exposePeers(metrics: Metrics, { id, worker, peers }: ShownWorker): void {
+function exposePeers(metrics: Metrics, { id, worker, peers }: WorkerMetricsSource): void {
   const each = (of: (load: { queuedBytes: number; silentForMs: number } | null) => number) => () =>
     Object.keys(worker.ring()?.members ?? {})
       .filter((peer) => peer !== id)

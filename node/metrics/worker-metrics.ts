@@ -6,7 +6,7 @@ import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';
 
 export const requestMethods = ['GET', 'HEAD', 'PUT', 'DELETE', 'POST'] as const;
-export const codeClasses = ['2xx', '3xx', '4xx', '5xx'] as const;
+export const statusCodeClasses = ['2xx', '3xx', '4xx', '5xx'] as const;
 export const failureReasons = [
   'no_quorum',
   'moving',
@@ -31,7 +31,7 @@ export const requestMetrics = {
     'Time from receiving a complete request to sending its response, by method and status class. ' +
       'Includes routing, forwarding and retries within the cluster.',
     latencyBuckets,
-    { method: requestMethods, class: codeClasses },
+    { method: requestMethods, class: statusCodeClasses },
   ),
   inFlight: gauge(
     'kvorum_requests_in_flight',
@@ -357,7 +357,7 @@ export const partitionMetrics = {
   ),
 };
 
-export const workerDeclarations = [
+export const workerMetricDeclarations = [
   requestMetrics,
   accessMetrics,
   replicationMetrics,

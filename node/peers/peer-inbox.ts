@@ -3,7 +3,7 @@
  * between coordinators.
  */
 import type { ControlRequest } from '../../core/protocol/control-message.js';
-import type { PeerRun } from '../../core/protocol/log-command.js';
+import type { PeerBoot } from '../../core/protocol/log-command.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../ports.js';
@@ -42,7 +42,7 @@ export class SharedInbox implements WorkerInbox {
     private readonly wake: () => void,
   ) {}
 
-  peerConnected(peer: PeerRun): void {
+  peerConnected(peer: PeerBoot): void {
     this.worker.peerConnected(peer);
     this.forwards.peerConnected(peer.id);
     this.wake();

@@ -7,8 +7,8 @@ import { decode, WireError } from '../../core/protocol/wire.js';
 import type { WorkerReport } from '../../core/protocol/control-message.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
 import type { Logger } from '../../platform/logger.js';
-import type { FramedStream, StreamEnd } from '../../platform/stream/framed-stream.js';
-import type { Refusal } from '../../platform/stream/handshake.js';
+import type { FramedStream, StreamClosure } from '../../platform/stream/framed-stream.js';
+import type { HandshakeRejection } from '../../platform/stream/handshake.js';
 import type { Controllers, WorkerInbox } from '../ports.js';
 
 const controllersMax = 16;
@@ -38,11 +38,11 @@ export class TcpControllers implements Controllers {
   }
 
   /** Returns why a controller's connection must be rejected, or null if it is accepted. */
-  judge(hello: Hello): Refusal | null {
+  judge(hello: Hello): HandshakeRejection | null {
     return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'too_many_connections' : null;
   }
 
-  take(stream: FramedStream, hello: Hello, ended: (end: StreamEnd) => void): void {
+  take(stream: FramedStream, hello: Hello, ended: (end: StreamClosure) => void): void {
     const { id } = hello;
     this.streams.get(id)?.close('replaced', `by run ${hello.runId}`);
     this.streams.set(id, stream);

@@ -4,15 +4,15 @@
  */
 import { StreamServer } from '../../platform/stream/stream-server.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
-import type { StoreId, WorkerId } from '../../core/ring/ring-record.js';
-import type { FramedStream, StreamEnd } from '../../platform/stream/framed-stream.js';
+import type { LocalStoreId, WorkerId } from '../../core/ring/ring-record.js';
+import type { FramedStream, StreamClosure } from '../../platform/stream/framed-stream.js';
 import type { Address } from '../../platform/stream/stream-dialer.js';
 import type { ServerOptions } from '../../platform/stream/stream-server.js';
 import type { TcpControllers } from './tcp-controllers.js';
 import type { TcpPeers } from './tcp-peers.js';
 
 export interface TcpListenerOptions extends ServerOptions {
-  seen: (peer: WorkerId, storeId?: StoreId) => Hello['seen'];
+  seen: (peer: WorkerId, storeId?: LocalStoreId) => Hello['seen'];
 }
 
 export class TcpListener {
@@ -41,7 +41,7 @@ export class TcpListener {
     this.server.close();
   }
 
-  private ended(hello: Hello, { reason, detail }: StreamEnd): void {
+  private ended(hello: Hello, { reason, detail }: StreamClosure): void {
     this.options.metrics.countClosed(reason);
     this.options.logger.info('stream closed', { peer: hello.id, role: hello.role, reason, detail });
   }

@@ -3,15 +3,15 @@
  * smaller ID. A new connection from the same or a later boot replaces the existing one; one from an earlier
  * boot is rejected.
  */
-import { largeBytesMin } from '../../core/limits.js';
+import { largeValueThresholdBytes } from '../../core/limits.js';
 import { peerFrameCodec, peerMessageCodec } from '../../core/protocol/peer-codec.js';
 import { decode, encode, WireError } from '../../core/protocol/wire.js';
 import { StreamDialer } from '../../platform/stream/stream-dialer.js';
-import type { PeerRun } from '../../core/protocol/log-command.js';
+import type { PeerBoot } from '../../core/protocol/log-command.js';
 import type { Hello, PeerMessage } from '../../core/protocol/peer-message.js';
 import type { Member, WorkerId } from '../../core/ring/ring-record.js';
-import type { FramedStream, StreamEnd } from '../../platform/stream/framed-stream.js';
-import type { Refusal } from '../../platform/stream/handshake.js';
+import type { FramedStream, StreamClosure } from '../../platform/stream/framed-stream.js';
+import type { HandshakeRejection } from '../../platform/stream/handshake.js';
 import type { DialerOptions } from '../../platform/stream/stream-dialer.js';
 import type { Peers, WorkerInbox } from '../ports.js';
 
@@ -19,7 +19,7 @@ const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
 
 interface PeerStream {
   stream: FramedStream;
-  run: PeerRun;
+  run: PeerBoot;
   pid: number;
 }
 
@@ -69,9 +69,9 @@ export class TcpPeers implements Peers {
       // responses.
       const isCopy = message.type === 'copyChunk';
       const isRead =
-        (message.type === 'readReply' && message.value.length >= largeBytesMin) ||
+        (message.type === 'readReply' && message.value.length >= largeValueThresholdBytes) ||
         ((message.type === 'answer' || message.type === 'transactionReply') &&
-          message.body.length >= largeBytesMin);
+          message.body.length >= largeValueThresholdBytes);
       if (isCopy || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isCopy);
       else stream?.sendMessage(peerMessageCodec, message);
     } catch (error) {
@@ -105,7 +105,7 @@ export class TcpPeers implements Peers {
   }
 
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
-  judge(hello: Hello): Refusal | null {
+  judge(hello: Hello): HandshakeRejection | null {
     if (this.opensTo(hello.id)) return 'wrong_direction';
     const run = this.streams.get(hello.id)?.run;
     const isOlder = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
@@ -113,7 +113,7 @@ export class TcpPeers implements Peers {
   }
 
   /** Registers an incoming or outgoing connection after its handshake. */
-  take(stream: FramedStream, hello: Hello, ended: (end: StreamEnd) => void): void {
+  take(stream: FramedStream, hello: Hello, ended: (end: StreamClosure) => void): void {
     const { id, storeId, bootCount, runId } = hello;
     this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
     const peer: PeerStream = { stream, run: { id, storeId, bootCount, runId }, pid: hello.pid };
@@ -149,7 +149,7 @@ export class TcpPeers implements Peers {
     dialer.start();
   }
 
-  private lost(peer: PeerStream, end: StreamEnd, ended: (end: StreamEnd) => void): void {
+  private lost(peer: PeerStream, end: StreamClosure, ended: (end: StreamClosure) => void): void {
     ended(end);
     if (this.streams.get(peer.run.id) !== peer) return;
     this.streams.delete(peer.run.id);

@@ -1,15 +1,15 @@
 /** Adapts `TcpPeers` to the transport options that the gateway uses to reach other workers. */
-import { isAble } from '../../core/protocol/run-id.js';
+import { hasCapability } from '../../core/protocol/run-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import type { TcpPeers } from './tcp-peers.js';
 
 type Ways = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenRoom';
 
-export function waysTo(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
+export function createGatewayTransport(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
   return {
     send: (peer, message) => peers.send(peer, message),
     isConnected: (peer) => peers.pidOf(peer) !== null,
-    hasCapability: (peer, capability) => isAble(peers.runIdOf(peer), capability),
+    hasCapability: (peer, capability) => hasCapability(peers.runIdOf(peer), capability),
     bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
     whenRoom: (peer, run) => peers.whenRoom(peer, run),
   };

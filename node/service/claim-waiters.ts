@@ -2,9 +2,9 @@
  * Claims that wait for a job on this worker, in one FIFO list per queue. Each list has one watch. A new job
  * wakes one waiter, which wakes the next if it got a job, so idle waiters cause no requests to the primary.
  */
-import { keyText } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import type { Clock, Store, Timers, Watch, WatchSink } from '../ports.js';
+import type { Clock, KvBackend, Timers, Watch, WatchSink } from '../ports.js';
 import type { Change } from '../watch/change.js';
 
 export interface WaitingClaim {
@@ -27,7 +27,7 @@ interface Waiter extends WaitingClaim {
 }
 
 interface Dependencies {
-  store: Pick<Store, 'ring' | 'watch'>;
+  store: Pick<KvBackend, 'ring' | 'watch'>;
   clock: Clock;
   timers: Timers;
 }
@@ -42,7 +42,7 @@ export class ClaimWaiters {
 
   /** Attempts a claim until it gets a job, fails or times out. */
   add(claim: WaitingClaim): void {
-    const name = keyText(claim.queue);
+    const name = toKeyString(claim.queue);
     let list = this.lists.get(name);
     if (list === undefined) {
       list = new WaitList(claim.queue, this.dependencies, () => this.lists.delete(name));
@@ -139,7 +139,7 @@ class WaitList implements WatchSink {
     const { store } = this.dependencies;
     const ring = store.ring();
     if (ring === null) return;
-    const watched = [{ text: keyText(this.queue), isPrefix: true }];
+    const watched = [{ text: toKeyString(this.queue), isPrefix: true }];
     const partitions = [partitionOf(this.queue, ring.partitionCount)];
     this.watch = store.watch({ watched, partitions, since: null }, this);
     this.watch.start();

@@ -1,5 +1,5 @@
 /** The registry of operations. Each key is the `type` of the operation's command. */
-import type { Need } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/rights.js';
 import type { Operation, Tagged } from './operation.js';
 import { append } from './operations/append.js';
 import { batch } from './operations/batch.js';
@@ -50,6 +50,6 @@ export function operationFor<C extends Command>(command: C): Operation<C, Result
 }
 
 /** Returns the permissions that a command requires. */
-export function permissionsOf(command: Command): readonly Need[] {
+export function permissionsOf(command: Command): readonly RequiredPermission[] {
   return operationFor(command).permissions(command);
 }

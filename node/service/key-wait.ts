@@ -1,11 +1,11 @@
 /** Repeats an attempt whenever a key changes, until its result is final or the wait times out. */
-import { keyText } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Watch, WatchSink } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
 
 /** A result that may have been waited for. */
-export type Waited<Result> = Result & {
+export type WaitResult<Result> = Result & {
   /** Milliseconds between the arrival of the request and its last attempt. Set only if it could wait. */
   waitedMs?: number;
 };
@@ -17,7 +17,7 @@ export interface WaitRequest<Result> {
   /** Returns whether the caller prefers waiting to receiving this result. */
   shouldWait(result: Result): boolean;
   /** Receives the result of the last attempt. */
-  done(result: Waited<Result>): void;
+  done(result: WaitResult<Result>): void;
 }
 
 export class KeyWait<Result extends object> implements WatchSink {
@@ -83,7 +83,7 @@ export class KeyWait<Result extends object> implements WatchSink {
     const ring = store.ring();
     if (ring === null) return this.finish(result);
     const { key, waitMs } = this.request;
-    const watched = [{ text: keyText(key), isPrefix: false }];
+    const watched = [{ text: toKeyString(key), isPrefix: false }];
     const partitions = [partitionOf(key, ring.partitionCount)];
     this.cancelTimer = timers.after(waitMs, () => this.attemptLast());
     this.watch = store.watch({ watched, partitions, since: null }, this);

@@ -3,12 +3,12 @@
  * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
  * into commands and formats their results.
  */
-import type { Need } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/rights.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
-import type { Clock, Store, Timers } from '../ports.js';
+import type { Clock, KvBackend, Timers } from '../ports.js';
 import { ClaimWaiters } from './claim-waiters.js';
 import { operationFor } from './commands.js';
 import type { Command, ResultOf } from './commands.js';
@@ -28,7 +28,7 @@ export interface Authorizer {
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: Tagged): void;
   /** Returns whether a caller that passed {@link check} has another permission. Records nothing. */
-  permits(caller: Caller, need: Need): boolean;
+  permits(caller: Caller, need: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /** Charges the request body, immediately before execution. */
@@ -54,7 +54,7 @@ export interface FormattedResponse {
 }
 
 export interface KvServiceOptions {
-  store: Store;
+  store: KvBackend;
   limits: Limits;
   clock: Clock;
   timers: Timers;
@@ -180,7 +180,7 @@ export class KvService {
    */
   createImport(caller: Caller, settings: ImportSettings): ImportFile {
     const { store, clock, limits } = this.options;
-    const write: Store['write'] = (operation, done) => {
+    const write: KvBackend['write'] = (operation, done) => {
       const startedAt = clock.now();
       this.write(caller, operation, (outcome) => {
         this.measure({ access: 'write' }, outcome, clock.now() - startedAt);

@@ -9,24 +9,24 @@
  * 3. A key that has changed is read again with its internal row, in one transaction.
  */
 import { Buffer } from 'node:buffer';
-import { defaultLimits, keyBytesMost } from '../../core/limits.js';
-import { keyText } from '../../core/protocol/entry.js';
-import { deadlineKey, parseDeadline } from '../../core/protocol/expiry.js';
-import type { Deadline } from '../../core/protocol/expiry.js';
+import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
+import { toKeyString } from '../../core/protocol/entry.js';
+import { expiryRecordKey, parseExpiryRecord } from '../../core/protocol/expiry.js';
+import type { ExpiryRecord } from '../../core/protocol/expiry.js';
 import { isDelay } from '../../core/protocol/job-records.js';
-import { placeAfter } from '../../core/protocol/key-range.js';
+import { positionAfterKey } from '../../core/protocol/key-range.js';
 import type { KeyRange } from '../../core/protocol/key-range.js';
 import type { NotApplied, Version } from '../../core/protocol/operation.js';
-import { bytesOfKeyText, claimKey } from '../../core/protocol/queue.js';
+import { keyStringToBytes, claimKey } from '../../core/protocol/queue.js';
 import type { RangeQuery } from '../../core/protocol/range-query.js';
-import { placeBytesMax } from '../../core/protocol/range-read.js';
-import type { RangePart, RangeRow } from '../../core/protocol/range-read.js';
+import { maxRangeBoundBytes } from '../../core/protocol/range-read.js';
+import type { RangeChunk, RangeRow } from '../../core/protocol/range-read.js';
 import type { Transaction, TransactionResult } from '../../core/protocol/transaction.js';
-import { hasTag } from '../../core/ring/hash.js';
-import { holds } from '../../core/rules.js';
-import type { Store } from '../ports.js';
+import { hasHashTag } from '../../core/ring/hash.js';
+import { isRuleEnabled } from '../../core/rules.js';
+import type { KvBackend } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
-import { noArguments, resultOf, transactionOperation } from './store-operations.js';
+import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from './store-operations.js';
 
 /** A key with its expiry. A permanent key has neither of the two fields. */
 export interface ExpiringRow extends RangeRow {
@@ -44,7 +44,7 @@ export interface ExpiringPage {
 }
 
 /** `write` is used for transactions that only read. */
-export type PageReader = Pick<Store, 'list' | 'write'>;
+export type PageReader = Pick<KvBackend, 'list' | 'write'>;
 
 /** A read that the store could not complete. */
 export class ReadFailure extends Error {
@@ -58,7 +58,7 @@ const internalPageRows = 1_000;
 export const concurrentReadsMax = 8;
 
 /** Returns the access to the store that an operation needs for {@link listWithExpiry}. */
-export function readerFor(caller: Caller, context: OperationContext): PageReader {
+export function createPageReader(caller: Caller, context: OperationContext): PageReader {
   return {
     list: (query, done) => context.store.list(query, done),
     write: (operation, done) => context.write(caller, operation, done),
@@ -66,7 +66,7 @@ export function readerFor(caller: Caller, context: OperationContext): PageReader
 }
 
 /** Returns the key after which the next page starts; null on the last page. */
-export function lastKeyOf({ rows, next }: RangePart): Uint8Array | null {
+export function lastKeyOf({ rows, next }: RangeChunk): Uint8Array | null {
   return next === null ? null : (rows.at(-1)?.key ?? null);
 }
 
@@ -86,9 +86,9 @@ export async function listWithExpiry(
 async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringPage> {
   const page = await list(store, query);
   const listed = page.rows;
-  const deadlines = await readDeadlines(store, query, listed, deadlineKey);
+  const deadlines = await readDeadlines(store, query, listed, expiryRecordKey);
   const unmatched = listed.filter((row) => !deadlines.has(versionedName(row)));
-  const changed = holds('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
+  const changed = isRuleEnabled('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
   const current = new Map<RangeRow, ExpiringRow | null>(changed.map((row) => [row, null]));
   const rows: ExpiringRow[] = [];
   let [bytes, reread] = [0, 0];
@@ -109,14 +109,14 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringP
 }
 
 /** @param deadline - Its field `at` is the remaining time, as in a listing of internal rows. */
-function withDeadline(row: RangeRow, deadline: Deadline | undefined): ExpiringRow {
+function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): ExpiringRow {
   if (deadline === undefined) return row;
   const { owner, at } = deadline;
-  return owner === undefined ? { ...row, leftMs: at } : { ...row, owner: bytesOfKeyText(owner) };
+  return owner === undefined ? { ...row, leftMs: at } : { ...row, owner: keyStringToBytes(owner) };
 }
 
 function versionedName({ key, version }: { key: Uint8Array; version: Version | null }): string {
-  return `${version?.epoch}-${version?.seq} ${keyText(key)}`;
+  return `${version?.epoch}-${version?.seq} ${toKeyString(key)}`;
 }
 
 /** Returns the smallest range that contains the rows of a page; null if there are none. */
@@ -124,7 +124,7 @@ function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array
   const [one, other] = [rows[0]?.key, rows.at(-1)?.key];
   if (one === undefined || other === undefined) return null;
   const [first, last] = Buffer.compare(one, other) < 0 ? [one, other] : [other, one];
-  return { start: first, end: placeAfter(last) };
+  return { start: first, end: positionAfterKey(last) };
 }
 
 /**
@@ -137,7 +137,7 @@ export async function readDelays(
   query: RangeQuery,
   rows: readonly RangeRow[],
 ): Promise<Map<RangeRow, number>> {
-  const jobs = rows.filter(({ key }) => hasTag(key));
+  const jobs = rows.filter(({ key }) => hasHashTag(key));
   const records = await readDeadlines(store, query, jobs, claimKey);
   const delays = new Map<RangeRow, number>();
   for (const job of jobs) {
@@ -157,18 +157,18 @@ async function readDeadlines(
   query: RangeQuery,
   rows: readonly RangeRow[],
   internalKey: (key: Uint8Array) => Uint8Array,
-): Promise<Map<string, Deadline>> {
-  const deadlines = new Map<string, Deadline>();
+): Promise<Map<string, ExpiryRecord>> {
+  const deadlines = new Map<string, ExpiryRecord>();
   const span = spanOf(rows);
   if (span === null) return deadlines;
   const names = new Set(rows.map(versionedName));
   // Expiring keys are shorter than the limit, so a truncated bound selects the same ones.
-  const placeOf = (key: Uint8Array) => internalKey(key).subarray(0, placeBytesMax);
+  const placeOf = (key: Uint8Array) => internalKey(key).subarray(0, maxRangeBoundBytes);
   const prefixBytes = internalKey(new Uint8Array(0)).length;
   for (let start: Uint8Array | null = placeOf(span.start); start !== null;) {
     const page = await list(store, internalQuery(query, { start, end: placeOf(span.end) }, 'values'));
     for (const { key, value } of page.rows) {
-      const deadline = parseDeadline(value);
+      const deadline = parseExpiryRecord(value);
       const name = versionedName({ key: key.subarray(prefixBytes), version: deadline.version });
       if (names.has(name)) deadlines.set(name, deadline);
     }
@@ -196,8 +196,8 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 
 /** Reads a key and its expiry in one transaction. Returns null if the key is absent. */
 async function readAtomically(store: PageReader, key: Uint8Array): Promise<ExpiringRow | null> {
-  const internal = deadlineKey(key);
-  const reads = internal.length > keyBytesMost ? [key] : [key, internal];
+  const internal = expiryRecordKey(key);
+  const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
   const { rows, numbers } = await readTransaction(store, {
     conditions: [],
     operations: [timeLeftOf(key)],
@@ -205,7 +205,7 @@ async function readAtomically(store: PageReader, key: Uint8Array): Promise<Expir
   });
   const [row, stored] = rows;
   if (row === undefined || row.version === null) return null;
-  const deadline = stored === undefined || stored.version === null ? null : parseDeadline(stored.value);
+  const deadline = stored === undefined || stored.version === null ? null : parseExpiryRecord(stored.value);
   const applies =
     deadline !== null && versionedName({ key, version: deadline.version }) === versionedName(row);
   return withDeadline(row, applies ? { ...deadline, at: numbers[0] ?? 0 } : undefined);
@@ -216,7 +216,7 @@ async function readAtomically(store: PageReader, key: Uint8Array): Promise<Expir
  *
  * @throws {@link ReadFailure}
  */
-export async function readTimeLeft(store: PageReader, key: Uint8Array): Promise<number | null> {
+export async function readRemainingTtl(store: PageReader, key: Uint8Array): Promise<number | null> {
   const conditions = [{ key, version: null, exists: true }];
   const { outcome, numbers } = await readTransaction(store, {
     conditions,
@@ -229,13 +229,13 @@ export async function readTimeLeft(store: PageReader, key: Uint8Array): Promise<
 }
 
 function timeLeftOf(key: Uint8Array): Transaction['operations'][number] {
-  return { ...noArguments, type: 'left', key };
+  return { ...defaultOperationFields, type: 'left', key };
 }
 
 function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {
   return new Promise((resolve, reject) => {
     store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
-      const result = resultOf(outcome);
+      const result = decodeTransactionOutcome(outcome);
       if (result !== null && result.outcome !== 'tooLarge') return resolve(result);
       const detail = outcome.type === 'unknown' ? outcome.reason : 'a key changed while it was listed';
       const failure: NotApplied = { type: 'notApplied', reason: 'unavailable', detail };
@@ -244,7 +244,7 @@ function readTransaction(store: PageReader, transaction: Transaction): Promise<T
   });
 }
 
-function list(store: PageReader, query: RangeQuery): Promise<RangePart> {
+function list(store: PageReader, query: RangeQuery): Promise<RangeChunk> {
   return new Promise((resolve, reject) => {
     store.list(query, (result) =>
       result.type === 'found' ? resolve(result) : reject(new ReadFailure(result)),

@@ -1,8 +1,8 @@
 /** The contract between the service and the operations in `operations/`. */
-import type { Need } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/rights.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
-import type { Clock, Store, Timers } from '../ports.js';
+import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { ClaimWaiters } from './claim-waiters.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
@@ -34,12 +34,12 @@ export interface Caller {
 /** The dependencies of operations. */
 export interface OperationContext {
   /** For reads and watches. Writes go through {@link write}. */
-  readonly store: Omit<Store, 'write'>;
+  readonly store: Omit<KvBackend, 'write'>;
   readonly limits: Limits;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Returns whether an authorized caller also has a permission that its command does not require. */
-  permits(caller: Caller, need: Need): boolean;
+  permits(caller: Caller, need: RequiredPermission): boolean;
   readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
@@ -67,7 +67,7 @@ export interface Operation<Command, Result extends Tagged> {
    */
   validate?(command: Command, where: string | null): void;
   /** Returns the permissions for everything that the command changes and that any of its results reveals. */
-  permissions(command: Command): readonly Need[];
+  permissions(command: Command): readonly RequiredPermission[];
   /** Executes the command and calls `done` once. It may throw `KvorumError` before it has submitted a write. */
   run(command: Command, caller: Caller, context: OperationContext, done: (result: Result) => void): void;
 }

@@ -6,10 +6,10 @@
  * idempotency key prevents that: the retried write is then rejected as a conflict, and the entry is found again.
  */
 import { defaultLimits } from '../../core/limits.js';
-import { clockKey } from '../../core/protocol/expiry.js';
+import { logClockKey } from '../../core/protocol/expiry.js';
 import type { WriteOperation } from '../../core/protocol/operation.js';
-import type { Store } from '../ports.js';
-import { noArguments, transactionOperation } from './store-operations.js';
+import type { KvBackend } from '../ports.js';
+import { defaultOperationFields, transactionOperation } from './store-operations.js';
 import type { WriteResult } from './store-operations.js';
 
 interface Identity {
@@ -34,8 +34,8 @@ const noOps: readonly WriteResult[] = [
  * @param result - The result of the latest attempt.
  * @param done - Receives the result to report.
  */
-export function rememberNoOp<Result extends ResultKind & { reason?: string }>(
-  store: Pick<Store, 'write'>,
+export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>(
+  store: Pick<KvBackend, 'write'>,
   write: Identity,
   result: Result,
   done: (result: Result | WriteResult) => void,
@@ -59,7 +59,7 @@ export function rememberNoOp<Result extends ResultKind & { reason?: string }>(
 /** Expires an internal key that never exists. Unlike `checkpointClock`, a 0.2.0 primary supports that. */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;
-  const operations = [{ ...noArguments, type: 'end', key: clockKey, contentType } as const];
+  const operations = [{ ...defaultOperationFields, type: 'end', key: logClockKey, contentType } as const];
   const transaction = { conditions: [], operations, reads: [] };
   return { ...transactionOperation(transaction, idempotencyKey, defaultLimits), key };
 }

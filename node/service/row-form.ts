@@ -2,7 +2,7 @@
 import { KvorumError } from '../../core/errors.js';
 
 /** Returns the `expiresIn` field in seconds, or no field if the key has no TTL or it is unknown. */
-export function timeLeft(ms = -1): { expiresIn?: number } {
+export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
   return ms < 0 ? {} : { expiresIn: ms / 1_000 };
 }
 

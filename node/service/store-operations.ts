@@ -6,11 +6,11 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
-import { keyText } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
 import type { NotApplied, Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
 import {
-  besideValueBytesMax,
-  decodeResult,
+  maxRequestOverheadBytes,
+  decodeTransactionResult,
   encodeTransaction,
   observesDependentMarker,
 } from '../../core/protocol/transaction.js';
@@ -26,7 +26,7 @@ import type { Condition, Expiry, Put, Write } from './write.js';
 /** A request that the store could not complete. */
 export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
 
-export type Applied = Extract<WriteOutcome, { type: 'applied' }> & {
+export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
   /** The remaining TTL in milliseconds, if the key has one and it is known. */
   expiresInMs?: number;
   /** The remaining duration of a renewed job claim, in milliseconds. */
@@ -42,12 +42,12 @@ export interface PreconditionFailed {
 }
 
 /** The result of a write, whichever kind of log entry it used. `absent`: there was no key to delete. */
-export type WriteResult = Applied | PreconditionFailed | { type: 'absent' } | StoreFailure;
+export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' } | StoreFailure;
 
 const noValue = new Uint8Array(0);
 
 /** The default fields of a transaction operation. */
-export const noArguments = { contentType: '', value: noValue, by: 0, min: null, max: null } as const;
+export const defaultOperationFields = { contentType: '', value: noValue, by: 0, min: null, max: null } as const;
 
 /**
  * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
@@ -56,7 +56,7 @@ export const noArguments = { contentType: '', value: noValue, by: 0, min: null, 
  * @param wallMs - The current wall-clock time. Only an `at` expiry uses it. Callers should skip a key whose
  * expiry time has passed; otherwise it is written and expires immediately.
  */
-export function storeOperationOf(
+export function toStoreOperation(
   write: Write,
   idempotencyKey: string,
   limits: Limits,
@@ -78,7 +78,7 @@ export function keyTransaction(
   idempotencyKey: string,
   limits: Limits,
 ): WriteOperation {
-  const transaction = { conditions: conditionsOf(key, condition), operations, reads: [key] };
+  const transaction = { conditions: toTransactionConditions(key, condition), operations, reads: [key] };
   const operation = transactionOperation(transaction, idempotencyKey, limits);
   operation.headOnly = true;
   return operation;
@@ -89,22 +89,22 @@ export function operationsOfPut(
   { key, value, contentType, expiry, notBeforeMs }: Put,
   wallMs = 0,
 ): TransactionOperation[] {
-  const put: TransactionOperation = { ...noArguments, type: 'put', key, contentType, value };
+  const put: TransactionOperation = { ...defaultOperationFields, type: 'put', key, contentType, value };
   const operations = expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
   if (notBeforeMs !== undefined && notBeforeMs > wallMs)
-    operations.push({ ...noArguments, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
+    operations.push({ ...defaultOperationFields, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
   return operations;
 }
 
 function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
-  if (expiry.type === 'keep') return { ...noArguments, type: 'keep', key };
-  if (expiry.type === 'owner') return { ...noArguments, type: 'tie', key, value: expiry.owner };
+  if (expiry.type === 'keep') return { ...defaultOperationFields, type: 'keep', key };
+  if (expiry.type === 'owner') return { ...defaultOperationFields, type: 'tie', key, value: expiry.owner };
   const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
-  return { ...noArguments, type: 'expire', key, by };
+  return { ...defaultOperationFields, type: 'expire', key, by };
 }
 
 /** Returns the transaction conditions for a condition that passed `checkTransactionalCondition`. */
-export function conditionsOf(key: Uint8Array, { type, versions }: Condition): Transaction['conditions'] {
+export function toTransactionConditions(key: Uint8Array, { type, versions }: Condition): Transaction['conditions'] {
   if (type === 'none') return [];
   return (versions ?? [null]).map((version) => ({ key, version, exists: type === 'ifMatch' }));
 }
@@ -122,7 +122,7 @@ export function transactionOperation(
   const { conditions, operations, reads } = transaction;
   const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
   const value = encodeTransaction(transaction);
-  if (value.length > limits.maxValueBytes + besideValueBytesMax)
+  if (value.length > limits.maxValueBytes + maxRequestOverheadBytes)
     throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
   const fields = { key, value, contentType: '', precondition: unconditional, idempotencyKey };
   const operation: WriteOperation = { type: 'transaction', ...fields };
@@ -135,24 +135,24 @@ function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
   if (conditions.some(({ version, exists }) => version !== null && !exists)) return true;
   const appends = operations.filter(({ type }) => type === 'append');
   if (appends.some(({ by }) => by > 0) || operations.some(({ type }) => type === 'redrive')) return true;
-  if (new Set(appends.map(({ key }) => keyText(key))).size < appends.length) return true;
+  if (new Set(appends.map(({ key }) => toKeyString(key))).size < appends.length) return true;
   if (operations.length > 1 && operations.some(({ type }) => type === 'defer')) return true;
   return operations.length > 2 && operations.some(({ type }) => type === 'tie' || type === 'keep');
 }
 
 /** Decodes the result of a transaction. Returns null if the outcome has none. */
-export function resultOf(outcome: WriteOutcome): TransactionResult | null {
+export function decodeTransactionOutcome(outcome: WriteOutcome): TransactionResult | null {
   const packed = outcome.type === 'applied' || outcome.type === 'unchanged' ? outcome.result : undefined;
-  return packed === undefined || packed.length === 0 ? null : decodeResult(packed);
+  return packed === undefined || packed.length === 0 ? null : decodeTransactionResult(packed);
 }
 
-/** Returns the result of the operation that {@link storeOperationOf} created for a write. */
-export function writeResultOf(write: Write, outcome: WriteOutcome): WriteResult {
+/** Returns the result of the operation that {@link toStoreOperation} created for a write. */
+export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult {
   const expiry = write.type === 'put' ? write.expiry : null;
-  if (outcome.type === 'unchanged') return failedPut(expiry, resultOf(outcome));
+  if (outcome.type === 'unchanged') return failedPut(expiry, decodeTransactionOutcome(outcome));
   if (outcome.type !== 'applied' || expiry === null) return outcome;
-  const result = resultOf(outcome);
-  const applied: Applied = { ...outcome, created: result?.rows[0]?.version === null };
+  const result = decodeTransactionOutcome(outcome);
+  const applied: AppliedWrite = { ...outcome, created: result?.rows[0]?.version === null };
   // The time that remained for the first attempt would be misleading in a retry.
   const keptMs = expiry.type === 'keep' && !outcome.replayed ? (result?.numbers[0] ?? -1) : -1;
   const leftMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;
@@ -171,18 +171,18 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
 }
 
 /** A transaction that the primary evaluated and did not apply. */
-export interface Rejected {
+export interface RejectedTransaction {
   type: 'rejected';
   cause: Exclude<TransactionResult['outcome'], 'done'> | 'observesDependent';
   /** The current rows of the keys that caused the rejection. Null if the cause does not reveal them. */
   rows: TransactionResult['rows'] | null;
 }
 
-export type TransactionFailure = Rejected | StoreFailure;
+export type TransactionFailure = RejectedTransaction | StoreFailure;
 
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
-export type Evaluated = (Applied | { type: 'unchanged' }) & Pick<TransactionResult, 'numbers' | 'rows'>;
-export type Evaluation = Evaluated | TransactionFailure;
+export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) & Pick<TransactionResult, 'numbers' | 'rows'>;
+export type Evaluation = CommittedTransaction | TransactionFailure;
 
 /** The result of an operation whose transaction had an outcome that it cannot have. */
 export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
@@ -191,12 +191,12 @@ export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the pr
  * Rejections that return rows. Only conditions and increments cause them, and both require read permission.
  * A 0.2.0 primary attaches rows to other rejections too.
  */
-const causesWithRows = new Set<Rejected['cause']>(['condition', 'notNumber', 'outOfBounds']);
+const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 
 /** Decodes the outcome of a transaction. */
-export function evaluationOf(outcome: WriteOutcome): Evaluation {
+export function toEvaluation(outcome: WriteOutcome): Evaluation {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
-  const { outcome: cause = 'done', numbers = [], rows = [] } = resultOf(outcome) ?? {};
+  const { outcome: cause = 'done', numbers = [], rows = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (cause === 'noOwner' && numbers[0] === observesDependentMarker)
     return { type: 'rejected', cause: 'observesDependent', rows: null };
   if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
@@ -212,5 +212,5 @@ export function runTransaction(
   done: (evaluation: Evaluation) => void,
 ): void {
   const operation = transactionOperation(transaction, idempotencyKey, context.limits);
-  context.write(caller, operation, (outcome) => done(evaluationOf(outcome)));
+  context.write(caller, operation, (outcome) => done(toEvaluation(outcome)));
 }

@@ -23,7 +23,7 @@ export interface VersionList {
 }
 
 /** Returns whether the current version of a key is in a list. An absent key (null) never is. */
-export function isListed({ versions }: VersionList, current: Version | null): boolean {
+export function matchesVersionList({ versions }: VersionList, current: Version | null): boolean {
   if (current === null) return false;
   return versions?.some(({ epoch, seq }) => epoch === current.epoch && seq === current.seq) ?? true;
 }

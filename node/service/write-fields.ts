@@ -6,7 +6,7 @@
 import { Buffer } from 'node:buffer';
 import * as z from 'zod';
 import { KvorumError } from '../../core/errors.js';
-import { keyBytesMost } from '../../core/limits.js';
+import { keyBytesUpperBound } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import { strictRow } from './json-validation.js';
 import { malformedBody } from './row-form.js';
@@ -34,7 +34,7 @@ const text = z
 export const keyField = text
   .min(1, 'must not be empty')
   .refine((input) => !input.includes('\0'), 'must not contain a zero byte')
-  .meta({ maxLength: keyBytesMost, pattern: '^[^\\x00]*$' });
+  .meta({ maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' });
 
 export const ttlField = z.number(ttlMessage).positive(ttlMessage).max(ttlSecondsMax, ttlMessage);
 
@@ -159,7 +159,7 @@ export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete
 }
 
 /** Returns the bytes of a key. Throws `malformed-body` if there are more than `maxBytes`. */
-export function toKey(key: string, where: string, maxBytes = keyBytesMost): Buffer {
+export function toKey(key: string, where: string, maxBytes = keyBytesUpperBound): Buffer {
   const bytes = Buffer.from(key);
   if (bytes.length <= maxBytes) return bytes;
   throw malformedBody(

@@ -3,12 +3,12 @@
  * its validation and the permissions that it requires. `store-operations.ts` translates it for the store.
  */
 import { Buffer } from 'node:buffer';
-import type { Need } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/rights.js';
 import { KvorumError } from '../../core/errors.js';
 import type { ErrorCode } from '../../core/errors.js';
 import { expiringKeyBytesMax } from '../../core/protocol/expiry.js';
 import type { Precondition } from '../../core/protocol/operation.js';
-import { tagOf } from '../../core/ring/hash.js';
+import { hashTagOf } from '../../core/ring/hash.js';
 import { malformedBody } from './row-form.js';
 
 /** The state that a key must be in for a write to be applied. */
@@ -58,7 +58,7 @@ export const ttlSecondsMax = 315_360_000;
  * @param code - The error code for a request that has a single operation.
  * @param where - The position of the operation in a request body, such as `operation 3`; null if there is none.
  */
-export function invalid(code: ErrorCode, where: string | null, problem: string): KvorumError {
+export function validationError(code: ErrorCode, where: string | null, problem: string): KvorumError {
   return where === null
     ? new KvorumError(code, `Nothing was applied: ${problem}.`)
     : malformedBody(where, problem);
@@ -76,9 +76,9 @@ export function secondsToMs(seconds: number): number {
  * @param parameter - The name of the parameter, for the error message.
  * @throws {@link KvorumError} unless `seconds` is above 0 and at most {@link ttlSecondsMax}.
  */
-export function ttlMsOf(seconds: number, parameter: string): number {
+export function toTtlMs(seconds: number, parameter: string): number {
   if (seconds > 0 && seconds <= ttlSecondsMax) return secondsToMs(seconds);
-  throw invalid(
+  throw validationError(
     'malformed-query',
     null,
     `${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`,
@@ -88,19 +88,19 @@ export function ttlMsOf(seconds: number, parameter: string): number {
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */
 export function checkExpiringKey(key: Uint8Array, where: string | null): void {
   if (key.length > expiringKeyBytesMax)
-    throw invalid('malformed-key', where, `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`);
+    throw validationError('malformed-key', where, `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`);
 }
 
 /** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
 export function checkTransactionalCondition({ type, versions }: Condition, where: string | null): void {
   if (type === 'ifMatch' && versions !== null && versions.length !== 1)
-    throw invalid('malformed-header', where, 'If-Match must be one version or * for this request');
+    throw validationError('malformed-header', where, 'If-Match must be one version or * for this request');
 }
 
 /**
  * Validates the combination of a put's key, condition and expiry.
  *
- * @param where - See {@link invalid}.
+ * @param where - See {@link validationError}.
  * @throws {@link KvorumError} if the combination is invalid.
  */
 export function checkPut({ key, condition, expiry }: Put, where: string | null): void {
@@ -109,7 +109,7 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
   if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
   else if (expiry.type !== 'keep') checkExpiringKey(key, where);
   else if (isIfAbsent(condition))
-    throw invalid(
+    throw validationError(
       'malformed-query',
       where,
       'ttl=keep requires an existing key, but the condition forbids one',
@@ -117,13 +117,13 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw invalid('malformed-query', where, 'owner must be another key');
-  if (tagOf(key) === null || tagOf(key) !== tagOf(owner)) {
+  if (Buffer.compare(key, owner) === 0) throw validationError('malformed-query', where, 'owner must be another key');
+  if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
-    throw invalid('hash-tag-mismatch', where, problem);
+    throw validationError('hash-tag-mismatch', where, problem);
   }
   if (key.length + owner.length > expiringKeyBytesMax)
-    throw invalid(
+    throw validationError(
       'malformed-key',
       where,
       `a key and its owner are at most ${expiringKeyBytesMax} bytes in total`,
@@ -139,9 +139,9 @@ export function isIfAbsent({ type, versions }: Condition): boolean {
  * Returns the permissions that a write requires. A condition reveals the key's version, and an owner reveals
  * whether that key exists, so both require `read`.
  */
-export function permissionsOfWrite(write: Write): Need[] {
+export function permissionsOfWrite(write: Write): RequiredPermission[] {
   const { type, key, condition } = write;
-  const needs: Need[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
+  const needs: RequiredPermission[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
   if (condition.type !== 'none') needs.push({ verb: 'read', keys: key });
   if (type === 'put' && write.expiry?.type === 'owner')
     needs.push({ verb: 'read', keys: write.expiry.owner });

@@ -3,10 +3,10 @@
  * other replicas. It makes one attempt with a short timeout, because the caller can fall back on its own
  * view.
  */
-import { askProcess } from '../../platform/http/ask-process.js';
+import { fetchFromProcess } from '../../platform/http/ask-process.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
-import { ownViewField } from './status-view.js';
-import type { Explanation } from './status-view.js';
+import { localViewHeader } from './status-view.js';
+import type { KeyExplanation } from './status-view.js';
 
 const timeoutMs = 500;
 const bytesMax = 1024 * 1024;
@@ -15,18 +15,18 @@ const bytesMax = 1024 * 1024;
  * Returns the primary's explanation of a key, or null if it does not respond or reports another worker as
  * primary.
  */
-export async function askPrimary(
-  own: Explanation,
+export async function fetchExplanationFromPrimary(
+  own: KeyExplanation,
   key: Uint8Array,
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys,
-): Promise<Explanation | null> {
+): Promise<KeyExplanation | null> {
   const url = own.voters.find(({ id }) => id === own.primary)?.url ?? null;
   if (url === null) return null;
   const query = new URLSearchParams({ key: Buffer.from(key).toString('utf8') });
   try {
-    const question = { url: `${url}/v1/explain?${query.toString()}`, headers: { [ownViewField]: 'true' } };
-    const seen = (await askProcess(keys, { ...question, timeoutMs, bytesMax })) as Explanation;
+    const question = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
+    const seen = (await fetchFromProcess(keys, { ...question, timeoutMs, bytesMax })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

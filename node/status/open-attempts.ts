@@ -5,7 +5,7 @@
  */
 import type { RingRecord } from '../../core/ring/ring-record.js';
 
-export class OpenAttempts {
+export class PendingReconfigurations {
   /** Pending reconfigurations by partition. `epoch` is that of the configuration being replaced. */
   private readonly open = new Map<number, { epoch: number; since: number }>();
 

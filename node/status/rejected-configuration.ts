@@ -1,7 +1,7 @@
 /** Collects the configuration that this worker currently rejects, for its status, metrics and controllers. */
 import type { ConfigurationKind } from '../../core/protocol/configuration-kind.js';
 
-export interface Rejection {
+export interface ConfigurationRejection {
   kind: ConfigurationKind;
   /** May quote the configuration, so it is shown only to clients that may view the cluster. */
   reason: string;
@@ -15,7 +15,7 @@ export class RejectedConfiguration {
     this.sources.set(kind, reason);
   }
 
-  current(): Rejection[] {
+  current(): ConfigurationRejection[] {
     return [...this.sources]
       .map(([kind, reason]) => ({ kind, reason: reason() }))
       .filter(({ reason }) => reason !== '');

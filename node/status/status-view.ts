@@ -4,28 +4,28 @@
  */
 import { httpUrl } from '../../core/address.js';
 import { commitQuorum } from '../../core/ring/ring-record.js';
-import type { PutAsideTotals } from '../../core/protocol/put-aside.js';
+import type { QuarantineTotals } from '../../core/protocol/put-aside.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import { safeReplicationFactor } from '../../core/ring/replication-factor.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Activity } from './activity.js';
-import type { Rejection } from './rejected-configuration.js';
+import type { ConfigurationRejection } from './rejected-configuration.js';
 
-export interface Views {
+export interface StatusProviders {
   ring(): RingRecord | null;
-  status(): StatusView;
+  status(): StatusResponse;
   /**
    * Explains where a key is stored, or returns null if there is no ring yet. `best` prefers the primary's
    * view.
    */
-  explain(key: Uint8Array, whose: 'own' | 'best'): Promise<Explanation | null>;
+  explain(key: Uint8Array, whose: 'own' | 'best'): Promise<KeyExplanation | null>;
   /** Returns the worker's activity, with the time slots from number `since` onward. */
   activity(since: number): Promise<Activity>;
 }
 
 export type WorkerState = 'ready' | 'unreachable' | 'draining';
 
-export interface WorkerView {
+export interface WorkerStatus {
   id: WorkerId;
   url: string;
   /** Process ID. Known only for this worker and its connected peers. */
@@ -49,24 +49,24 @@ export interface PartitionTotals {
   moving: number;
 }
 
-export interface StatusView {
+export interface StatusResponse {
   ringVersion: number;
   /**
    * `starting` means that there is no ring yet. `degraded` means that all partitions are writable, but some
    * are under-replicated or have fewer than three replicas.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
-  workers: WorkerView[];
+  workers: WorkerStatus[];
   partitions: PartitionTotals;
   /** The quarantined local stores of the responding worker. */
-  quarantine: PutAsideTotals;
+  quarantine: QuarantineTotals;
   /** The configuration that the responding worker rejects. Omitted if there is none. */
-  rejectedConfiguration?: (Rejection & { worker: WorkerId })[];
+  rejectedConfiguration?: (ConfigurationRejection & { worker: WorkerId })[];
   /** The worker that produced this response. */
   reportedBy: WorkerId;
 }
 
-export interface VoterView {
+export interface VoterStatus {
   id: WorkerId;
   url: string | null;
   reachable: boolean;
@@ -74,12 +74,12 @@ export interface VoterView {
   lag: number | null;
 }
 
-export interface Explanation {
+export interface KeyExplanation {
   key: string;
   partition: number;
   epoch: number;
   primary: WorkerId;
-  voters: VoterView[];
+  voters: VoterStatus[];
   learners: WorkerId[];
   /** Number of voters that must store a write before it is acknowledged. */
   quorum: number;
@@ -89,10 +89,10 @@ export interface Explanation {
 }
 
 /** Request header that asks for the receiving worker's own view, without consulting the primary. */
-export const ownViewField = 'Kvorum-Own-View';
+export const localViewHeader = 'Kvorum-Own-View';
 
 /** A worker's local knowledge, in addition to the ring. */
-export interface Perspective {
+export interface LocalWorkerState {
   id: WorkerId;
   pid: number;
   /** True if clients must use TLS. */
@@ -106,8 +106,8 @@ export interface Perspective {
    * Returns the number of entries that a voter lacks, or null if this worker is not the partition's primary.
    */
   lag(partition: number, voter: WorkerId): number | null;
-  putAside: PutAsideTotals;
-  rejections?(): Rejection[];
+  putAside: QuarantineTotals;
+  rejections?(): ConfigurationRejection[];
 }
 
 /** Age at which a pending reconfiguration counts as stalled, in milliseconds. */
@@ -122,13 +122,13 @@ const noPartitions: Readonly<PartitionTotals> = {
   moving: 0,
 };
 
-export function statusView(ring: RingRecord | null, perspective: Perspective): StatusView {
+export function buildStatusResponse(ring: RingRecord | null, perspective: LocalWorkerState): StatusResponse {
   const rejections = (perspective.rejections?.() ?? []).map((one) => ({ worker: perspective.id, ...one }));
   const rejected = rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
   const own = { quarantine: perspective.putAside, ...rejected, reportedBy: perspective.id };
   const partitions = { ...noPartitions };
   if (ring === null) return { ringVersion: 0, phase: 'starting', workers: [], partitions, ...own };
-  const workers = new Map<WorkerId, WorkerView>();
+  const workers = new Map<WorkerId, WorkerStatus>();
   for (const [id, member] of Object.entries(ring.members)) {
     const url = httpUrl(member.host, member.clientPort, perspective.isSecure);
     const up = isReachable(perspective, id);
@@ -171,7 +171,7 @@ function countPartition(
   if (record.attempt !== record.epoch || record.learners.length > 0) totals.moving += 1;
 }
 
-export function explainKey(ring: RingRecord, key: Uint8Array, perspective: Perspective): Explanation | null {
+export function explainKey(ring: RingRecord, key: Uint8Array, perspective: LocalWorkerState): KeyExplanation | null {
   const partition = partitionOf(key, ring.partitionCount);
   const record = ring.partitions[partition];
   if (record === undefined) return null;
@@ -193,10 +193,10 @@ export function explainKey(ring: RingRecord, key: Uint8Array, perspective: Persp
   };
 }
 
-function isReachable(perspective: Perspective, id: WorkerId): boolean {
+function isReachable(perspective: LocalWorkerState, id: WorkerId): boolean {
   return id === perspective.id || perspective.isConnected(id);
 }
 
-function reachableVoters(record: PartitionRecord, perspective: Perspective): number {
+function reachableVoters(record: PartitionRecord, perspective: LocalWorkerState): number {
   return record.voters.filter((voter) => isReachable(perspective, voter.id)).length;
 }

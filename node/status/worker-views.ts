@@ -1,19 +1,19 @@
 /** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
 import { readActivity } from './activity.js';
 import type { ActivitySource } from './activity.js';
-import type { OpenAttempts } from './open-attempts.js';
+import type { PendingReconfigurations } from './open-attempts.js';
 import type { RejectedConfiguration } from './rejected-configuration.js';
-import { explainKey, statusView } from './status-view.js';
-import type { Views } from './status-view.js';
-import type { Perspective } from './status-view.js';
-import { askPrimary } from './ask-primary.js';
+import { explainKey, buildStatusResponse } from './status-view.js';
+import type { StatusProviders } from './status-view.js';
+import type { LocalWorkerState } from './status-view.js';
+import { fetchExplanationFromPrimary } from './ask-primary.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Worker } from '../worker.js';
 import type { TlsMode } from '../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { Probes } from '../../platform/http/probe-routes.js';
 
-export interface Shown {
+export interface StatusSources {
   id: WorkerId;
   worker: Worker;
   /** Returns the process ID of a peer, or null if it is not connected. */
@@ -26,28 +26,28 @@ export interface Shown {
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
   /** Updated with each ring that the worker adopts. */
-  attempts: OpenAttempts;
+  attempts: PendingReconfigurations;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
   activity: ActivitySource;
 }
 
-export function workerViews(shown: Shown): Views {
+export function createStatusProviders(shown: StatusSources): StatusProviders {
   const perspective = perspectiveOf(shown);
   return {
     ring: () => shown.worker.ring(),
-    status: () => statusView(shown.worker.ring(), perspective),
+    status: () => buildStatusResponse(shown.worker.ring(), perspective),
     async explain(key, whose) {
       const ring = shown.worker.ring();
       const own = ring === null ? null : explainKey(ring, key, perspective);
       if (own === null || whose === 'own' || !perspective.isConnected(own.primary)) return own;
-      return (await askPrimary(own, key, shown.keys)) ?? own;
+      return (await fetchExplanationFromPrimary(own, key, shown.keys)) ?? own;
     },
     activity: (since) => readActivity(shown.activity, since),
   };
 }
 
-function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Shown): Perspective {
+function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: StatusSources): LocalWorkerState {
   return {
     id,
     pid: process.pid,
@@ -75,9 +75,9 @@ function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Show
  * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
  * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is dead.
  */
-function isIsolated(shown: Shown): boolean {
+function isIsolated(shown: StatusSources): boolean {
   if (shown.worker.controllerCount > 0) return false;
-  const { total, withoutQuorum } = statusView(shown.worker.ring(), perspectiveOf(shown)).partitions;
+  const { total, withoutQuorum } = buildStatusResponse(shown.worker.ring(), perspectiveOf(shown)).partitions;
   return withoutQuorum === total;
 }
 
@@ -85,7 +85,7 @@ function isIsolated(shown: Shown): boolean {
  * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
  * not get a worker killed.
  */
-export function workerProbes(shown: Shown): Probes {
+export function createWorkerProbes(shown: StatusSources): Probes {
   const { worker, isLeaving, isClosed, tls } = shown;
   return {
     live: () => null,

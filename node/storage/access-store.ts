@@ -6,22 +6,22 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import path from 'node:path';
-import type { AccessCopy } from '../../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../../core/protocol/access-copy.js';
 import { AccessDocumentError } from '../../platform/access/access-document.js';
-import { readRules } from '../../platform/access/access-rules.js';
+import { parsePolicy } from '../../platform/access/access-rules.js';
 import type { Logger } from '../../platform/logger.js';
-import type { AccessKeeper } from '../ports.js';
+import type { PolicyStore } from '../ports.js';
 
 const fileName = 'access.json';
 
-export class AccessStore implements AccessKeeper {
-  readonly found: AccessCopy | null;
+export class PolicyFile implements PolicyStore {
+  readonly found: SerializedPolicy | null;
   /** Number of policies rejected as invalid, including the one found on disk. */
   refused = 0;
   /** Why the most recent document was rejected; '' if it was accepted. */
   problem = '';
   /** Called with each policy that takes effect. */
-  adopt: (copy: AccessCopy) => void = () => undefined;
+  adopt: (copy: SerializedPolicy) => void = () => undefined;
   private written: Promise<void> = Promise.resolve();
 
   constructor(
@@ -35,7 +35,7 @@ export class AccessStore implements AccessKeeper {
    * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
    * faulty disk cannot block a revocation.
    */
-  keep(copy: AccessCopy, done: (isGood: boolean) => void): void {
+  keep(copy: SerializedPolicy, done: (isGood: boolean) => void): void {
     const fault = faultOf(copy);
     this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
     if (fault !== '') {
@@ -52,11 +52,11 @@ export class AccessStore implements AccessKeeper {
       .then(() => queueMicrotask(() => done(fault === '')));
   }
 
-  private async write({ version, hash, body }: AccessCopy): Promise<void> {
+  private async write({ version, hash, body }: SerializedPolicy): Promise<void> {
     const file = path.join(this.folder, fileName);
     const fresh = await open(`${file}.new`, 'w', 0o600);
     try {
-      await fresh.writeFile(`${JSON.stringify({ version, hash, body: textOf(body) })}\n`);
+      await fresh.writeFile(`${JSON.stringify({ version, hash, body: policyText(body) })}\n`);
       await fresh.sync();
     } finally {
       await fresh.close();
@@ -66,7 +66,7 @@ export class AccessStore implements AccessKeeper {
     await folder.sync().finally(() => folder.close());
   }
 
-  private read(): AccessCopy | null {
+  private read(): SerializedPolicy | null {
     const file = path.join(this.folder, fileName);
     let reason: string;
     try {
@@ -86,10 +86,10 @@ export class AccessStore implements AccessKeeper {
 }
 
 /** Returns why the policy is invalid, or '' if it is valid. */
-function faultOf({ hash, body }: AccessCopy): string {
+function faultOf({ hash, body }: SerializedPolicy): string {
   if (createHash('sha256').update(body).digest('hex') !== hash) return 'it is damaged';
   try {
-    readRules(textOf(body));
+    parsePolicy(policyText(body));
     return '';
   } catch (error) {
     if (error instanceof AccessDocumentError) return error.message;
@@ -97,6 +97,6 @@ function faultOf({ hash, body }: AccessCopy): string {
   }
 }
 
-export function textOf(body: Uint8Array): string {
+export function policyText(body: Uint8Array): string {
   return Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8');
 }

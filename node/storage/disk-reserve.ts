@@ -20,7 +20,7 @@ const unfinishedIn = (folder: string) => path.join(folder, 'reserve.new');
 /**
  * Deletes the reserve if the disk is nearly full, and returns whether it did. Call before opening the store.
  */
-export function useReserve(folder: string): boolean {
+export function releaseDiskReserve(folder: string): boolean {
   const found = [fileIn(folder), unfinishedIn(folder)].filter((file) => existsSync(file));
   if (found.length === 0) return false;
   const { bavail, bsize } = statfsSync(folder);

@@ -4,9 +4,9 @@
  * space. The timer does not keep the process alive.
  */
 import { statfs } from 'node:fs/promises';
-import type { DiskSpace, SpaceInFiles } from '../../core/replication/state/disk-pressure.js';
+import type { DiskSpace, DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
 import { msToAlignedTime } from '../../platform/time/aligned-timer.js';
-import { findPutAside } from './put-aside.js';
+import { listQuarantinedStores } from './put-aside.js';
 
 const everyMs = 250;
 const idleMs = 1_000;
@@ -14,11 +14,11 @@ const idleMs = 1_000;
 export function watchDiskSpace(
   folder: string,
   isIdle: () => boolean,
-  measured: (space: Omit<DiskSpace, keyof SpaceInFiles>) => void,
+  measured: (space: Omit<DiskSpace, keyof DatabaseFileUsage>) => void,
 ): void {
   const look = async () => {
     // List first, so that space freed by deleting a store is never reported while that store is still listed.
-    const putAside = await findPutAside(folder);
+    const putAside = await listQuarantinedStores(folder);
     const { bavail, blocks, bsize } = await statfs(folder);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, putAside };
   };

@@ -6,7 +6,7 @@ import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 
 /** SQLite busy timeout: how long a connection waits for another process before it reports a locked file. */
-export const lockWaitMs = 500;
+export const busyTimeoutMs = 500;
 const retellMs = 10_000;
 
 /** Captures type, PID and inode from a line such as `1: POSIX  ADVISORY  WRITE 4711 08:01:393229 120 120`. */
@@ -16,7 +16,7 @@ const lockLine = /^\d+: \S+ +\S+ +(READ|WRITE) +(\d+) \S+:(\d+) /gm;
  * Describes the other processes that hold locks on a database file or its `-wal` and `-shm` files. If any
  * holds a write lock, only those are listed. Returns '' if there are none or they cannot be determined.
  */
-export function lockHolders(file: string): string {
+export function describeLockHolders(file: string): string {
   try {
     const inodes = ['', '-wal', '-shm'].map((end) =>
       String(statSync(`${file}${end}`, { bigint: true, throwIfNoEntry: false })?.ino ?? ''),
@@ -37,25 +37,25 @@ function nameOf(pid: string): string {
 }
 
 /** Why another process holds a file. With `read`, writes still succeed, but the WAL grows meanwhile. */
-export type HeldFor = 'written' | 'read';
+export type FileLockReason = 'written' | 'read';
 
-export interface HeldFile {
+export interface LockedFile {
   file: string;
-  heldFor: HeldFor;
+  heldFor: FileLockReason;
   /** Process names and PIDs, or '' if unknown. */
   heldBy: string;
 }
 
 /** Reports files that another process has locked, at most once per `retellMs` for each file. */
-export class LockNotes {
+export class FileLockReporter {
   private readonly toldAt = new Map<string, number>();
 
-  constructor(private readonly tell: (held: HeldFile) => void) {}
+  constructor(private readonly tell: (held: LockedFile) => void) {}
 
-  readonly found = (file: string, heldFor: HeldFor): void => {
+  readonly found = (file: string, heldFor: FileLockReason): void => {
     const now = performance.now();
     if (now - (this.toldAt.get(file) ?? -Infinity) < retellMs) return;
-    const heldBy = lockHolders(file);
+    const heldBy = describeLockHolders(file);
     // The reader may be this process.
     if (heldFor === 'read' && heldBy === '') return;
     this.toldAt.set(file, now);

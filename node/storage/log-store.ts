@@ -10,12 +10,12 @@ import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import type { LogCommand, LogResult, RecoveredStore } from '../../core/protocol/log-command.js';
+import type { LogCommand, LogResult, RecoveredLocalStore } from '../../core/protocol/log-command.js';
 import { ThreadClock } from '../../platform/time/thread-clock.js';
 import type { Log } from '../ports.js';
 import { CommitStrategy } from './log/commit-strategy.js';
 import { unpackEntries } from './entry-batch.js';
-import { LogBatches } from './log/log-batches.js';
+import { LogBatchQueue } from './log/log-batches.js';
 import type { LogBatch } from './log/log-batches.js';
 import { blockBytes } from './log/log-block.js';
 import { LogCheckpoints } from './log/log-checkpoints.js';
@@ -24,24 +24,24 @@ import type { LogReaderReply, LogReaderRequest, StorePaths } from './log/log-mes
 import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log/log-messages.js';
 import { isEmpty } from './log/log-rows.js';
 import type { LogRows } from './log/log-rows.js';
-import { lockWaitMs } from './lock-holders.js';
-import type { HeldFor } from './lock-holders.js';
-import { FileLocked, StorageFailure } from './storage-error.js';
-import type { StorageMeasurements } from './storage-measurements.js';
-import { StorageWorker } from './storage-worker.js';
-import { recoverStore } from './store-recovery.js';
-import type { BeginningRun } from './store-recovery.js';
+import { busyTimeoutMs } from './lock-holders.js';
+import type { FileLockReason } from './lock-holders.js';
+import { FileLockedError, StorageError } from './storage-error.js';
+import type { StorageStats } from './storage-measurements.js';
+import { StorageThread } from './storage-worker.js';
+import { recoverLocalStore } from './store-recovery.js';
+import type { StartingBoot } from './store-recovery.js';
 import { TableFile } from './table/table-file.js';
 
 export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
   /** The boot of the worker that opens the store. */
-  run?: BeginningRun;
+  run?: StartingBoot;
   limits: Limits;
-  measured: StorageMeasurements;
+  measured: StorageStats;
   /** Called when another process has locked the file. */
-  onHeld: (file: string, heldFor: HeldFor) => void;
+  onHeld: (file: string, heldFor: FileLockReason) => void;
   /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
   /** Schedules `run` once, after the messages of this event loop iteration have been sent. */
@@ -61,10 +61,10 @@ const readEntriesMax = 4_096;
 const clock = new ThreadClock();
 
 export class LogStore implements Log {
-  private readonly writer: StorageWorker<LogWriterRequest, LogWriterReply>;
-  private readonly reader: StorageWorker<LogReaderRequest, LogReaderReply>;
+  private readonly writer: StorageThread<LogWriterRequest, LogWriterReply>;
+  private readonly reader: StorageThread<LogReaderRequest, LogReaderReply>;
   private readonly reads = new Map<number, (entries: Entry[]) => void>();
-  private readonly batches = new LogBatches();
+  private readonly batches = new LogBatchQueue();
   private readonly checkpoints: LogCheckpoints;
   private readonly commitStrategy;
   /** Number of transactions written on the main thread. */
@@ -89,24 +89,24 @@ export class LogStore implements Log {
     this.checkpoints = new LogCheckpoints(walBytes, () => this.reader.post({ type: 'checkpoint' }));
     const data: { workerData: LogThreadData } = { workerData: { path: paths.log } };
     const fail = (error: Error) => this.fail(error);
-    this.writer = new StorageWorker('./log/log-writer.js', data, (reply) => this.written(reply), fail);
-    this.reader = new StorageWorker('./log/log-reader.js', data, (reply) => this.readOrMoved(reply), fail);
+    this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.written(reply), fail);
+    this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.readOrMoved(reply), fail);
   }
 
   /**
    * Opens and recovers the store, and returns its contents. This is synchronous and blocks the event loop
    * until it is done.
    *
-   * @throws StoreLostData, ForeignStore, StorageFailure. Later failures are passed to `onFailure`.
+   * @throws DataLossError, ForeignStoreError, StorageError. Later failures are passed to `onFailure`.
    */
-  static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredStore } {
+  static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
     const { paths, clusterId, limits, run } = options;
     const whose = run === undefined ? {} : { worker: run.worker };
     const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...whose });
     try {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
-        const recovered = recoverStore(file, table, run);
+        const recovered = recoverLocalStore(file, table, run);
         return { log: new LogStore(file, options), recovered };
       } finally {
         table.close();
@@ -149,7 +149,7 @@ export class LogStore implements Log {
     else this.noteTimer ??= setTimeout(() => this.flush(), noteDelayMs);
     const { queuedBytes } = this;
     if (queuedBytes > queuedBytesMax)
-      this.fail(new StorageFailure(`${queuedBytes} bytes wait for the log's disk`));
+      this.fail(new StorageError(`${queuedBytes} bytes wait for the log's disk`));
   }
 
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void {
@@ -225,7 +225,7 @@ export class LogStore implements Log {
       this.commitsHere += 1;
       return { results, outcome, ms: clock.since(startedAt) };
     } catch (error) {
-      if (error instanceof FileLocked) return null;
+      if (error instanceof FileLockedError) return null;
       throw error;
     }
   }
@@ -234,7 +234,7 @@ export class LogStore implements Log {
     try {
       return run();
     } catch (error) {
-      this.fail(error instanceof Error ? error : new StorageFailure(String(error)));
+      this.fail(error instanceof Error ? error : new StorageError(String(error)));
       return null;
     }
   }
@@ -309,14 +309,14 @@ export class LogStore implements Log {
    * Commits all submitted commands and closes the file.
    *
    * @param cleanly - Whether to record a clean shutdown. If false, the next start first syncs everything.
-   * @throws StorageFailure if the final writes fail.
+   * @throws StorageError if the final writes fail.
    */
   async close(cleanly = true): Promise<void> {
     this.closing = true;
     try {
       await this.drain();
       if (cleanly && !this.failed) {
-        this.file.database.pragma(`busy_timeout = ${lockWaitMs}`);
+        this.file.database.pragma(`busy_timeout = ${busyTimeoutMs}`);
         this.file.endRun();
         this.file.makeDurable();
       }

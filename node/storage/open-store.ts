@@ -4,28 +4,28 @@
  */
 import path from 'node:path';
 import type { Limits } from '../../core/limits.js';
-import type { RecoveredStore } from '../../core/protocol/log-command.js';
-import type { SpaceInFiles } from '../../core/replication/state/disk-pressure.js';
+import type { RecoveredLocalStore } from '../../core/protocol/log-command.js';
+import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
 import type { StorePaths } from './log/log-messages.js';
 import { LogStore } from './log-store.js';
 import type { LogStoreOptions } from './log-store.js';
-import { LockNotes, lockHolders } from './lock-holders.js';
-import type { HeldFile } from './lock-holders.js';
-import type { AsideWord } from './put-aside.js';
-import { StorageMeasurements } from './storage-measurements.js';
-import { FileLocked } from './storage-error.js';
-import { StoreFolder } from './store-folder.js';
-import type { BeginningRun } from './store-recovery.js';
-import { makeAnew } from './table/table-room.js';
+import { FileLockReporter, describeLockHolders } from './lock-holders.js';
+import type { LockedFile } from './lock-holders.js';
+import type { QuarantineKind } from './put-aside.js';
+import { StorageStats } from './storage-measurements.js';
+import { FileLockedError } from './storage-error.js';
+import { LocalStoreDirectory } from './store-folder.js';
+import type { StartingBoot } from './store-recovery.js';
+import { rebuildTableFile } from './table/table-room.js';
 import { TableStore } from './table-store.js';
-import { walBytesOn } from './wal-size.js';
+import { walSizeLimitForDisk } from './wal-size.js';
 
-export interface OpenStoreOptions {
+export interface OpenLocalStoreOptions {
   clusterId: string;
   /** Random hexadecimal ID for the store, used only if the directory has no store yet. */
   newStoreId: string;
   /** The worker that opens the store, and its boot. If omitted, a store with any owner is accepted. */
-  run?: BeginningRun;
+  run?: StartingBoot;
   limits: Limits;
   /**
    * Called at most once, when a file can no longer be read or written. No further callbacks follow. The
@@ -33,7 +33,7 @@ export interface OpenStoreOptions {
    */
   onFailure: (error: Error) => void;
   /** Called when another process has locked a file, and again every ten seconds while that lasts. */
-  onHeld?: (held: HeldFile) => void;
+  onHeld?: (held: LockedFile) => void;
   /**
    * Called when the scrub finds corrupt rows in a partition, or with null if the file's structure is corrupt.
    */
@@ -55,20 +55,20 @@ export interface OpenStoreOptions {
 }
 
 /** An open local store. */
-export interface Store {
-  recovered: RecoveredStore;
+export interface LocalStore {
+  recovered: RecoveredLocalStore;
   log: LogStore;
   table: TableStore;
-  measured: StorageMeasurements;
+  measured: StorageStats;
   /** Paths of the log and table files. */
   paths: StorePaths;
   /** Returns the free and used space inside the files. */
-  space: () => SpaceInFiles;
+  space: () => DatabaseFileUsage;
   /**
    * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
    * same promise.
    *
-   * @throws StorageFailure if a write fails, for example on a full disk. The directory is still unlocked, and
+   * @throws StorageError if a write fails, for example on a full disk. The directory is still unlocked, and
    *   the next start recovers as after a crash.
    */
   close(): Promise<void>;
@@ -83,28 +83,28 @@ const lockedRestMs = 500;
  * Opens the local store in `folder`, and creates it if necessary. Waits for as long as another process has
  * locked one of the database files.
  *
- * @throws StoreLocked if another process has locked the directory.
- * @throws StoreLostData if the files have lost data. Call `putStoreAside`, then open again with a new ID.
- * @throws ForeignStore if the files belong to another cluster, another worker or an unsupported release.
- * @throws StorageFailure if the files cannot be read or synced. The worker must not start.
+ * @throws DataDirectoryLockedError if another process has locked the directory.
+ * @throws DataLossError if the files have lost data. Call `quarantineLocalStore`, then open again with a new ID.
+ * @throws ForeignStoreError if the files belong to another cluster, another worker or an unsupported release.
+ * @throws StorageError if the files cannot be read or synced. The worker must not start.
  */
-export async function openStore(folder: string, options: OpenStoreOptions): Promise<Store> {
-  const notes = new LockNotes((held) => options.onHeld?.(held));
+export async function openLocalStore(folder: string, options: OpenLocalStoreOptions): Promise<LocalStore> {
+  const notes = new FileLockReporter((held) => options.onHeld?.(held));
   for (;;) {
     try {
       return await openOnce(folder, options, notes.found);
     } catch (error) {
-      if (!(error instanceof FileLocked)) throw error;
+      if (!(error instanceof FileLockedError)) throw error;
       // Ask the operating system which of the two files is locked.
       const files = ['log.db', 'table.db'].map((name) => path.join(folder, name));
-      notes.found(files.find((file) => lockHolders(file) !== '') ?? path.join(folder, 'log.db'), 'written');
+      notes.found(files.find((file) => describeLockHolders(file) !== '') ?? path.join(folder, 'log.db'), 'written');
       await new Promise((resolve) => setTimeout(resolve, lockedRestMs));
     }
   }
 }
 
-async function openOnce(folder: string, options: OpenStoreOptions, tell: LockNotes['found']): Promise<Store> {
-  const held = new StoreFolder(folder);
+async function openOnce(folder: string, options: OpenLocalStoreOptions, tell: FileLockReporter['found']): Promise<LocalStore> {
+  const held = new LocalStoreDirectory(folder);
   let log: LogStore | null = null;
   let failed = false;
   const onFailure = (error: Error) => {
@@ -115,8 +115,8 @@ async function openOnce(folder: string, options: OpenStoreOptions, tell: LockNot
     held.ensureFiles(options);
     const { endOfTurn = queueMicrotask, afterTurn = endOfTurn } = options;
     const { paths } = held;
-    const measured = new StorageMeasurements();
-    const { walBytes = walBytesOn(folder) * walShareWanted } = options;
+    const measured = new StorageStats();
+    const { walBytes = walSizeLimitForDisk(folder) * walShareWanted } = options;
     const onHeld: typeof tell = (file, heldFor) => {
       if (heldFor === 'written') measured.set('locked', measured.get('locked') + 1);
       tell(file, heldFor);
@@ -124,7 +124,7 @@ async function openOnce(folder: string, options: OpenStoreOptions, tell: LockNot
     const told = { measured, onFailure, onHeld };
     const opened = LogStore.open({ ...options, ...told, paths, afterTurn, walBytes });
     log = opened.log;
-    makeAnew(paths.table);
+    rebuildTableFile(paths.table);
     const table = await TableStore.open({ ...options, ...told, path: paths.table, endOfTurn });
     const { recovered } = opened;
     let closing: Promise<void> | null = null;
@@ -139,12 +139,12 @@ async function openOnce(folder: string, options: OpenStoreOptions, tell: LockNot
   }
 }
 
-function spaceIn({ fileSpace }: LogStore, table: TableStore): SpaceInFiles {
+function spaceIn({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
   const { emptyBytes, keptBytes } = fileSpace;
   return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: emptyBytes, keptInLogBytes: keptBytes };
 }
 
-async function closeStore(held: StoreFolder, log: LogStore, table: TableStore): Promise<void> {
+async function closeStore(held: LocalStoreDirectory, log: LogStore, table: TableStore): Promise<void> {
   let cleanly = false;
   try {
     await table.close();
@@ -157,18 +157,18 @@ async function closeStore(held: StoreFolder, log: LogStore, table: TableStore): 
 
 /**
  * Quarantines the files of a store that has lost data, so that an administrator can inspect them. The next
- * `openStore` creates a new store.
+ * `openLocalStore` creates a new store.
  *
  * @returns The new paths of the files.
- * @throws StoreLocked, or ForeignStore if the store belongs to another worker or cluster.
+ * @throws DataDirectoryLockedError, or ForeignStoreError if the store belongs to another worker or cluster.
  */
-export function putStoreAside(
+export function quarantineLocalStore(
   folder: string,
   clusterId: string,
   worker: string,
-  word: AsideWord = 'disowned',
+  word: QuarantineKind = 'disowned',
 ): string[] {
-  const held = new StoreFolder(folder);
+  const held = new LocalStoreDirectory(folder);
   try {
     held.refuseOthers(clusterId, worker);
     return held.putAside(word);

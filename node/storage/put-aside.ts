@@ -10,10 +10,10 @@
 import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { PutAsideStore } from '../../core/protocol/put-aside.js';
+import type { QuarantinedStore } from '../../core/protocol/put-aside.js';
 
 /** Kind of quarantine: `disowned` may be deleted to free space, `kept` is retained for manual review. */
-export type AsideWord = 'disowned' | 'kept';
+export type QuarantineKind = 'disowned' | 'kept';
 
 /** The log is renamed first, because the remaining files are not a valid store without it. */
 const files = ['log.db', 'table.db'] as const;
@@ -41,8 +41,8 @@ function asideFiles(names: readonly string[]): AsideFile[] {
 }
 
 /** Lists the quarantined stores, oldest first. Concurrent changes are reflected by the next call. */
-export async function findPutAside(folder: string): Promise<PutAsideStore[]> {
-  const found = new Map<number, PutAsideStore>();
+export async function listQuarantinedStores(folder: string): Promise<QuarantinedStore[]> {
+  const found = new Map<number, QuarantinedStore>();
   for (const { name, word, number } of asideFiles(await readdir(folder))) {
     const store = found.get(number) ?? { number, bytes: 0, isKept: false };
     const { size } = await stat(path.join(folder, name)).catch(() => ({ size: 0 }));
@@ -54,12 +54,12 @@ export async function findPutAside(folder: string): Promise<PutAsideStore[]> {
 /**
  * Returns the number for the next quarantined store. It exceeds all existing ones, so the highest is latest.
  */
-export function nextAsideNumber(folder: string): number {
+export function nextQuarantineNumber(folder: string): number {
   return Math.max(0, ...asideFiles(readdirSync(folder)).map(({ number }) => number)) + 1;
 }
 
 /** Returns the numbers of the stores that have both files and can be unquarantined, oldest first. */
-export function completeAsideNumbers(folder: string): number[] {
+export function completeQuarantineNumbers(folder: string): number[] {
   const found = asideFiles(readdirSync(folder));
   const numbersOf = (file: string) => found.filter((one) => one.original === file).map((one) => one.number);
   const tables = numbersOf('table.db');
@@ -69,7 +69,7 @@ export function completeAsideNumbers(folder: string): number[] {
 }
 
 /** Returns whether unquarantining was interrupted: the table has been restored, but the log has not. */
-export function isHalfBack(folder: string, number: number): boolean {
+export function isUnquarantineInterrupted(folder: string, number: number): boolean {
   const names = readdirSync(folder);
   const beside = asideFiles(names).filter((file) => file.number === number);
   return (
@@ -81,7 +81,7 @@ export function isHalfBack(folder: string, number: number): boolean {
 }
 
 /** Returns the path of a file of the quarantined store with this number. */
-export function asideFile(folder: string, wanted: (typeof files)[number], number: number): string {
+export function quarantinedFilePath(folder: string, wanted: (typeof files)[number], number: number): string {
   const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
   return path.join(folder, found.find(({ original }) => original === wanted)?.name ?? '');
 }
@@ -92,8 +92,8 @@ export function asideFile(folder: string, wanted: (typeof files)[number], number
  * An interrupted quarantine is finished with its original kind and number. Otherwise half of a `kept` store
  * could get a `disowned` name and be deleted.
  */
-export function putAside(folder: string, wanted: AsideWord): string[] {
-  const begun = begunPutAside(folder) ?? `put-aside-${wanted}-${nextAsideNumber(folder)}`;
+export function quarantineFiles(folder: string, wanted: QuarantineKind): string[] {
+  const begun = findInterruptedQuarantine(folder) ?? `put-aside-${wanted}-${nextQuarantineNumber(folder)}`;
   const [, word = wanted, number = ''] = begunPattern.exec(begun) ?? [];
   forgetBegun(folder, begun);
   makeNote(folder, begun);
@@ -105,7 +105,7 @@ export function putAside(folder: string, wanted: AsideWord): string[] {
       renameSync(path.join(folder, `${file}${sidecar}`), target);
       return target;
     });
-  syncFolder(folder);
+  syncDirectory(folder);
   forgetBegun(folder);
   return renamed;
 }
@@ -113,7 +113,7 @@ export function putAside(folder: string, wanted: AsideWord): string[] {
 /**
  * Returns the marker of an interrupted quarantine, or undefined if there is none or the log is not renamed.
  */
-export function begunPutAside(folder: string): string | undefined {
+export function findInterruptedQuarantine(folder: string): string | undefined {
   const names = readdirSync(folder);
   return names.includes('log.db') ? undefined : names.find((name) => begunPattern.test(name));
 }
@@ -126,34 +126,34 @@ function forgetBegun(folder: string, except?: string): void {
 /** Creates a marker. It is an empty file, so that this works on a full disk. */
 function makeNote(folder: string, name: string): void {
   closeSync(openSync(path.join(folder, name), 'w'));
-  syncFolder(folder);
+  syncDirectory(folder);
 }
 
 /**
  * Unquarantines a store. The directory must be locked and have no active store. The log is renamed last,
  * because the store is not valid until then.
  */
-export function bringBack(folder: string, number: number): void {
+export function unquarantineFiles(folder: string, number: number): void {
   const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
   for (const { name, original } of found.reverse()) {
     renameSync(path.join(folder, name), path.join(folder, original));
-    syncFolder(folder);
+    syncDirectory(folder);
   }
 }
 
 /** Requests that the store with this number be unquarantined at the next start. */
-export function askForNumber(folder: string, number: number): void {
-  forgetAskedNumber(folder);
+export function writeUnquarantineRequest(folder: string, number: number): void {
+  clearUnquarantineRequest(folder);
   makeNote(folder, `${askedPrefix}${number}`);
 }
 
 /** Returns the number of the store to unquarantine at the next start, or null if none was requested. */
-export function askedNumber(folder: string): number | null {
+export function readUnquarantineRequest(folder: string): number | null {
   const name = existsSync(folder) ? readdirSync(folder).find(isAsking) : undefined;
   return name === undefined ? null : Number(name.slice(askedPrefix.length));
 }
 
-export function forgetAskedNumber(folder: string): void {
+export function clearUnquarantineRequest(folder: string): void {
   for (const name of readdirSync(folder).filter(isAsking)) rmSync(path.join(folder, name), { force: true });
 }
 
@@ -162,13 +162,13 @@ function isAsking(name: string): boolean {
 }
 
 /** Deletes the files of a quarantined store, unless it is `kept`. */
-export async function deletePutAside(folder: string, number: number): Promise<void> {
+export async function deleteQuarantinedStore(folder: string, number: number): Promise<void> {
   for (const { name, word, ...file } of asideFiles(await readdir(folder))) {
     if (file.number === number && word === 'disowned') await rm(path.join(folder, name), { force: true });
   }
 }
 
-export function syncFolder(folder: string): void {
+export function syncDirectory(folder: string): void {
   const descriptor = openSync(folder, 'r');
   try {
     fsyncSync(descriptor);

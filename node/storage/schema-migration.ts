@@ -4,7 +4,7 @@
  *
  * A release rejects a file with an unknown schema number and leaves it unchanged. To keep a rollback
  * possible, the migration for a new data format is deferred to the first transaction that writes data in that
- * format, or a ring that enables it (`prepareFor`).
+ * format, or a ring that enables it (`migrateForDataFormat`).
  *
  * Views exist only for manual inspection and hold no data. They are recreated whenever their definition
  * differs, without a migration number, so that the previous release can still use the file.
@@ -12,8 +12,8 @@
 import type Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
 import { obsoleteFormatMessage, oldestFormat } from '../../core/ring/data-format.js';
-import { holds } from '../../core/rules.js';
-import { ForeignStore, isFull } from './storage-error.js';
+import { isRuleEnabled } from '../../core/rules.js';
+import { ForeignStoreError, isDiskFullError } from './storage-error.js';
 
 export interface Migration {
   /** Consecutive. The first migration creates the oldest supported schema; lower numbers are never reused. */
@@ -28,7 +28,7 @@ export interface Migration {
   upgradeSql?: string;
 }
 
-export interface View {
+export interface SqlView {
   name: string;
   /** The complete CREATE statement, exactly as SQLite stores it. */
   sql: string;
@@ -40,7 +40,7 @@ export const applicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
 /**
  * Runs the pending migrations that are not deferred to a data format.
  *
- * @throws ForeignStore if the file is of another kind, or its schema is too old or too new.
+ * @throws ForeignStoreError if the file is of another kind, or its schema is too old or too new.
  */
 export function migrate(
   database: Database.Database,
@@ -51,15 +51,15 @@ export function migrate(
   const owner = database.pragma('application_id', { simple: true }) as number;
   const newest = migrations.at(-1)?.number ?? 0;
   if (found > newest) {
-    throw new ForeignStore(
+    throw new ForeignStoreError(
       `${database.name} has schema ${found}, and this release knows up to ${newest}: nothing in it was changed; ` +
         'start the newer release again',
     );
   }
   if (found > 0 && owner !== applicationId)
-    throw new ForeignStore(`${database.name} is not a file of this kind`);
+    throw new ForeignStoreError(`${database.name} is not a file of this kind`);
   if (found > 0 && found < (migrations[0]?.number ?? 0) - 1)
-    throw new ForeignStore(obsoleteFormatMessage(database.name));
+    throw new ForeignStoreError(obsoleteFormatMessage(database.name));
   const atOpen = migrations.findLast(({ dataFormat }) => dataFormat === undefined)?.number ?? 0;
   if (found >= atOpen) return;
   database.transaction(() => {
@@ -72,12 +72,12 @@ export function migrate(
  * Runs the migration for a data format. Call it in the transaction that writes such data, before the write.
  * Releases that cannot read the format reject the file from then on.
  */
-export function prepareFor(
+export function migrateForDataFormat(
   dataFormat: number,
   database: Database.Database,
   migrations: readonly Migration[],
 ): void {
-  if (dataFormat <= oldestFormat || !holds('format-guard-before-entry')) return;
+  if (dataFormat <= oldestFormat || !isRuleEnabled('format-guard-before-entry')) return;
   const needed = migrations.find((migration) => migration.dataFormat === dataFormat);
   assert(needed !== undefined, 'a new format of data has its migration', { dataFormat });
   runThrough(needed.number, database, migrations);
@@ -97,12 +97,12 @@ function runThrough(last: number, database: Database.Database, migrations: reado
  * Recreates a view if its definition differs, unless the disk is full. Call it only after the store's
  * identity has been verified.
  */
-export function refreshView(database: Database.Database, { name, sql }: View): void {
+export function refreshView(database: Database.Database, { name, sql }: SqlView): void {
   const found = database.prepare("SELECT sql FROM sqlite_schema WHERE type = 'view' AND name = ?").pluck();
   if (found.get(name) === sql) return;
   try {
     database.transaction(() => database.exec(`DROP VIEW IF EXISTS ${name}; ${sql}`))();
   } catch (error) {
-    if (!isFull(error)) throw error;
+    if (!isDiskFullError(error)) throw error;
   }
 }

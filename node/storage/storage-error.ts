@@ -7,35 +7,35 @@
  * A file read or write failed. The process must exit, and its next start syncs the files before it responds
  * to anything.
  */
-export class StorageFailure extends Error {
-  override readonly name: string = 'StorageFailure';
+export class StorageError extends Error {
+  override readonly name: string = 'StorageError';
 }
 
 /**
  * Another process, such as a `sqlite3` shell, has locked a file. Nothing was changed, and the operation can
  * be retried.
  */
-export class FileLocked extends StorageFailure {
-  override readonly name = 'FileLocked';
+export class FileLockedError extends StorageError {
+  override readonly name = 'FileLockedError';
 }
 
 /**
  * The files have lost data that the store once acknowledged: they were wiped, rolled back or corrupted, or
- * one of them was replaced. The store must be quarantined (`putStoreAside`), and a new one created with a new
+ * one of them was replaced. The store must be quarantined (`quarantineLocalStore`), and a new one created with a new
  * ID.
  */
-export class StoreLostData extends Error {
-  override readonly name = 'StoreLostData';
+export class DataLossError extends Error {
+  override readonly name = 'DataLossError';
 }
 
 /** Another process has locked the data directory. */
-export class StoreLocked extends Error {
-  override readonly name = 'StoreLocked';
+export class DataDirectoryLockedError extends Error {
+  override readonly name = 'DataDirectoryLockedError';
 }
 
 /** The files belong to something else: another cluster or an unsupported release. They must not be modified. */
-export class ForeignStore extends Error {
-  override readonly name = 'ForeignStore';
+export class ForeignStoreError extends Error {
+  override readonly name = 'ForeignStoreError';
 }
 
 /**
@@ -50,18 +50,18 @@ export function sqliteCode(error: unknown): string {
  * Returns whether the disk is full or the file has reached its size limit. `SQLITE_IOERR_SHMSIZE` means that
  * the WAL index could not be extended, which is a shared memory file without persistent data.
  */
-export function isFull(error: unknown): boolean {
+export function isDiskFullError(error: unknown): boolean {
   const code = sqliteCode(error);
   return code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE';
 }
 
 /** Returns whether the error means that another connection has locked the file. */
-export function isLocked(error: unknown): boolean {
-  return error instanceof FileLocked || sqliteCode(error).startsWith('SQLITE_BUSY');
+export function isLockError(error: unknown): boolean {
+  return error instanceof FileLockedError || sqliteCode(error).startsWith('SQLITE_BUSY');
 }
 
 /** Returns whether SQLite has found the file's structure to be corrupt. */
-export function isCorrupt(error: unknown): boolean {
+export function isCorruptionError(error: unknown): boolean {
   const code = sqliteCode(error);
   return code.startsWith('SQLITE_CORRUPT') || code === 'SQLITE_NOTADB';
 }
@@ -73,15 +73,15 @@ export function describeError(error: unknown): string {
   return code === '' ? message : `${code}: ${message}`;
 }
 
-export function storageFailure(doing: string, cause: unknown): StorageFailure {
-  if (cause instanceof StorageFailure) return cause;
+export function toStorageError(doing: string, cause: unknown): StorageError {
+  if (cause instanceof StorageError) return cause;
   const text = `${doing}: ${describeError(cause)}`;
-  return isLocked(cause) ? new FileLocked(text, { cause }) : new StorageFailure(text, { cause });
+  return isLockError(cause) ? new FileLockedError(text, { cause }) : new StorageError(text, { cause });
 }
 
-/** Converts an error from opening a file to `StoreLostData` or `StorageFailure`, if SQLite raised it. */
-export function openingError(what: string, error: unknown): unknown {
-  if (isCorrupt(error))
-    return new StoreLostData(`${what} is damaged: ${describeError(error)}`, { cause: error });
-  return sqliteCode(error) === '' ? error : storageFailure(`opening ${what}`, error);
+/** Converts an error from opening a file to `DataLossError` or `StorageError`, if SQLite raised it. */
+export function toOpenError(what: string, error: unknown): unknown {
+  if (isCorruptionError(error))
+    return new DataLossError(`${what} is damaged: ${describeError(error)}`, { cause: error });
+  return sqliteCode(error) === '' ? error : toStorageError(`opening ${what}`, error);
 }

@@ -2,23 +2,23 @@
  * Storage stats for metrics. They are in memory shared between the storage threads and the main thread, so
  * recording a value needs no message. Each value is written by only one thread.
  */
-import { batchBuckets, Distribution, latencyBuckets } from '../../core/distribution.js';
+import { batchBuckets, BucketHistogram, latencyBuckets } from '../../core/distribution.js';
 
 const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorruption', 'locked'] as const;
 type TotalName = (typeof totalNames)[number];
 
-export class StorageMeasurements {
+export class StorageStats {
   /** Number of entries per log transaction. */
-  readonly commitEntries: Distribution;
-  readonly commitSeconds: Distribution;
-  readonly applySeconds: Distribution;
+  readonly commitEntries: BucketHistogram;
+  readonly commitSeconds: BucketHistogram;
+  readonly applySeconds: BucketHistogram;
   private readonly totals: Float64Array;
 
   constructor(readonly memory = new SharedArrayBuffer(bytesInAll())) {
     let offset = 0;
     const place = (bounds: readonly number[]) => {
-      const placed = new Distribution(bounds, memory, offset);
-      offset += Distribution.bytesFor(bounds);
+      const placed = new BucketHistogram(bounds, memory, offset);
+      offset += BucketHistogram.bytesFor(bounds);
       return placed;
     };
     this.commitEntries = place(batchBuckets);
@@ -38,7 +38,7 @@ export class StorageMeasurements {
 
 function bytesInAll(): number {
   const distributions = [batchBuckets, latencyBuckets, latencyBuckets].map((bounds) =>
-    Distribution.bytesFor(bounds),
+    BucketHistogram.bytesFor(bounds),
   );
   return distributions.reduce(
     (sum, bytes) => sum + bytes,

@@ -4,7 +4,7 @@
  */
 import { Worker } from 'node:worker_threads';
 import type { Transferable } from 'node:worker_threads';
-import { StoreLostData, FileLocked, ForeignStore, StorageFailure, describeError } from './storage-error.js';
+import { DataLossError, FileLockedError, ForeignStoreError, StorageError, describeError } from './storage-error.js';
 
 /** The message with which any storage thread reports a fatal error. */
 export interface ThreadFailure {
@@ -21,13 +21,13 @@ export function failureMessage(error: unknown): ThreadFailure {
 }
 
 function failureError({ name, message }: ThreadFailure): Error {
-  if (name === 'StoreLostData') return new StoreLostData(message);
-  if (name === 'ForeignStore') return new ForeignStore(message);
-  if (name === 'FileLocked') return new FileLocked(message);
-  return new StorageFailure(name === 'StorageFailure' ? message : `${name}: ${message}`);
+  if (name === 'DataLossError') return new DataLossError(message);
+  if (name === 'ForeignStoreError') return new ForeignStoreError(message);
+  if (name === 'FileLockedError') return new FileLockedError(message);
+  return new StorageError(name === 'StorageError' ? message : `${name}: ${message}`);
 }
 
-export class StorageWorker<Request, Reply extends { type: string }> {
+export class StorageThread<Request, Reply extends { type: string }> {
   private readonly thread: Worker;
   private ended = false;
 
@@ -53,9 +53,9 @@ export class StorageWorker<Request, Reply extends { type: string }> {
       else onReply(message as Reply);
     });
     this.thread.on('error', (error) =>
-      fail(new StorageFailure(`a storage thread ended: ${describeError(error)}`)),
+      fail(new StorageError(`a storage thread ended: ${describeError(error)}`)),
     );
-    this.thread.on('exit', (code) => fail(new StorageFailure(`a storage thread ended with code ${code}`)));
+    this.thread.on('exit', (code) => fail(new StorageError(`a storage thread ended with code ${code}`)));
   }
 
   post(request: Request, transferList: readonly Transferable[] = []): void {

@@ -10,14 +10,14 @@ import type { Limits } from '../../core/limits.js';
 import { LogFile } from './log/log-file.js';
 import type { StorePaths } from './log/log-messages.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
-import { begunPutAside, putAside, syncFolder } from './put-aside.js';
-import type { AsideWord } from './put-aside.js';
+import { findInterruptedQuarantine, quarantineFiles, syncDirectory } from './put-aside.js';
+import type { QuarantineKind } from './put-aside.js';
 import {
-  StoreLostData,
-  FileLocked,
-  ForeignStore,
-  StoreLocked,
-  openingError,
+  DataLossError,
+  FileLockedError,
+  ForeignStoreError,
+  DataDirectoryLockedError,
+  toOpenError,
   sqliteCode,
 } from './storage-error.js';
 import { TableFile } from './table/table-file.js';
@@ -25,14 +25,14 @@ import { TableFile } from './table/table-file.js';
 const sidecars = ['', '-wal', '-shm'];
 const lockWaitMs = 250;
 
-export interface StoreIdentity {
+export interface LocalStoreIdentity {
   clusterId: string;
   /** Random hexadecimal ID, used only if a new store is created. */
   newStoreId: string;
   limits: Limits;
 }
 
-export class StoreFolder {
+export class LocalStoreDirectory {
   readonly paths: StorePaths;
   private readonly lock: Database.Database;
 
@@ -40,7 +40,7 @@ export class StoreFolder {
    * Locks the directory, and creates it if necessary. The lock is an exclusive SQLite transaction on an empty
    * file, so the operating system releases it however the process exits.
    *
-   * @throws StoreLocked, or ForeignStore if the store predates the oldest supported data format.
+   * @throws DataDirectoryLockedError, or ForeignStoreError if the store predates the oldest supported data format.
    */
   constructor(private readonly folder: string) {
     mkdirSync(folder, { recursive: true });
@@ -51,8 +51,8 @@ export class StoreFolder {
       this.lock.exec('BEGIN EXCLUSIVE');
     } catch (error) {
       this.lock.close();
-      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw openingError('the lock of the folder', error);
-      throw new StoreLocked(`${folder} is in use by another process`);
+      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock of the folder', error);
+      throw new DataDirectoryLockedError(`${folder} is in use by another process`);
     }
   }
 
@@ -60,32 +60,32 @@ export class StoreFolder {
     this.lock.close();
   }
 
-  /** Creates the files if neither exists. @throws StoreLostData if only one of them is missing. */
-  ensureFiles(identity: StoreIdentity): void {
+  /** Creates the files if neither exists. @throws DataLossError if only one of them is missing. */
+  ensureFiles(identity: LocalStoreIdentity): void {
     const { log, table } = this.paths;
-    if (begunPutAside(this.folder) !== undefined) this.putAside('disowned');
+    if (findInterruptedQuarantine(this.folder) !== undefined) this.putAside('disowned');
     if (existsSync(log)) {
-      if (!existsSync(table)) throw new StoreLostData(`${table} is gone`);
+      if (!existsSync(table)) throw new DataLossError(`${table} is gone`);
       return;
     }
     for (const file of [log, table]) {
       if (!existsSync(file) && hasContent(`${file}-wal`)) {
-        throw new StoreLostData(`${file} is gone, and its write-ahead log is there`);
+        throw new DataLossError(`${file} is gone, and its write-ahead log is there`);
       }
     }
-    if (existsSync(table) && !this.isEmptyTable(identity)) throw new StoreLostData(`${log} is gone`);
+    if (existsSync(table) && !this.isEmptyTable(identity)) throw new DataLossError(`${log} is gone`);
     this.create(identity);
   }
 
   /** Returns whether the table has no partitions, as after a crash during the store's creation. */
-  private isEmptyTable({ limits, newStoreId }: StoreIdentity): boolean {
+  private isEmptyTable({ limits, newStoreId }: LocalStoreIdentity): boolean {
     const table = new TableFile(this.paths.table, { limits, newStoreId });
     const empty = table.partitions().length === 0;
     table.close();
     return empty;
   }
 
-  private create({ clusterId, newStoreId, limits }: StoreIdentity): void {
+  private create({ clusterId, newStoreId, limits }: LocalStoreIdentity): void {
     const { log, table } = this.paths;
     for (const file of [log, table]) {
       for (const sidecar of sidecars) rmSync(`${file}.new${sidecar}`, { force: true });
@@ -99,13 +99,13 @@ export class StoreFolder {
     }
     for (const sidecar of sidecars.slice(1)) rmSync(`${table}${sidecar}`, { force: true });
     renameSync(`${table}.new`, table);
-    syncFolder(this.folder);
+    syncDirectory(this.folder);
     renameSync(`${log}.new`, log);
-    syncFolder(this.folder);
+    syncDirectory(this.folder);
   }
 
   /**
-   * Checks the store's owner. @throws ForeignStore if the log is readable and has another cluster or worker.
+   * Checks the store's owner. @throws ForeignStoreError if the log is readable and has another cluster or worker.
    */
   refuseOthers(clusterId: string, worker: string): void {
     if (!existsSync(this.paths.log)) return;
@@ -113,13 +113,13 @@ export class StoreFolder {
       new LogFile(this.paths.log, { clusterId, worker, newStoreId: '' }).close();
     } catch (error) {
       // The owner of a locked file is unknown, so that is an error too.
-      if (error instanceof ForeignStore || error instanceof FileLocked) throw error;
+      if (error instanceof ForeignStoreError || error instanceof FileLockedError) throw error;
     }
   }
 
   /** Quarantines the files, and returns their new paths. */
-  putAside(word: AsideWord): string[] {
-    return putAside(this.folder, word);
+  putAside(word: QuarantineKind): string[] {
+    return quarantineFiles(this.folder, word);
   }
 }
 

@@ -3,31 +3,31 @@
  * already switched to, replays the log into the table up to the commit position, and rejects inconsistent
  * state. It uses no threads, clocks or randomness, so the simulator runs it too.
  */
-import { holds } from '../../core/rules.js';
-import type { LogCommand, RecoveredStore } from '../../core/protocol/log-command.js';
+import { isRuleEnabled } from '../../core/rules.js';
+import type { LogCommand, RecoveredLocalStore } from '../../core/protocol/log-command.js';
 import type { LogFile, LogSummary } from './log/log-file.js';
-import { StoreLostData, StorageFailure } from './storage-error.js';
+import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
 /** The boot that is starting, and the worker that owns the store. */
-export interface BeginningRun {
+export interface StartingBoot {
   worker: string;
   runId: string;
 }
 
-const unnamedRun: BeginningRun = { worker: '', runId: '' };
+const unnamedRun: StartingBoot = { worker: '', runId: '' };
 /** Maximum number of log bytes applied per transaction. */
 const applyBytes = 4 * 1024 * 1024;
 
 /**
  * Recovers the store, records the new boot, and returns the recovered state.
  *
- * @throws StoreLostData if the files have lost data.
- * @throws StorageFailure if they cannot be read or synced.
+ * @throws DataLossError if the files have lost data.
+ * @throws StorageError if they cannot be read or synced.
  */
-export function recoverStore(log: LogFile, table: TableFile, run = unnamedRun): RecoveredStore {
+export function recoverLocalStore(log: LogFile, table: TableFile, run = unnamedRun): RecoveredLocalStore {
   if (log.store.storeId !== table.storeId) {
-    throw new StoreLostData(`the log is of store ${log.store.storeId}, the table of ${table.storeId}`);
+    throw new DataLossError(`the log is of store ${log.store.storeId}, the table of ${table.storeId}`);
   }
   if (!log.store.endedCleanly) {
     log.makeDurable();
@@ -40,8 +40,8 @@ export function recoverStore(log: LogFile, table: TableFile, run = unnamedRun): 
   }
   for (const partition of table.partitions()) {
     if (known.has(partition)) continue;
-    if (holds('promise-survives-delete')) {
-      throw new StoreLostData(`the table holds partition ${partition}, which the log has never seen`);
+    if (isRuleEnabled('promise-survives-delete')) {
+      throw new DataLossError(`the table holds partition ${partition}, which the log has never seen`);
     }
     table.drop(partition);
   }
@@ -85,7 +85,7 @@ function finishCopy(table: TableFile, { partition, copyNumber, baseSeq }: LogSum
   if ((table.replica(partition)?.copyNumber ?? 0) !== copyNumber) {
     const stage = table.stageOf(partition);
     if (stage?.number !== copyNumber || !stage.complete) {
-      if (holds('snapshot-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
+      if (isRuleEnabled('snapshot-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
       const empty = { number: copyNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
       if (stage?.number !== copyNumber) table.stage(partition, empty);
     }
@@ -109,9 +109,9 @@ function commit(log: LogFile, command: LogCommand): void {
 }
 
 function orFull(outcome: string): void {
-  if (outcome === 'full') throw new StorageFailure('no room on the disk to start');
+  if (outcome === 'full') throw new StorageError('no room on the disk to start');
 }
 
-function lost(partition: number, what: string): StoreLostData {
-  return new StoreLostData(`partition ${partition}: ${what}`);
+function lost(partition: number, what: string): DataLossError {
+  return new DataLossError(`partition ${partition}: ${what}`);
 }

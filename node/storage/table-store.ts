@@ -7,29 +7,29 @@ import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
 import type { RangeRead, TableRange } from '../../core/protocol/range-read.js';
 import type { Row } from '../../core/protocol/operation.js';
-import type { AppliedPosition, RememberedReply, Table } from '../ports.js';
+import type { AppliedPosition, IdempotencyRecord, Table } from '../ports.js';
 import { packGroups } from './entry-batch.js';
-import type { HeldFor } from './lock-holders.js';
-import type { StorageMeasurements } from './storage-measurements.js';
-import { StorageWorker } from './storage-worker.js';
-import type { ApplyBatch, StageChunk } from './table/table-file.js';
+import type { FileLockReason } from './lock-holders.js';
+import type { StorageStats } from './storage-measurements.js';
+import { StorageThread } from './storage-worker.js';
+import type { ApplyBatch, StagedChunk } from './table/table-file.js';
 import type {
-  TableAnswer,
-  TableAnswers,
+  TableResult,
+  TableResults,
   TableReply,
   TableRequest,
   TableWriterData,
 } from './table/table-messages.js';
 import { TableReader } from './table/table-reader.js';
-import { emptyBytes } from './table/table-room.js';
-import { TableSnapshot } from './table/table-snapshot.js';
+import { freePageBytes } from './table/table-room.js';
+import { SharedReadTransaction } from './table/table-snapshot.js';
 
 export interface TableStoreOptions {
   path: string;
   limits: Limits;
-  measured: StorageMeasurements;
+  measured: StorageStats;
   /** Called when another process has locked the file. */
-  onHeld: (file: string, heldFor: HeldFor) => void;
+  onHeld: (file: string, heldFor: FileLockReason) => void;
   /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
   /**
@@ -50,11 +50,11 @@ const emptyForMsDefault = 60_000;
 const changing = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
 export class TableStore implements Table {
-  private readonly thread: StorageWorker<TableRequest, TableReply>;
+  private readonly thread: StorageThread<TableRequest, TableReply>;
   private readonly connection: Database.Database;
   private readonly reader: TableReader;
-  private readonly snapshot: TableSnapshot;
-  private readonly asked = new Map<number, (answer: TableAnswer) => void>();
+  private readonly snapshot: SharedReadTransaction;
+  private readonly asked = new Map<number, (answer: TableResult) => void>();
   private nextId = 1;
   private closed = false;
   private rejectClose: ((error: Error) => void) | null = null;
@@ -64,7 +64,7 @@ export class TableStore implements Table {
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -16384');
     this.reader = new TableReader(this.connection);
-    this.snapshot = new TableSnapshot(this.connection, options.endOfTurn, () => this.reader.viewEnded());
+    this.snapshot = new SharedReadTransaction(this.connection, options.endOfTurn, () => this.reader.viewEnded());
     const data: TableWriterData = {
       path,
       limits,
@@ -72,7 +72,7 @@ export class TableStore implements Table {
       emptyForMs,
       measured: measured.memory,
     };
-    this.thread = new StorageWorker(
+    this.thread = new StorageThread(
       './table/table-writer.js',
       { workerData: data },
       (reply) => {
@@ -94,7 +94,7 @@ export class TableStore implements Table {
   /**
    * Opens an existing table that has been recovered.
    *
-   * @throws StorageFailure. Later failures are passed to `onFailure`.
+   * @throws StorageError. Later failures are passed to `onFailure`.
    */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     let opened = false;
@@ -130,13 +130,13 @@ export class TableStore implements Table {
     return this.reader.valueBytes(partition, key);
   }
 
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null {
+  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     this.snapshot.begin();
     return this.reader.getReply(partition, idempotencyKey);
   }
 
   get emptyBytes(): number {
-    return this.connection.open ? emptyBytes(this.connection) : 0;
+    return this.connection.open ? freePageBytes(this.connection) : 0;
   }
 
   apply(
@@ -149,17 +149,17 @@ export class TableStore implements Table {
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }
 
-  private expect<K extends keyof TableAnswers>(type: K, done: (answer: TableAnswers[K]) => void): number {
+  private expect<K extends keyof TableResults>(type: K, done: (answer: TableResults[K]) => void): number {
     const id = this.nextId;
     this.nextId += 1;
     this.asked.set(id, (answer) => {
       assert(answer.type === type, 'an answer is of the kind asked for');
-      done(answer as TableAnswers[K] & TableAnswer);
+      done(answer as TableResults[K] & TableResult);
     });
     return id;
   }
 
-  private answered(answer: TableAnswer): void {
+  private answered(answer: TableResult): void {
     const done = this.asked.get(answer.id);
     this.asked.delete(answer.id);
     done?.(answer);
@@ -189,7 +189,7 @@ export class TableStore implements Table {
 
   stage(
     partition: number,
-    stage: StageChunk,
+    stage: StagedChunk,
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void {
     const id = this.expect('staged', ({ outcome }) => done(outcome));
@@ -207,7 +207,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'drop', id: this.expect('done', done), partition });
   }
 
-  /** Applies all submitted entries, syncs them and closes the file. @throws StorageFailure if that fails. */
+  /** Applies all submitted entries, syncs them and closes the file. @throws StorageError if that fails. */
   async close(): Promise<void> {
     // Close this read-only connection first, because the last connection to close must clean up the WAL.
     this.connection.close();

@@ -7,25 +7,25 @@ import Database from 'better-sqlite3';
 import { LogFile, checkpointAll } from './log/log-file.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import {
-  askedNumber,
-  asideFile,
-  askForNumber,
-  bringBack,
-  completeAsideNumbers,
-  forgetAskedNumber,
-  isHalfBack,
+  readUnquarantineRequest,
+  quarantinedFilePath,
+  writeUnquarantineRequest,
+  unquarantineFiles,
+  completeQuarantineNumbers,
+  clearUnquarantineRequest,
+  isUnquarantineInterrupted,
 } from './put-aside.js';
-import { StoreFolder } from './store-folder.js';
-import { lockHolders } from './lock-holders.js';
-import { FileLocked, ForeignStore, describeError } from './storage-error.js';
+import { LocalStoreDirectory } from './store-folder.js';
+import { describeLockHolders } from './lock-holders.js';
+import { FileLockedError, ForeignStoreError, describeError } from './storage-error.js';
 import type { Logger } from '../../platform/logger.js';
 
 /** The store cannot be unquarantined, and nothing was changed. The message is meant for the user. */
-export class TakeBackRefused extends Error {
-  override readonly name = 'TakeBackRefused';
+export class UnquarantineError extends Error {
+  override readonly name = 'UnquarantineError';
 }
 
-export interface TakenBack {
+export interface UnquarantineResult {
   number: number;
   /** New paths of the files of the previously active store. */
   putAside: string[];
@@ -34,34 +34,34 @@ export interface TakenBack {
 /**
  * Unquarantines the store with the number `wanted`, or the latest one if that is null.
  *
- * @throws TakeBackRefused, or StoreLocked if a process has locked the directory.
+ * @throws UnquarantineError, or DataDirectoryLockedError if a process has locked the directory.
  */
-export function takeBack(folder: string, wanted: number | null): TakenBack {
+export function unquarantine(folder: string, wanted: number | null): UnquarantineResult {
   const number = numberIn(folder, wanted);
-  const held = new StoreFolder(folder);
+  const held = new LocalStoreDirectory(folder);
   try {
     const putAside = isFinishing(folder, number) ? [] : makeRoom(held, folder, number);
-    bringBack(folder, number);
-    forgetAskedNumber(folder);
+    unquarantineFiles(folder, number);
+    clearUnquarantineRequest(folder);
     return { number, putAside };
   } finally {
     held.release();
   }
 }
 
-function makeRoom(held: StoreFolder, folder: string, number: number): string[] {
+function makeRoom(held: LocalStoreDirectory, folder: string, number: number): string[] {
   prove(folder, number, held.paths.log);
   // Record the request first, so that the worker's next start finishes the operation after a crash.
-  askForNumber(folder, number);
+  writeUnquarantineRequest(folder, number);
   return held.putAside('disowned');
 }
 
 /**
- * Requests unquarantining at the worker's next start, and returns the store's number. @throws TakeBackRefused
+ * Requests unquarantining at the worker's next start, and returns the store's number. @throws UnquarantineError
  */
-export function askToTakeBack(folder: string, wanted: number | null): number {
+export function requestUnquarantine(folder: string, wanted: number | null): number {
   const number = numberIn(folder, wanted);
-  askForNumber(folder, number);
+  writeUnquarantineRequest(folder, number);
   return number;
 }
 
@@ -69,27 +69,27 @@ export function askToTakeBack(folder: string, wanted: number | null): number {
  * Carries out a pending request at worker startup, or returns null if there is none. A rejected request is
  * not retried.
  *
- * @throws TakeBackRefused, or StoreLocked if another process has locked the directory.
+ * @throws UnquarantineError, or DataDirectoryLockedError if another process has locked the directory.
  */
-export function takeBackAsAsked(folder: string): TakenBack | null {
-  const number = askedNumber(folder);
+export function runPendingUnquarantine(folder: string): UnquarantineResult | null {
+  const number = readUnquarantineRequest(folder);
   if (number === null) return null;
   try {
-    return takeBack(folder, number);
+    return unquarantine(folder, number);
   } catch (error) {
-    if (error instanceof TakeBackRefused) forgetAskedNumber(folder);
+    if (error instanceof UnquarantineError) clearUnquarantineRequest(folder);
     throw error;
   }
 }
 
-/** Like {@link takeBackAsAsked}, but logs the result or the rejection. */
-export function takeBackIfAsked(folder: string, logger: Logger): void {
+/** Like {@link runPendingUnquarantine}, but logs the result or the rejection. */
+export function runAndLogPendingUnquarantine(folder: string, logger: Logger): void {
   try {
-    const taken = takeBackAsAsked(folder);
+    const taken = runPendingUnquarantine(folder);
     if (taken !== null)
       logger.warn('a store was taken back, as asked', { event: 'store_unquarantined', ...taken });
   } catch (error) {
-    if (!(error instanceof TakeBackRefused)) throw error;
+    if (!(error instanceof UnquarantineError)) throw error;
     logger.error('the store that was asked for is not taken back', {
       event: 'unquarantine_rejected',
       reason: error.message,
@@ -99,23 +99,23 @@ export function takeBackIfAsked(folder: string, logger: Logger): void {
 
 /** Resolves the store's number. It runs before locking, which would create a file in a mistyped directory. */
 function numberIn(folder: string, wanted: number | null): number {
-  if (!existsSync(folder)) throw new TakeBackRefused(`there is no folder ${folder}`);
+  if (!existsSync(folder)) throw new UnquarantineError(`there is no folder ${folder}`);
   if (wanted !== null && isFinishing(folder, wanted)) return wanted;
-  const numbers = completeAsideNumbers(folder);
+  const numbers = completeQuarantineNumbers(folder);
   const number = wanted ?? numbers.at(-1);
   if (number === undefined) {
-    throw new TakeBackRefused(
+    throw new UnquarantineError(
       `no store was put aside in ${folder}, which has to be the folder of one worker`,
     );
   }
   if (numbers.includes(number)) return number;
   const there = numbers.length === 0 ? 'there is none' : `there are ${numbers.join(', ')}`;
-  throw new TakeBackRefused(`no store was put aside in ${folder} under the number ${number}: ${there}`);
+  throw new UnquarantineError(`no store was put aside in ${folder} under the number ${number}: ${there}`);
 }
 
 /** Returns whether an earlier attempt was interrupted between renaming the two files. */
 function isFinishing(folder: string, number: number): boolean {
-  return askedNumber(folder) === number && isHalfBack(folder, number);
+  return readUnquarantineRequest(folder) === number && isUnquarantineInterrupted(folder, number);
 }
 
 /**
@@ -124,8 +124,8 @@ function isFinishing(folder: string, number: number): boolean {
  * checkpoints both files, so that each is complete without its WAL.
  */
 function prove(folder: string, number: number, present: string): void {
-  const log = asideFile(folder, 'log.db', number);
-  const table = asideFile(folder, 'table.db', number);
+  const log = quarantinedFilePath(folder, 'log.db', number);
+  const table = quarantinedFilePath(folder, 'table.db', number);
   const owner = existsSync(present) ? ownerOf(present) : null;
   try {
     rejectObsoleteLogFile(log);
@@ -133,15 +133,15 @@ function prove(folder: string, number: number, present: string): void {
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
     for (const file of [log, table]) makeWhole(file);
   } catch (error) {
-    if (error instanceof ForeignStore) throw new TakeBackRefused(error.message, { cause: error });
-    if (error instanceof FileLocked) {
-      const who = lockHolders(log) || lockHolders(table) || 'another process';
-      throw new TakeBackRefused(
+    if (error instanceof ForeignStoreError) throw new UnquarantineError(error.message, { cause: error });
+    if (error instanceof FileLockedError) {
+      const who = describeLockHolders(log) || describeLockHolders(table) || 'another process';
+      throw new UnquarantineError(
         `${who} is at the store under the number ${number}: end that, then ask again`,
       );
     }
     const reason = describeError(error);
-    throw new TakeBackRefused(`the store under the number ${number} cannot be read: ${reason}`, {
+    throw new UnquarantineError(`the store under the number ${number} cannot be read: ${reason}`, {
       cause: error,
     });
   }

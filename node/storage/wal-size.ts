@@ -7,14 +7,14 @@ const limitBytesMax = 64 * 1024 * 1024;
 /** Share of the disk, about a third of the reserve that new values must leave free. */
 const diskShare = 1 / 64;
 
-export function walBytesOn(folder: string): number {
+export function walSizeLimitForDisk(folder: string): number {
   const { blocks, bsize } = statfsSync(folder);
   return Math.floor(Math.min(limitBytesMax, blocks * bsize * diskShare));
 }
 
 /** Sets the size to which SQLite truncates the WAL when it resets it. */
-export function limitWal(database: Database.Database): void {
+export function setWalSizeLimit(database: Database.Database): void {
   const folder = path.dirname(database.name);
-  const limitBytes = database.memory || !existsSync(folder) ? limitBytesMax : walBytesOn(folder);
+  const limitBytes = database.memory || !existsSync(folder) ? limitBytesMax : walSizeLimitForDisk(folder);
   database.pragma(`journal_size_limit = ${limitBytes}`);
 }

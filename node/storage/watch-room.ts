@@ -5,12 +5,12 @@
 import type { Worker } from '../worker.js';
 import { DiskReserve } from './disk-reserve.js';
 import { watchDiskSpace } from './disk-space.js';
-import type { Store } from './open-store.js';
+import type { LocalStore } from './open-store.js';
 
-export function watchRoom(
+export function monitorFreeSpace(
   folder: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
-  store: Pick<Store, 'space'>,
+  store: Pick<LocalStore, 'space'>,
 ): void {
   const reserve = new DiskReserve(folder);
   watchDiskSpace(

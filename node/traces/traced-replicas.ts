@@ -11,7 +11,7 @@ import type {
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { Tracer } from '../../platform/traces/tracer.js';
 import type { Clock, LocalReplicas } from '../ports.js';
-import { attributesOf, failureOf } from './traced-store.js';
+import { spanAttributes, spanError } from './traced-store.js';
 
 export class TracedReplicas implements LocalReplicas {
   constructor(
@@ -35,7 +35,7 @@ export class TracedReplicas implements LocalReplicas {
         tracer.start('queue', 'internal', commit.traceparent, acceptedAt).end(handedOutAt, {});
         tracer.start('replicate', 'internal', commit.traceparent, handedOutAt).end(quorumAt, {});
       }
-      commit.end(clock.now(), attributesOf(operation, outcome), failureOf(outcome));
+      commit.end(clock.now(), spanAttributes(operation, outcome), spanError(outcome));
       done(outcome);
     });
   }

@@ -12,11 +12,11 @@ import type {
 import type { RangeQuery, RangeResult } from '../../core/protocol/range-query.js';
 import type { Attributes, Tracer } from '../../platform/traces/tracer.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { Clock, Store, Watch, WatchRequest, WatchSink } from '../ports.js';
+import type { Clock, KvBackend, Watch, WatchRequest, WatchSink } from '../ports.js';
 
-export class TracedStore implements Store {
+export class TracedBackend implements KvBackend {
   constructor(
-    private readonly inner: Store,
+    private readonly inner: KvBackend,
     private readonly tracer: Tracer,
     private readonly clock: Clock,
   ) {}
@@ -28,8 +28,8 @@ export class TracedStore implements Store {
     const route = tracer.start('route', 'client', whole.traceparent, startedAt);
     this.inner.write({ ...operation, trace: route.traceparent }, (outcome) => {
       const answeredAt = clock.now();
-      const attributes = attributesOf(operation, outcome);
-      const failure = failureOf(outcome);
+      const attributes = spanAttributes(operation, outcome);
+      const failure = spanError(outcome);
       route.end(answeredAt, attributes, failure);
       const reply = tracer.start('reply', 'internal', whole.traceparent, answeredAt);
       done(outcome);
@@ -47,7 +47,7 @@ export class TracedStore implements Store {
     this.inner.list(query, done);
   }
 
-  history(...call: Parameters<Store['history']>): void {
+  history(...call: Parameters<KvBackend['history']>): void {
     this.inner.history(...call);
   }
 
@@ -61,7 +61,7 @@ export class TracedStore implements Store {
 }
 
 /** Returns the span attributes of a write. They never include the key or the value, which are user data. */
-export function attributesOf(operation: WriteOperation, outcome: WriteOutcome): Attributes {
+export function spanAttributes(operation: WriteOperation, outcome: WriteOutcome): Attributes {
   const attributes: Attributes = {
     'kvorum.operation': operation.type,
     'kvorum.value_bytes': operation.value.length,
@@ -80,7 +80,7 @@ export function attributesOf(operation: WriteOperation, outcome: WriteOutcome): 
 }
 
 /** Returns the error description for a span, or '' if the write did not fail. */
-export function failureOf(outcome: WriteOutcome): string {
+export function spanError(outcome: WriteOutcome): string {
   if (outcome.type === 'notApplied') return outcome.detail;
   return outcome.type === 'unknown' ? outcome.reason : '';
 }

@@ -3,32 +3,32 @@
  * Requests are long polls: if there is nothing new, they wait, so that watchers are notified as soon as a
  * write commits.
  */
-import type { ChangesOutcome, ChangesPart, ChangesQuestion } from '../../core/protocol/changes.js';
-import { logStart } from '../../core/protocol/changes.js';
+import type { ChangesOutcome, PartitionChanges, ChangesRequest } from '../../core/protocol/changes.js';
+import { emptyLogPosition } from '../../core/protocol/changes.js';
 import { thresholds } from '../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../ports.js';
 
 /** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
 const quorumWaitMs = 1_000;
 
-export type PartsDone = (parts: ChangesPart[]) => void;
+export type PartitionChangesCallback = (parts: PartitionChanges[]) => void;
 
 interface Waiting {
-  partitions: Map<number, ChangesQuestion['partitions'][number]>;
+  partitions: Map<number, ChangesRequest['partitions'][number]>;
   bytesMax: number;
   giveUpAt: number;
   /** Partitions that may have new commits since they were last read. */
   changed: Set<number>;
   /** The results so far. */
-  parts: ChangesPart[];
+  parts: PartitionChanges[];
   /** The number of reads in progress, and how many of them need a lease or a quorum. */
   reads: number;
   confirmations: number;
   readAt: number;
-  done: PartsDone;
+  done: PartitionChangesCallback;
 }
 
-export class ChangeAnswers {
+export class ChangeFeedServer {
   private readonly waiting = new Set<Waiting>();
   /** One callback per partition, which the replica invokes on the next commit. */
   private readonly alarms = new Map<number, () => void>();
@@ -42,7 +42,7 @@ export class ChangeAnswers {
   ) {}
 
   /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
-  answer({ partitions, bytesMax, waitMs }: ChangesQuestion, done: PartsDone): void {
+  answer({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
     const waiting: Waiting = {
       partitions: new Map(partitions.map((asked) => [asked.partition, asked])),
       bytesMax,
@@ -137,8 +137,8 @@ export class ChangeAnswers {
  * Converts a read outcome to a response part, or to null if there is nothing to report. `isFirst` means that
  * the request asked for the current position, which is reported even without entries.
  */
-function partOf(partition: number, outcome: ChangesOutcome, isFirst: boolean): ChangesPart | null {
-  const nothing = { partition, entries: [], through: logStart, detail: '' };
+function partOf(partition: number, outcome: ChangesOutcome, isFirst: boolean): PartitionChanges | null {
+  const nothing = { partition, entries: [], through: emptyLogPosition, detail: '' };
   if (outcome.type === 'gone') return { ...nothing, state: 'gone' };
   if (outcome.type === 'notApplied') return { ...nothing, state: 'refused', detail: outcome.detail };
   const { entries, through } = outcome;

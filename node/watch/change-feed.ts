@@ -5,19 +5,19 @@
  */
 import { parseEntry } from '../../core/protocol/entry.js';
 import type { Checksum, Entry } from '../../core/protocol/entry.js';
-import { changesAnswerCodec, changesQuestionCodec } from '../../core/protocol/changes.js';
-import type { ChangesPart, ChangesQuestion } from '../../core/protocol/changes.js';
+import { changesResponseCodec, changesRequestCodec } from '../../core/protocol/changes.js';
+import type { PartitionChanges, ChangesRequest } from '../../core/protocol/changes.js';
 import type { Version } from '../../core/protocol/operation.js';
 import { decode, encode, WireError } from '../../core/protocol/wire.js';
-import { holds } from '../../core/rules.js';
+import { isRuleEnabled } from '../../core/rules.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { thresholds } from '../../core/thresholds.js';
-import type { Questions } from '../coordinator/questions.js';
+import type { PeerRpc } from '../coordinator/questions.js';
 import { routeToPrimary } from '../coordinator/route.js';
 import type { Clock, LocalReplicas } from '../ports.js';
-import type { ChangeAnswers } from './change-answers.js';
+import type { ChangeFeedServer } from './change-answers.js';
 
-export const changesKind = 'changes';
+export const changesRpcKind = 'changes';
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
 const answerMs = 1_500;
@@ -29,8 +29,8 @@ export interface ChangeFeedOptions {
   checksum: Checksum;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: Questions;
-  answers: ChangeAnswers;
+  questions: PeerRpc;
+  answers: ChangeFeedServer;
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
 }
@@ -53,7 +53,7 @@ interface Fed {
   retryAt: number;
 }
 
-type Group = ChangesQuestion['partitions'];
+type Group = ChangesRequest['partitions'];
 
 export class ChangeFeed {
   private readonly fed = new Map<number, Fed>();
@@ -161,16 +161,16 @@ export class ChangeFeed {
       if (fed !== undefined) Object.assign(fed, { question: number, askedWorker: worker });
     }
     const question = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
-    const answered = (parts: readonly ChangesPart[] | null) => this.answered(number, partitions, parts);
+    const answered = (parts: readonly PartitionChanges[] | null) => this.answered(number, partitions, parts);
     if (worker === id) return answers.answer(question, answered);
-    const body = encode(changesQuestionCodec, question);
-    questions.ask(worker, changesKind, body, waitMs + answerMs, (answer) =>
+    const body = encode(changesRequestCodec, question);
+    questions.ask(worker, changesRpcKind, body, waitMs + answerMs, (answer) =>
       answered(answer instanceof Uint8Array ? decodeParts(answer) : null),
     );
   }
 
   /** Handles a response. `parts` is null if the request failed. */
-  private answered(number: number, asked: Group, parts: readonly ChangesPart[] | null): void {
+  private answered(number: number, asked: Group, parts: readonly PartitionChanges[] | null): void {
     const now = this.options.clock.now();
     const askedFrom = new Map<number, Version | null>();
     for (const { partition, after } of asked) {
@@ -178,7 +178,7 @@ export class ChangeFeed {
       const isCurrent = fed?.question === number;
       // A superseded request may predate the feed, so its result does not show where the log ends now.
       const isUsable = isCurrent || (after !== null && fed?.position !== null);
-      if (isUsable || !holds('feed-without-gaps')) askedFrom.set(partition, after);
+      if (isUsable || !isRuleEnabled('feed-without-gaps')) askedFrom.set(partition, after);
       if (!isCurrent) continue;
       fed.question = 0;
       if (parts === null) fed.retryAt = now + retryMs;
@@ -192,7 +192,7 @@ export class ChangeFeed {
 
   /** Applies one partition's result. `after` is the requested start position, or null for the latest. */
   private take(
-    { partition, state, entries, through }: ChangesPart,
+    { partition, state, entries, through }: PartitionChanges,
     after: Version | null,
     now: number,
   ): void {
@@ -208,7 +208,7 @@ export class ChangeFeed {
     // those that would cause a gap or duplicates.
     const isApart =
       position !== null && (after === null || after.seq > position.seq || through.seq <= position.seq);
-    if (isApart && holds('feed-without-gaps')) return;
+    if (isApart && isRuleEnabled('feed-without-gaps')) return;
     // Drop entries that were already delivered, for example by a previous primary.
     const fresh = this.parsed(entries).filter(({ seq }) => position !== null && seq > position.seq);
     fed.position = through;
@@ -220,9 +220,9 @@ export class ChangeFeed {
   }
 }
 
-function decodeParts(answer: Uint8Array): ChangesPart[] | null {
+function decodeParts(answer: Uint8Array): PartitionChanges[] | null {
   try {
-    return decode(changesAnswerCodec, answer).parts;
+    return decode(changesResponseCodec, answer).parts;
   } catch (error) {
     if (error instanceof WireError) return null;
     throw error;

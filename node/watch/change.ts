@@ -2,9 +2,9 @@
 import { Buffer } from 'node:buffer';
 import { entryChanges } from '../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../core/protocol/entry-changes.js';
-import { keyText } from '../../core/protocol/entry.js';
-import { deadlineKey, isHidden } from '../../core/protocol/expiry.js';
-import { claimMark } from '../../core/protocol/queue.js';
+import { toKeyString } from '../../core/protocol/entry.js';
+import { expiryRecordKey, isInternalKey } from '../../core/protocol/expiry.js';
+import { claimRecordPrefix } from '../../core/protocol/queue.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import type { Version } from '../../core/protocol/operation.js';
 
@@ -51,20 +51,20 @@ export class Change {
 }
 
 /** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
-export function changesIn(entry: Entry, isWanted: (key: string) => boolean): Change[] {
-  const isShown = ({ key }: EntryChange) => !isHidden(keyText(key)) && isWanted(keyText(key));
+export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
+  const isShown = ({ key }: EntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
   const changes = entryChanges(entry);
   if (changes.length === 1) return changes.filter(isShown).map((change) => new Change(change, false));
-  const ended = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => keyText(key));
-  const hasEnded = (change: EntryChange) => ended.includes(keyText(deadlineKey(change.key)));
-  const claims = changes.filter(({ kind, key }) => kind === 'put' && keyText(key).startsWith(claimMark));
+  const ended = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
+  const hasEnded = (change: EntryChange) => ended.includes(toKeyString(expiryRecordKey(change.key)));
+  const claims = changes.filter(({ kind, key }) => kind === 'put' && toKeyString(key).startsWith(claimRecordPrefix));
   const isClaimed = ({ key }: EntryChange) =>
-    claims.some((claim) => keyText(claim.key) === claimMark + keyText(key));
+    claims.some((claim) => toKeyString(claim.key) === claimRecordPrefix + toKeyString(key));
   return changes.filter(isShown).map((change) => new Change(change, hasEnded(change), isClaimed(change)));
 }
 
 /** Returns whether the change after index `at` belongs to the same transaction. */
-export function hasMore(changes: readonly Change[], at: number): boolean {
+export function continuesTransaction(changes: readonly Change[], at: number): boolean {
   const [version, next] = [changes[at]?.version, changes[at + 1]?.version];
   return version !== undefined && next?.seq === version.seq && next.epoch === version.epoch;
 }

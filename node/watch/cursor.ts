@@ -8,7 +8,7 @@
  * When all partitions are watched, empty ones are omitted.
  */
 import { Buffer } from 'node:buffer';
-import { logStart } from '../../core/protocol/changes.js';
+import { emptyLogPosition } from '../../core/protocol/changes.js';
 import { hashBytes } from '../../core/ring/hash.js';
 import type { Version } from '../../core/protocol/operation.js';
 
@@ -83,7 +83,7 @@ export function parseCursor(
   if (!Number.isSafeInteger(mark) || !(count >= 1 && count <= partitionsMax)) return null;
   const positions = new Map<number, Version>();
   if (read() === 1)
-    for (let partition = 0; partition < count; partition += 1) positions.set(partition, logStart);
+    for (let partition = 0; partition < count; partition += 1) positions.set(partition, emptyLogPosition);
   const listed = read();
   if (!(listed <= count)) return null;
   let [partition, epoch] = [-1, 0];

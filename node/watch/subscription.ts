@@ -6,8 +6,8 @@
  */
 import type { Version } from '../../core/protocol/operation.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import { holds } from '../../core/rules.js';
-import { changesIn } from './change.js';
+import { isRuleEnabled } from '../../core/rules.js';
+import { extractChanges } from './change.js';
 import type { Change } from './change.js';
 import { ChangeFeed } from './change-feed.js';
 import type { ChangeFeedOptions } from './change-feed.js';
@@ -124,7 +124,7 @@ export class Subscription implements Watch {
    * them. Every cursor is derived from these positions.
    */
   positions(): Positions {
-    const queued = holds('cursor-after-delivery') ? this.shared.undelivered(this) : null;
+    const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
     if (this.behind.size === 0 && this.known.size === 0 && queued === null)
       return this.shared.positionsOf(this.request.partitions);
     const positions = new Map<number, Version>();
@@ -201,7 +201,7 @@ export class Subscription implements Watch {
     const { watched } = this.request;
     const isWatched = (key: string) =>
       watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text));
-    const changes = taken.flatMap((entry) => changesIn(entry, isWatched));
+    const changes = taken.flatMap((entry) => extractChanges(entry, isWatched));
     const goesOn = changes.length === 0 || this.sink.changes(changes);
     this.tryToFollow(partition);
     if (goesOn) this.tellIfLive();

@@ -3,11 +3,11 @@
  * serialized once regardless of the number of recipients. Large fan-outs are spread over event loop
  * iterations so that they do not block writes.
  */
-import { keyText } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import type { Version } from '../../core/protocol/operation.js';
 import { thresholds } from '../../core/thresholds.js';
-import { changesIn } from './change.js';
+import { extractChanges } from './change.js';
 import type { Change } from './change.js';
 import { ChangeFeed } from './change-feed.js';
 import type { ChangeFeedOptions } from './change-feed.js';
@@ -265,8 +265,8 @@ export class WatchHub implements SharedFeed {
     this.newest = null;
     const found = new Map<Subscription, Change[]>();
     for (const entry of entries) {
-      for (const change of changesIn(entry, () => true)) {
-        for (const subscription of this.index.of(keyText(change.key))) {
+      for (const change of extractChanges(entry, () => true)) {
+        for (const subscription of this.index.of(toKeyString(change.key))) {
           if (!subscription.follows(partition)) continue;
           const changes = found.get(subscription);
           if (changes === undefined) found.set(subscription, [change]);

@@ -1,7 +1,7 @@
 /** Index from exact keys and prefixes to their watchers. Lookups do not scan unrelated watchers. */
 
 /** A watched key or prefix. `text` is the string form of its bytes. */
-export interface Watched {
+export interface WatchTarget {
   text: string;
   isPrefix: boolean;
 }
@@ -11,14 +11,14 @@ export class WatchIndex<Watcher> {
   /** Prefix watchers, grouped by prefix length. */
   private readonly byPrefix = new Map<number, Map<string, Set<Watcher>>>();
 
-  add({ text, isPrefix }: Watched, watcher: Watcher): void {
+  add({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
     const texts = isPrefix ? this.prefixesOf(text.length) : this.byKey;
     const watchers = texts.get(text);
     if (watchers === undefined) texts.set(text, new Set([watcher]));
     else watchers.add(watcher);
   }
 
-  delete({ text, isPrefix }: Watched, watcher: Watcher): void {
+  delete({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
     const texts = isPrefix ? this.prefixesOf(text.length) : this.byKey;
     const watchers = texts.get(text);
     watchers?.delete(watcher);

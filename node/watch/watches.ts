@@ -1,25 +1,25 @@
 /**
  * Entry point of the watch subsystem. Wires up local watchers and serves change requests from other workers.
  */
-import { changesAnswerCodec, changesQuestionCodec } from '../../core/protocol/changes.js';
+import { changesResponseCodec, changesRequestCodec } from '../../core/protocol/changes.js';
 import { decode, encode } from '../../core/protocol/wire.js';
 import type { Watch, WatchRequest, WatchSink } from '../ports.js';
-import { ChangeAnswers } from './change-answers.js';
-import { changesKind } from './change-feed.js';
+import { ChangeFeedServer } from './change-answers.js';
+import { changesRpcKind } from './change-feed.js';
 import type { ChangeFeedOptions } from './change-feed.js';
 import { WatchHub } from './watch-hub.js';
 
-export class Watches {
-  private readonly answers: ChangeAnswers;
+export class WatchService {
+  private readonly answers: ChangeFeedServer;
   private readonly hub: WatchHub;
 
   constructor(options: Omit<ChangeFeedOptions, 'answers'>) {
     const { local, clock, defer, questions } = options;
-    this.answers = new ChangeAnswers(local, clock, defer);
+    this.answers = new ChangeFeedServer(local, clock, defer);
     this.hub = new WatchHub({ ...options, answers: this.answers });
-    questions.answer(changesKind, (body, answer) =>
-      this.answers.answer(decode(changesQuestionCodec, body), (parts) =>
-        answer(encode(changesAnswerCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
+    questions.answer(changesRpcKind, (body, answer) =>
+      this.answers.answer(decode(changesRequestCodec, body), (parts) =>
+        answer(encode(changesResponseCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
       ),
     );
   }

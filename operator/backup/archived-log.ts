@@ -1,26 +1,26 @@
 /**
  * Runs the log archive in the controller while one is configured, and restarts it for each cluster
  * incarnation and timeline. The state machine in `core/backup/log-archive.ts` makes the decisions; this
- * module feeds it ticks, worker reports and consistent cuts. `BaseBackups` starts a full backup when the
+ * module feeds it ticks, worker reports and consistent cuts. `BaseBackupScheduler` starts a full backup when the
  * archive has no base.
  */
 import { LogArchive } from '../../core/backup/log-archive.js';
-import type { LogOrder, LogReport } from '../../core/backup/log-message.js';
-import type { Mark } from '../../core/backup/mark.js';
-import { storeFolder } from '../../core/backup/names.js';
-import type { SourceFacts } from '../../core/backup/sources.js';
+import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-message.js';
+import type { ConsistentCut } from '../../core/backup/mark.js';
+import { timelineDirectory } from '../../core/backup/names.js';
+import type { SourceSelectionInput } from '../../core/backup/sources.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
-import { asciiJson } from '../../platform/http/reply.js';
-import type { LogMeasurements } from '../metrics/log-measurements.js';
+import { toAsciiJson } from '../../platform/http/reply.js';
+import type { LogArchiveStats } from '../metrics/log-measurements.js';
 import type { Clock } from '../ports.js';
-import { AskedMark } from './backups.js';
-import type { Backups } from './backups.js';
-import { BaseBackups } from './base-backups.js';
+import { ConsistentCutAdapter } from './backups.js';
+import type { BackupRunner } from './backups.js';
+import { BaseBackupScheduler } from './base-backups.js';
 
 /** The desired configuration of the log archive. */
-export interface LogWish {
+export interface LogArchiveSpec {
   target: TargetSpec;
   /** Interval between restore points, in milliseconds. */
   everyMs: number;
@@ -28,18 +28,18 @@ export interface LogWish {
   keepMs: number;
 }
 
-export interface ArchivedLogOptions {
+export interface LogArchiveRunnerOptions {
   /** Unique ID of this controller. */
   id: string;
   clusterId: string;
   home: string;
   release: string;
   clock: Clock;
-  measured: LogMeasurements;
-  backups: Pick<Backups, 'begin' | 'survey' | 'current' | 'configure'>;
+  measured: LogArchiveStats;
+  backups: Pick<BackupRunner, 'begin' | 'survey' | 'current' | 'configure'>;
   view: () => ControllerView;
-  takeMark: (done: (outcome: Mark | { refused: string }) => void) => void;
-  send: (worker: WorkerId, order: LogOrder) => void;
+  takeMark: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
+  send: (worker: WorkerId, order: LogArchiveCommand) => void;
   note: (message: string, fields: Record<string, string | number>) => void;
 }
 
@@ -47,7 +47,7 @@ interface Running {
   /** Identifies the target, cluster incarnation, timeline and interval. A change restarts the archive. */
   place: string;
   archive: LogArchive;
-  bases: BaseBackups;
+  bases: BaseBackupScheduler;
   losses: number;
   /** Number of workers that were shutting down at the last tick. */
   leaving: number;
@@ -58,17 +58,17 @@ interface Running {
 const tickMs = 250;
 
 /** Starts, drives and stops the log archive according to the desired configuration. */
-export class ArchivedLog {
-  private wish: LogWish | null = null;
+export class LogArchiveRunner {
+  private wish: LogArchiveSpec | null = null;
   private running: Running | null = null;
   private tickedAt = -Infinity;
   private reason = '';
   private runs = 0;
 
-  constructor(private readonly options: ArchivedLogOptions) {}
+  constructor(private readonly options: LogArchiveRunnerOptions) {}
 
   /** Sets the desired configuration, or null if there is no backup target. Idempotent. */
-  want(wish: LogWish | null): void {
+  want(wish: LogArchiveSpec | null): void {
     this.wish = wish !== null && wish.keepMs > 0 ? wish : null;
     this.options.backups.configure(wish);
   }
@@ -104,15 +104,15 @@ export class ArchivedLog {
       return null;
     }
     if (record === null) return null;
-    const target = asciiJson(wish.target);
-    const folder = storeFolder(clusterId, life, home);
+    const target = toAsciiJson(wish.target);
+    const folder = timelineDirectory(clusterId, life, home);
     const { everyMs } = wish;
     const place = JSON.stringify([target, folder, branch, everyMs]);
     if (this.running?.place === place) return this.running;
     this.end();
-    const mark = new AskedMark(takeMark);
+    const mark = new ConsistentCutAdapter(takeMark);
     const archive = new LogArchive({ run: this.newRun(), target, folder, release, branch, everyMs, mark });
-    const bases = new BaseBackups(archive, wish.target, options);
+    const bases = new BaseBackupScheduler(archive, wish.target, options);
     this.running = { place, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;
   }
@@ -173,7 +173,7 @@ export class ArchivedLog {
       : 'impossible';
   }
 
-  reported(worker: WorkerId, report: LogReport): void {
+  reported(worker: WorkerId, report: LogArchiveReport): void {
     const { clock, view, measured } = this.options;
     if (report.type === 'stored') measured.bytes += report.bytes;
     if (report.type === 'unusableBase') this.running?.bases.unusable(report);
@@ -200,6 +200,6 @@ export class ArchivedLog {
   }
 }
 
-function factsOf({ record, workers, view }: ControllerView): SourceFacts | null {
+function factsOf({ record, workers, view }: ControllerView): SourceSelectionInput | null {
   return record === null || view === null ? null : { record, workers };
 }

@@ -2,12 +2,12 @@
  * Authorizes requests to start a backup. A backup copies every key, so the caller needs permission to read
  * all of them. The controller has no access policy of its own, so it has a worker authenticate the caller.
  */
-import { Rights } from '../../core/access/rights.js';
+import { Permissions } from '../../core/access/rights.js';
 import { KvorumError } from '../../core/errors.js';
-import { ruleOf } from '../../platform/access/access-document.js';
+import { compileRule } from '../../platform/access/access-document.js';
 import type { AccessRule } from '../../platform/access/access-document.js';
-import { patternRange } from '../../platform/access/key-pattern.js';
-import { askProcess, StatusError } from '../../platform/http/ask-process.js';
+import { keyPatternRange } from '../../platform/access/key-pattern.js';
+import { fetchFromProcess, StatusError } from '../../platform/http/ask-process.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
@@ -31,12 +31,12 @@ const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';
 
 /** Creates an authorizer that uses the first response from any of the workers at `workerUrls()`. */
-export function backupAuthorizer(keys: ClusterKeys, workerUrls: () => string[]): BackupAuthorizer {
+export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => string[]): BackupAuthorizer {
   /** Resolves to null if the worker rejects the credentials. */
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
       const url = `${worker}/v1/whoami`;
-      return (await askProcess(keys, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
+      return (await fetchFromProcess(keys, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
     } catch (error) {
       if (error instanceof StatusError && error.status === 401) return null;
       throw error;
@@ -47,8 +47,8 @@ export function backupAuthorizer(keys: ClusterKeys, workerUrls: () => string[]):
       throw new KvorumError('unavailable', 'No backup was started: no worker can authorize the request.');
     });
     if (caller === null) throw new KvorumError('unauthenticated', `No backup was started. ${requirement}`);
-    const rights = new Rights(caller.rules.map(ruleOf));
-    if (rights.lacking([{ verb: 'read', keys: patternRange('*') }]) === null) return caller.subject;
+    const rights = new Permissions(caller.rules.map(compileRule));
+    if (rights.lacking([{ verb: 'read', keys: keyPatternRange('*') }]) === null) return caller.subject;
     throw new KvorumError('forbidden', `No backup was started. ${requirement} You are ${caller.subject}.`);
   };
 }

@@ -2,11 +2,11 @@
  * Derives the backup health of a cluster, as a state and a message, from the backup and log archive stats.
  */
 import type { BackupSnapshot } from '../../core/snapshot/cluster-snapshot.js';
-import type { BackupMeasurements } from '../metrics/backup-measurements.js';
-import type { OperatorMeasurements } from '../metrics/operator-measurements.js';
+import type { BackupStats } from '../metrics/backup-measurements.js';
+import type { OperatorStats } from '../metrics/operator-measurements.js';
 
 type Told = Pick<BackupSnapshot, 'state' | 'message'>;
-type Measured = Pick<OperatorMeasurements, 'backups' | 'log'>;
+type Measured = Pick<OperatorStats, 'backups' | 'log'>;
 
 /** Returns the backup health at the wall-clock time `wallMs`. */
 export function backupHealth({ backups, log }: Measured, wallMs: number): BackupSnapshot {
@@ -19,7 +19,7 @@ export function backupHealth({ backups, log }: Measured, wallMs: number): Backup
   };
 }
 
-function stateOf(measured: BackupMeasurements, log: Measured['log'], wallMs: number): Told {
+function stateOf(measured: BackupStats, log: Measured['log'], wallMs: number): Told {
   const { lastGoodMs, failure, hasTarget, isKnown, lookFailure } = measured;
   const { restorable } = log;
   const newest =

@@ -8,25 +8,25 @@ import express from 'express';
 import type { Express } from 'express';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../core/backup/backup-run.js';
-import { encryptedTo, formatTarget, parseTarget } from '../../core/backup/target-spec.js';
+import { withEncryptionRecipients, formatTarget, parseTarget } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { KvorumError } from '../../core/errors.js';
-import { isFolderProven } from '../../platform/access/folder-proof.js';
-import { get, json, refuseOtherMethods } from '../../platform/http/probe-routes.js';
+import { verifyWriteAccessProof } from '../../platform/access/folder-proof.js';
+import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../platform/http/probe-routes.js';
 import type { Logger } from '../../platform/logger.js';
-import type { LogMeasurements } from '../metrics/log-measurements.js';
+import type { LogArchiveStats } from '../metrics/log-measurements.js';
 import type { BackupAuthorizer } from './backup-authorizer.js';
-import type { Backups } from './backups.js';
-import type { ScheduledBackups } from './scheduled-backups.js';
+import type { BackupRunner } from './backups.js';
+import type { BackupScheduler } from './scheduled-backups.js';
 
 export interface BackupRoutesOptions {
   /** The ID under which this cluster's backups are stored. */
   clusterId: string;
   authorize: BackupAuthorizer;
-  backups: Pick<Backups, 'begin' | 'current' | 'recent' | 'progress'>;
+  backups: Pick<BackupRunner, 'begin' | 'current' | 'recent' | 'progress'>;
   /** The backup scheduler; null if no target was configured at startup. */
-  scheduled: Pick<ScheduledBackups, 'stored'> | null;
-  log: Pick<LogMeasurements, 'restorable'>;
+  scheduled: Pick<BackupScheduler, 'stored'> | null;
+  log: Pick<LogArchiveStats, 'restorable'>;
   /** Default target for requests that specify none; null if no target is configured. */
   target: TargetSpec | null;
   /** Public keys to encrypt to when a request specifies its own directory. */
@@ -51,13 +51,13 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
     logger.info('backup requested', { subject, address, id: begun.id, target: formatTarget(target) });
     response.status(202);
     const progress = backups.progress(begun.id);
-    json(response, progress === null ? begun : backupJson(progress));
+    jsonResponse(response, progress === null ? begun : backupJson(progress));
   });
   app.get('/v1/backups', (_request, response) => {
     const { current, recent } = backups;
     response.set('Cache-Control', 'no-store');
     const target = options.target === null ? null : formatTarget(options.target);
-    json(response, {
+    jsonResponse(response, {
       clusterId: options.clusterId,
       target,
       current: current === null ? null : backupJson(current),
@@ -66,11 +66,11 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
       recoveryWindow: options.log.restorable,
     });
   });
-  refuseOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
-  get(app, '/v1/backups/:id', (request, response) => {
+  rejectOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
+  addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
     if (progress === null) throw new KvorumError('unknown-path', 'This controller knows of no such backup.');
-    json(response, backupJson(progress));
+    jsonResponse(response, backupJson(progress));
   });
 }
 
@@ -107,10 +107,10 @@ function wantedTarget(
       'malformed-body',
       'A folder is named by its whole path. Others are set at the start.',
     );
-  if (!isFolderProven(spec.folder, proof))
+  if (!verifyWriteAccessProof(spec.folder, proof))
     throw new KvorumError(
       'forbidden',
       'Only who can write to the folder, on the machine of the store, may ask.',
     );
-  return encryptedTo(spec, recipients);
+  return withEncryptionRecipients(spec, recipients);
 }

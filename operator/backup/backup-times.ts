@@ -2,9 +2,9 @@
 import { Cron } from 'croner';
 
 /** Validates a cron expression. Returns the problem as a message fragment, or '' if it is valid. */
-export function timesProblem(pattern: string, timeZone: string | null = null): string {
+export function validateCronExpression(pattern: string, timeZone: string | null = null): string {
   try {
-    return nextTime(pattern, timeZone, 0) === null ? 'never comes' : '';
+    return nextScheduledTime(pattern, timeZone, 0) === null ? 'never comes' : '';
   } catch (error) {
     return (error as Error).message;
   }
@@ -13,14 +13,14 @@ export function timesProblem(pattern: string, timeZone: string | null = null): s
 /**
  * Returns the first scheduled time after `afterMs`, or null if there is none. A null `timeZone` means UTC.
  */
-export function nextTime(pattern: string, timeZone: string | null, afterMs: number): number | null {
+export function nextScheduledTime(pattern: string, timeZone: string | null, afterMs: number): number | null {
   const times = new Cron(pattern, { timezone: timeZone ?? 'UTC', paused: true });
   return times.nextRun(new Date(afterMs))?.getTime() ?? null;
 }
 
 /** Returns the interval between the next two scheduled times, or Infinity if fewer than two remain. */
-export function intervalMs(pattern: string, timeZone: string | null, afterMs: number): number {
-  const next = nextTime(pattern, timeZone, afterMs);
-  const second = next === null ? null : nextTime(pattern, timeZone, next);
+export function scheduleIntervalMs(pattern: string, timeZone: string | null, afterMs: number): number {
+  const next = nextScheduledTime(pattern, timeZone, afterMs);
+  const second = next === null ? null : nextScheduledTime(pattern, timeZone, next);
   return next === null || second === null ? Infinity : second - next;
 }

@@ -4,36 +4,36 @@
  * cuts.
  */
 import path from 'node:path';
-import type { BackupOrder, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
-import { BackupRun } from '../../core/backup/backup-run.js';
-import type { BackupProgress, MarkTaker, SentOrder } from '../../core/backup/backup-run.js';
-import type { Mark } from '../../core/backup/mark.js';
-import { backupIdOf, storeFolder } from '../../core/backup/names.js';
+import type { BackupCommand, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
+import { BackupMachine } from '../../core/backup/backup-run.js';
+import type { BackupProgress, ConsistentCutProvider, AddressedBackupCommand } from '../../core/backup/backup-run.js';
+import type { ConsistentCut } from '../../core/backup/mark.js';
+import { formatBackupId, timelineDirectory } from '../../core/backup/names.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
 import { formatTarget } from '../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
-import { isAble } from '../../core/protocol/run-id.js';
+import { hasCapability } from '../../core/protocol/run-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
-import { asciiJson } from '../../platform/http/reply.js';
+import { toAsciiJson } from '../../platform/http/reply.js';
 import { randomId } from '../../platform/random.js';
-import type { BackupMeasurements } from '../metrics/backup-measurements.js';
+import type { BackupStats } from '../metrics/backup-measurements.js';
 import type { Clock } from '../ports.js';
 
-export interface BackupsOptions {
+export interface BackupRunnerOptions {
   clusterId: string;
   home: string;
   release: string;
   clock: Clock;
-  measured: BackupMeasurements;
+  measured: BackupStats;
   view: () => ControllerView;
-  takeMark: (done: (outcome: Mark | { refused: string }) => void) => void;
-  send: (worker: WorkerId, order: BackupOrder) => void;
+  takeMark: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
+  send: (worker: WorkerId, order: BackupCommand) => void;
   note: (message: string, fields: Record<string, string | number>) => void;
 }
 
 /** A request to start a backup. */
-export interface BackupWish {
+export interface BackupRequest {
   target: TargetSpec;
   /** Timeout after which the backup fails, in milliseconds. */
   withinMs: number;
@@ -42,7 +42,7 @@ export interface BackupWish {
 }
 
 /** A worker's listing of the backups in a target. A non-empty `reason` means that the listing failed. */
-export type Survey = BackupReportOf<'surveyed'>;
+export type BackupListing = BackupReportOf<'surveyed'>;
 
 interface Surveying {
   run: string;
@@ -50,7 +50,7 @@ interface Surveying {
   giveUpAt: number;
   location: string;
   startedAtMs: number;
-  done: (survey: Survey) => void;
+  done: (survey: BackupListing) => void;
 }
 
 const tickMs = 250;
@@ -61,8 +61,8 @@ const checkEveryMs = 600_000;
 const recentMax = 20;
 
 /** Starts backups, tracks their progress, and has workers list and prune backup targets. */
-export class Backups {
-  private run: BackupRun | null = null;
+export class BackupRunner {
+  private run: BackupMachine | null = null;
   /** The serialized target of the backup in progress. */
   private target = '';
   private surveying: Surveying[] = [];
@@ -75,7 +75,7 @@ export class Backups {
   private location = '';
   private surveyedAt = Infinity;
 
-  constructor(private readonly options: BackupsOptions) {}
+  constructor(private readonly options: BackupRunnerOptions) {}
 
   /** Sets the target whose backups determine the reported health. */
   configure(configured: { target: TargetSpec; keepMs: number } | null): void {
@@ -103,28 +103,28 @@ export class Backups {
   }
 
   /** Starts a backup. Returns its ID, or the reason why the request was rejected. */
-  begin({ target, withinMs, keepUntilMs }: BackupWish): { id: string } | { refused: string } {
+  begin({ target, withinMs, keepUntilMs }: BackupRequest): { id: string } | { refused: string } {
     const { clusterId, release, clock, view } = this.options;
     const { record, life, halted } = view();
     const { current } = this;
     // Reuse the running backup if it has no consistent cut yet: it will include all writes up to now.
     const isSame = current?.phase === 'Running' && current.markMs === null && keepUntilMs === 0;
-    if (current !== null && isSame && this.target === asciiJson(target)) return { id: current.id };
+    if (current !== null && isSame && this.target === toAsciiJson(target)) return { id: current.id };
     if (this.run !== null) return { refused: 'Another backup is in progress.' };
     if (halted !== '') return { refused: `The controller has halted: ${halted}` };
     if (record === null) return { refused: 'The cluster has not been initialized yet.' };
     const wallMs = clock.wall();
     const now = clock.now();
-    const id = backupIdOf(new Date(wallMs).toISOString());
+    const id = formatBackupId(new Date(wallMs).toISOString());
     if (this.progress(id) !== null) return { refused: 'Another backup was started in the same second.' };
     const place = { id, run: randomId(), ...this.placeOf(target) };
     const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + withinMs };
-    const mark = new AskedMark(this.options.takeMark);
+    const mark = new ConsistentCutAdapter(this.options.takeMark);
     this.target = place.target;
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
-    this.run = new BackupRun(
+    this.run = new BackupMachine(
       { ...place, ...times, release, clusterId, life, mark, encryption },
       record.partitionCount,
       now,
@@ -136,7 +136,7 @@ export class Backups {
 
   private placeOf(target: TargetSpec): { target: string; folder: string } {
     const { clusterId, home, view } = this.options;
-    return { target: asciiJson(target), folder: storeFolder(clusterId, view().life, home) };
+    return { target: toAsciiJson(target), folder: timelineDirectory(clusterId, view().life, home) };
   }
 
   /**
@@ -144,12 +144,12 @@ export class Backups {
    *
    * @param keep - The retention policy to apply first; null expires no backup.
    */
-  survey(target: TargetSpec, keep: RetentionPolicy | null, done: (survey: Survey) => void): void {
+  survey(target: TargetSpec, keep: RetentionPolicy | null, done: (survey: BackupListing) => void): void {
     const { clock, view, send } = this.options;
     const able = view()
       .workers.all()
       .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
-    const pruner = able.find(({ runId }) => isAble(runId, 'rpo'));
+    const pruner = able.find(({ runId }) => hasCapability(runId, 'rpo'));
     const worker = (pruner ?? able[0])?.id;
     const run = randomId();
     this.surveyedAt = clock.now();
@@ -178,7 +178,7 @@ export class Backups {
     this.act(this.run?.tick(now, this.options.clock.wall(), facts) ?? []);
   }
 
-  private act(orders: readonly SentOrder[]): void {
+  private act(orders: readonly AddressedBackupCommand[]): void {
     for (const { worker, order } of orders) this.options.send(worker, order);
     const { run } = this;
     if (run?.isOver !== true) return;
@@ -199,7 +199,7 @@ export class Backups {
     if (this.run?.isOver === true) this.act(this.run.cancel('', clock.wall()));
   }
 
-  private surveyed(survey: Survey): void {
+  private surveyed(survey: BackupListing): void {
     const asked = this.surveying.find(({ run }) => run === survey.run);
     if (asked === undefined) return;
     this.surveying = this.surveying.filter((other) => other !== asked);
@@ -230,16 +230,16 @@ function locationOf(target: TargetSpec): string {
   return formatTarget('claim' in target ? { claim: target.claim } : target);
 }
 
-function unanswered(run: string, reason: string): Survey {
+function unanswered(run: string, reason: string): BackupListing {
   return { type: 'surveyed', run, reason, backups: [], expired: [] };
 }
 
-/** Adapts the controller's callback-based `takeMark` to the polling `MarkTaker` interface. */
-export class AskedMark implements MarkTaker {
+/** Adapts the controller's callback-based `takeMark` to the polling `ConsistentCutProvider` interface. */
+export class ConsistentCutAdapter implements ConsistentCutProvider {
   private asked = 0;
-  private found: ReturnType<MarkTaker['tick']> = 'waiting';
+  private found: ReturnType<ConsistentCutProvider['tick']> = 'waiting';
 
-  constructor(private readonly take: BackupsOptions['takeMark']) {}
+  constructor(private readonly take: BackupRunnerOptions['takeMark']) {}
 
   begin(): void {
     this.asked += 1;
@@ -250,7 +250,7 @@ export class AskedMark implements MarkTaker {
     });
   }
 
-  tick(): ReturnType<MarkTaker['tick']> {
+  tick(): ReturnType<ConsistentCutProvider['tick']> {
     return this.found;
   }
 }

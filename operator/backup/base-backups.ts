@@ -4,16 +4,16 @@
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { LogArchive } from '../../core/backup/log-archive.js';
-import type { LogReportOf } from '../../core/backup/log-message.js';
+import type { LogArchiveReportOf } from '../../core/backup/log-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import type { LogMeasurements } from '../metrics/log-measurements.js';
+import type { LogArchiveStats } from '../metrics/log-measurements.js';
 import type { Clock } from '../ports.js';
-import type { Backups } from './backups.js';
+import type { BackupRunner } from './backups.js';
 
-export interface BaseBackupsOptions {
+export interface BaseBackupSchedulerOptions {
   clock: Clock;
-  measured: LogMeasurements;
-  backups: Pick<Backups, 'begin' | 'survey' | 'current'>;
+  measured: LogArchiveStats;
+  backups: Pick<BackupRunner, 'begin' | 'survey' | 'current'>;
   note: (message: string, fields: Record<string, string | number>) => void;
 }
 
@@ -30,7 +30,7 @@ const outageBackupFirstMs = 300_000;
 const outageBackupMaxMs = 86_400_000;
 
 /** Periodically lists the target's backups and starts a base backup when the log archive needs one. */
-export class BaseBackups {
+export class BaseBackupScheduler {
   private surveyAt = -Infinity;
   /** The start of the log range for which the target was last listed. */
   private surveyedSinceMs = 0;
@@ -45,7 +45,7 @@ export class BaseBackups {
   constructor(
     private readonly archive: LogArchive,
     private readonly target: TargetSpec,
-    private readonly options: BaseBackupsOptions,
+    private readonly options: BaseBackupSchedulerOptions,
   ) {}
 
   /**
@@ -79,7 +79,7 @@ export class BaseBackups {
     this.backupAllowedAt = -Infinity;
   }
 
-  unusable({ id, problem }: LogReportOf<'unusableBase'>): void {
+  unusable({ id, problem }: LogArchiveReportOf<'unusableBase'>): void {
     if (id !== this.archive.baseId) return;
     if (problem === 'missing') return this.filesLost();
     if (id !== this.obsoleteId) this.supersede('the encryption recipients have changed');

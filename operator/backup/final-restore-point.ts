@@ -1,9 +1,9 @@
 /** Writes a final restore point during a graceful controller shutdown. */
 import type { Timers } from '../ports.js';
-import type { ArchivedLog } from './archived-log.js';
+import type { LogArchiveRunner } from './archived-log.js';
 
 /** The longest time that a shutdown waits for the final restore point, in milliseconds. */
-export const finalRestorePointMs = 8_000;
+export const finalRestorePointTimeoutMs = 8_000;
 const pollMs = 50;
 
 /**
@@ -13,12 +13,12 @@ const pollMs = 50;
  * @param note - Receives the outcome, unless the log is not archived.
  */
 export async function writeFinalRestorePoint(
-  log: Pick<ArchivedLog, 'finish' | 'isIdle'>,
+  log: Pick<LogArchiveRunner, 'finish' | 'isIdle'>,
   timers: Timers,
   note: (message: string) => void,
 ): Promise<void> {
   if (log.isIdle) return;
-  const deadline = timers.now() + finalRestorePointMs;
+  const deadline = timers.now() + finalRestorePointTimeoutMs;
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
   const isWritten = log.finish() === 'written';

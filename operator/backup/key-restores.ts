@@ -4,17 +4,17 @@
  * partition.
  */
 import { Buffer } from 'node:buffer';
-import { noKeys, sumOf } from '../../core/backup/key-restore-message.js';
-import type { KeyCounts, KeyRestoreOrder, KeyRestoreReport } from '../../core/backup/key-restore-message.js';
+import { emptyKeyRestoreCounts, addKeyRestoreCounts } from '../../core/backup/key-restore-message.js';
+import type { KeyRestoreCounts, KeyRestoreCommand, KeyRestoreReport } from '../../core/backup/key-restore-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import { formatWanted } from '../../core/backup/wanted-restore.js';
+import { formatRestoreSpec } from '../../core/backup/wanted-restore.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
 import type { Clock } from '../ports.js';
 
 /** A request to restore keys. */
-export interface KeyRestoreWish {
+export interface KeyRestoreRequest {
   /** Caller-chosen ID of the restore. */
   id: string;
   target: TargetSpec;
@@ -39,7 +39,7 @@ export interface KeyRestoreProgress {
   partitions: number;
   /** Number of completed partitions. */
   done: number;
-  counts: KeyCounts;
+  counts: KeyRestoreCounts;
   /**
    * Sample of the keys that were restored or overwritten. `kept` samples those that differ and were skipped.
    */
@@ -47,14 +47,14 @@ export interface KeyRestoreProgress {
   kept: string[];
 }
 
-export interface KeyRestoresOptions {
+export interface KeyRestoreRunnerOptions {
   clock: Clock;
   view: () => ControllerView;
-  send: (worker: WorkerId, order: KeyRestoreOrder) => void;
+  send: (worker: WorkerId, order: KeyRestoreCommand) => void;
 }
 
 interface Current {
-  wish: KeyRestoreWish;
+  wish: KeyRestoreRequest;
   progress: KeyRestoreProgress;
   /** Progress at the time the current worker started. */
   before: KeyRestoreProgress;
@@ -77,21 +77,21 @@ const silentMs = 15_000;
 const patienceMs = 600_000;
 
 /** The initial progress of a restore. */
-export const nothingDone: KeyRestoreProgress = {
+export const initialKeyRestoreProgress: KeyRestoreProgress = {
   state: 'working',
   ...{ reason: '', backup: '', instantMs: null, partitions: 0, done: 0 },
-  ...{ counts: noKeys, changed: [], kept: [] },
+  ...{ counts: emptyKeyRestoreCounts, changed: [], kept: [] },
 };
 
 /** Maximum number of finished restores kept in memory, so that callers can persist their results. */
 const recentMax = 20;
 
 /** Assigns the current key restore to a worker and accumulates its progress across reassignments. */
-export class KeyRestores {
+export class KeyRestoreRunner {
   private current: Current | null = null;
   private readonly recent = new Map<string, KeyRestoreProgress>();
 
-  constructor(private readonly options: KeyRestoresOptions) {}
+  constructor(private readonly options: KeyRestoreRunnerOptions) {}
 
   /** ID of the restore in progress, or null if there is none. */
   get busyWith(): string | null {
@@ -109,7 +109,7 @@ export class KeyRestores {
    *
    * @param before - The progress made under a previous controller, from which the restore resumes.
    */
-  begin(wish: KeyRestoreWish, before: KeyRestoreProgress = nothingDone): void {
+  begin(wish: KeyRestoreRequest, before: KeyRestoreProgress = initialKeyRestoreProgress): void {
     const now = this.options.clock.now();
     const working = { ...before, state: 'working', reason: '' } as const;
     this.current = {
@@ -159,7 +159,7 @@ export class KeyRestores {
     const atMs = backup === '' ? (progress.instantMs ?? wish.atMs) : wish.atMs;
     this.options.send(worker.id, {
       type: 'work',
-      ...{ run, wanted: formatWanted({ target, store, backup }), atMs },
+      ...{ run, wanted: formatRestoreSpec({ target, store, backup }), atMs },
       ...{ prefix: Buffer.from(wish.prefix), existing, isDryRun, from: progress.done },
     });
   }
@@ -208,7 +208,7 @@ function progressAfter(before: KeyRestoreProgress, report: KeyRestoreReport): Ke
     ...{ state, reason, backup: id === '' ? before.backup : id, instantMs: instantMs ?? before.instantMs },
     partitions: Math.max(before.partitions, partitions),
     done: Math.max(before.done, done),
-    counts: sumOf(before.counts, report.counts),
+    counts: addKeyRestoreCounts(before.counts, report.counts),
     changed: some(before.changed, report.changed),
     kept: some(before.kept, report.kept),
   };

@@ -4,27 +4,27 @@
  * a backup missed while the host was off runs at startup, and the very first backup runs immediately.
  */
 import type { BackupProgress } from '../../core/backup/backup-run.js';
-import type { Keep } from '../../core/backup/retention.js';
+import type { RetentionCounts } from '../../core/backup/retention.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import type { BackupMeasurements } from '../metrics/backup-measurements.js';
+import type { BackupStats } from '../metrics/backup-measurements.js';
 import type { Timers } from '../ports.js';
-import type { Backups, Survey } from './backups.js';
-import { intervalMs, nextTime } from './backup-times.js';
+import type { BackupRunner, BackupListing } from './backups.js';
+import { scheduleIntervalMs, nextScheduledTime } from './backup-times.js';
 
 export interface BackupSchedule {
   target: TargetSpec;
   /** Cron expression, evaluated in UTC. */
   times: string;
-  keep: Keep;
+  keep: RetentionCounts;
 }
 
 const lookMs = 5_000;
 /** Retry interval for listing the target, which may be temporarily unavailable. */
 const surveyAgainMs = 10_000;
 
-export class ScheduledBackups {
+export class BackupScheduler {
   /** The latest listing of the target; null until the first one completes. */
-  stored: Survey | null = null;
+  stored: BackupListing | null = null;
   private dueAt: number | null;
   private begun = '';
   private surveyAt = -Infinity;
@@ -35,13 +35,13 @@ export class ScheduledBackups {
 
   constructor(
     private readonly schedule: BackupSchedule,
-    private readonly backups: Pick<Backups, 'begin' | 'progress' | 'survey' | 'isIdle'>,
+    private readonly backups: Pick<BackupRunner, 'begin' | 'progress' | 'survey' | 'isIdle'>,
     private readonly timers: Timers,
-    measured: BackupMeasurements,
+    measured: BackupStats,
   ) {
     const wall = timers.wall();
-    measured.scheduled(intervalMs(schedule.times, null, wall), wall);
-    this.dueAt = nextTime(schedule.times, null, wall);
+    measured.scheduled(scheduleIntervalMs(schedule.times, null, wall), wall);
+    this.dueAt = nextScheduledTime(schedule.times, null, wall);
   }
 
   start(): void {
@@ -53,7 +53,7 @@ export class ScheduledBackups {
     const wall = this.timers.wall();
     if (this.begun !== '') this.ended(this.backups.progress(this.begun));
     // If the clock was ahead and has been corrected, the due time computed earlier may be years away.
-    const next = nextTime(this.schedule.times, null, wall);
+    const next = nextScheduledTime(this.schedule.times, null, wall);
     if (next !== null && next < (this.dueAt ?? Infinity)) this.dueAt = next;
     if (this.dueAt !== null && wall >= this.dueAt && this.begun === '') this.begin(wall);
     const isUnknown = this.stored?.reason !== '';
@@ -63,12 +63,12 @@ export class ScheduledBackups {
   private begin(wall: number): void {
     const { target, times } = this.schedule;
     // Backups do not overlap, so this one must finish before the next is due.
-    const withinMs = Math.min(intervalMs(times, null, wall), 86_400_000);
+    const withinMs = Math.min(scheduleIntervalMs(times, null, wall), 86_400_000);
     const begun = this.backups.begin({ target, withinMs, keepUntilMs: 0 });
     // A rejected backup is retried at the next poll.
     if ('refused' in begun) return;
     this.begun = begun.id;
-    this.dueAt = nextTime(times, null, wall);
+    this.dueAt = nextScheduledTime(times, null, wall);
   }
 
   private ended(progress: BackupProgress | null): void {
@@ -92,13 +92,13 @@ export class ScheduledBackups {
     });
   }
 
-  private catchUp({ backups }: Survey): void {
+  private catchUp({ backups }: BackupListing): void {
     if (this.isCaughtUp) return;
     this.isCaughtUp = true;
     const wall = this.timers.wall();
     const good = backups.filter(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= wall);
     const newest = Math.max(0, ...good.map(({ begunAtMs }) => begunAtMs));
-    const missed = nextTime(this.schedule.times, null, newest);
+    const missed = nextScheduledTime(this.schedule.times, null, newest);
     if (missed !== null && missed <= wall && this.begun === '') this.dueAt = missed;
   }
 }

@@ -1,12 +1,12 @@
 /** Converts controller log events into user-facing cluster events, including the recovery event. */
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
-import type { ControllerNote } from '../controller.js';
+import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
 import { EventBatcher } from './event-batcher.js';
-import type { TellEvent } from './event-batcher.js';
-import { RecoveryWatch } from './recovery-watch.js';
+import type { ClusterEventSink } from './event-batcher.js';
+import { RecoveryDetector } from './recovery-watch.js';
 
-export interface EventFacts {
+export interface ClusterEventInput {
   /** Returns the partition counts, or null if there is no ring or this process has not loaded it. */
   counts: () => PartitionCounts | null;
   /** Whether the worker's absence should be reported. False for a worker that has never been up. */
@@ -15,22 +15,22 @@ export interface EventFacts {
 
 export class ClusterEvents {
   private readonly batcher: EventBatcher;
-  private readonly recovery: RecoveryWatch;
+  private readonly recovery: RecoveryDetector;
 
   constructor(
     timers: Timers,
-    private readonly facts: EventFacts,
-    tell: TellEvent,
+    private readonly facts: ClusterEventInput,
+    tell: ClusterEventSink,
   ) {
     this.batcher = new EventBatcher(timers, tell);
-    this.recovery = new RecoveryWatch(timers, facts.counts, (...told) => {
+    this.recovery = new RecoveryDetector(timers, facts.counts, (...told) => {
       // Emit the events that led to the recovery before the recovery event.
       this.batcher.flush();
       tell(...told);
     });
   }
 
-  note(note: ControllerNote): void {
+  note(note: ControllerLogEvent): void {
     if (note.fields.event === 'worker_unreachable' && !this.facts.isMissed(String(note.fields.worker)))
       return;
     this.batcher.note(note);

@@ -2,13 +2,13 @@
  * Converts controller log events into human-readable cluster events. Events of the same kind that occur in
  * quick succession are merged: a failover of 64 partitions produces one event, not 64.
  */
-import { partitionsText } from '../../core/control/status/cluster-status.js';
-import type { ControllerNote } from '../controller.js';
+import { formatPartitionCount } from '../../core/control/status/cluster-status.js';
+import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
 
 export type EventType = 'Normal' | 'Warning';
 /** Emits a cluster event. The parameters match the fields of a Kubernetes Event. */
-export type TellEvent = (type: EventType, reason: string, text: string) => void;
+export type ClusterEventSink = (type: EventType, reason: string, text: string) => void;
 
 interface EventBatch {
   count: number;
@@ -28,10 +28,10 @@ export class EventBatcher {
 
   constructor(
     private readonly timers: Pick<Timers, 'after'>,
-    private readonly tell: TellEvent,
+    private readonly tell: ClusterEventSink,
   ) {}
 
-  note({ fields }: ControllerNote): void {
+  note({ fields }: ControllerLogEvent): void {
     const worker = String(fields.worker ?? '');
     const awayMs = Number(fields.awayMs ?? 0);
     switch (fields.event) {
@@ -42,13 +42,13 @@ export class EventBatcher {
           `${worker} is unreachable: ${String(fields.evidence)}`,
         );
       case 'worker_recovered':
-        return this.tell('Normal', 'WorkerRecovered', `${worker} recovered after ${durationText(awayMs)}`);
+        return this.tell('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(awayMs)}`);
       case 'ring_created':
         return this.tell('Normal', 'RingCreated', 'The ring was created');
       case 'quorum_lost': {
         const count = Number(fields.count);
         const because = count === 1 ? ':' : ', for example because';
-        const text = `${partitionsText(count)} ${count === 1 ? 'is' : 'are'} unavailable${because} ${String(fields.reason)}`;
+        const text = `${formatPartitionCount(count)} ${count === 1 ? 'is' : 'are'} unavailable${because} ${String(fields.reason)}`;
         return this.tell('Warning', 'QuorumLost', text);
       }
       case 'partitions_reconfigured':
@@ -91,7 +91,7 @@ export class EventBatcher {
     if (batch === undefined) return;
     this.batches.delete(kind);
     const { count, tookMs, reasons, workers } = batch;
-    const partitions = partitionsText(count);
+    const partitions = formatPartitionCount(count);
     switch (kind) {
       case 'failover':
         return this.tell('Warning', 'Failover', `${partitions} failed over in ${Math.round(tookMs)} ms`);
@@ -116,7 +116,7 @@ export class EventBatcher {
 }
 
 /** Formats a duration, for example as `850 ms`, `12.3 s` or `4 min`. */
-export function durationText(durationMs: number): string {
+export function formatElapsed(durationMs: number): string {
   if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;
   if (durationMs < 60_000) return `${(durationMs / 1_000).toFixed(1)} s`;
   return `${Math.round(durationMs / 60_000)} min`;

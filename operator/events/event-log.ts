@@ -6,7 +6,7 @@ import type { EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import type { EventType } from './event-batcher.js';
 
 /** An event that has not been assigned an ID in this log. */
-export type PastEvent = Omit<EventSnapshot, 'id'>;
+export type StoredEvent = Omit<EventSnapshot, 'id'>;
 
 const eventsMax = 200;
 const textLengthMax = 500;
@@ -27,7 +27,7 @@ export class EventLog {
   }
 
   /** Merges events from another source, in any order. All events get new IDs, so viewers fetch them again. */
-  recall(earlier: readonly PastEvent[]): void {
+  recall(earlier: readonly StoredEvent[]): void {
     if (earlier.length === 0) return;
     const all = [...earlier, ...this.events].sort((a, b) => a.at - b.at);
     this.events = [];
@@ -39,7 +39,7 @@ export class EventLog {
     return this.events;
   }
 
-  private append(events: readonly PastEvent[]): void {
+  private append(events: readonly StoredEvent[]): void {
     const numbered = events.map((event, index) => ({ ...event, id: this.newest + 1 + index }));
     this.newest += events.length;
     this.events = [...this.events, ...numbered].slice(-eventsMax);
@@ -48,9 +48,9 @@ export class EventLog {
 }
 
 /** Parses an untrusted list of events, skipping malformed entries. */
-export function pastEventsOf(value: unknown): PastEvent[] {
+export function parseStoredEvents(value: unknown): StoredEvent[] {
   if (!Array.isArray(value)) return [];
-  return (value as Partial<Record<keyof PastEvent, unknown>>[]).flatMap((found) => {
+  return (value as Partial<Record<keyof StoredEvent, unknown>>[]).flatMap((found) => {
     const { at, severity, reason, text } = found;
     const isEvent = typeof at === 'number' && typeof reason === 'string' && typeof text === 'string';
     if (!isEvent || (severity !== 'info' && severity !== 'warning')) return [];

@@ -5,12 +5,12 @@
  *   healthy --(worker down, failover, rebuild, quorum lost, new ring)--> disrupted --(replicated)--> healthy
  */
 import type { LogEventName } from '../../core/log-event.js';
-import { partitionsText } from '../../core/control/status/cluster-status.js';
+import { formatPartitionCount } from '../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
-import type { ControllerNote } from '../controller.js';
+import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
-import { durationText } from './event-batcher.js';
-import type { TellEvent } from './event-batcher.js';
+import { formatElapsed } from './event-batcher.js';
+import type { ClusterEventSink } from './event-batcher.js';
 
 const lookMs = 2_000;
 const disturbing = new Set<LogEventName | undefined>([
@@ -21,17 +21,17 @@ const disturbing = new Set<LogEventName | undefined>([
   'reconfiguration_started',
 ]);
 
-export class RecoveryWatch {
+export class RecoveryDetector {
   private disturbedAt: number | null = null;
 
   constructor(
     private readonly timers: Timers,
     /** Returns the partition counts, or null if this process does not know them. */
     private readonly counts: () => PartitionCounts | null,
-    private readonly tell: TellEvent,
+    private readonly tell: ClusterEventSink,
   ) {}
 
-  note({ fields }: ControllerNote): void {
+  note({ fields }: ControllerLogEvent): void {
     if (this.disturbedAt !== null || !disturbing.has(fields.event)) return;
     // A primary handover does not reduce replication.
     if (fields.kind === 'move') return;
@@ -55,8 +55,8 @@ export class RecoveryWatch {
     }
     const tookMs = this.timers.now() - this.disturbedAt;
     this.disturbedAt = null;
-    const subject = counts.total === 1 ? 'The partition is' : `All ${partitionsText(counts.total)} are`;
-    const after = `after ${durationText(tookMs)}`;
+    const subject = counts.total === 1 ? 'The partition is' : `All ${formatPartitionCount(counts.total)} are`;
+    const after = `after ${formatElapsed(tookMs)}`;
     if (counts.lowReplicationFactor === 0)
       this.tell('Normal', 'FullyReplicated', `${subject} fully replicated ${after}`);
     else this.tell('Normal', 'Repaired', `${subject} in sync ${after}, with fewer than three replicas`);

@@ -6,7 +6,7 @@
 import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';
 
-export interface ClaimLabelsOptions {
+export interface PvcLabelerOptions {
   actions: Pick<ClusterActions, 'keepFromVelero'>;
   timers: Pick<Timers, 'now'>;
   warn: (message: string, fields: Record<string, string>) => void;
@@ -14,11 +14,11 @@ export interface ClaimLabelsOptions {
 
 const againMs = 60_000;
 
-export class ClaimLabels {
+export class PvcLabeler {
   private notBefore = -Infinity;
   private isTold = false;
 
-  constructor(private readonly options: ClaimLabelsOptions) {}
+  constructor(private readonly options: PvcLabelerOptions) {}
 
   async add(claims: readonly string[]): Promise<void> {
     const { actions, timers, warn } = this.options;

@@ -5,21 +5,21 @@
  * published in a ConfigMap.
  */
 import { X509Certificate } from 'node:crypto';
-import { isGood, isGoodAuthority, issue, newAuthority } from '../../platform/tls/own-authority.js';
-import type { KeyedCertificate } from '../../platform/tls/own-authority.js';
+import { isValidCertificate, isValidCa, issueCertificate, createCa } from '../../platform/tls/own-authority.js';
+import type { CertificateWithKey } from '../../platform/tls/own-authority.js';
 import type { Timers } from '../ports.js';
 import type { ConfigMap, Secret } from './api/api-objects.js';
-import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
-import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
+import type { ApiResponse, ApiTransport } from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
-import { clusterIdOf, entryOf, ownerReference } from './objects/cluster-spec.js';
+import { clusterIdOf, clientSecurityModes, ownerReference } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { fieldManager } from './field-owner.js';
-import { labelsOf, namesOf } from './objects/object-names.js';
+import { commonLabels, objectNames } from './objects/object-names.js';
 
-export interface ClientCertificateOptions {
+export interface ServingCertificateOptions {
   transport: ApiTransport;
   timers: Timers;
   info: (message: string, fields: Record<string, string>) => void;
@@ -40,14 +40,14 @@ interface Kept {
   resourceVersion: string;
 }
 
-export class ClientCertificate {
+export class ServingCertificate {
   /** Why there is no usable certificate; '' if there is one or none is needed. */
   problem = '';
   private lookedAt = -Infinity;
   private lookedFor = '';
   private told = '';
 
-  constructor(private readonly options: ClientCertificateOptions) {}
+  constructor(private readonly options: ServingCertificateOptions) {}
 
   /**
    * Reconciles the certificate. Returns false if a transient failure left its state unknown; otherwise the
@@ -56,7 +56,7 @@ export class ClientCertificate {
   async keep(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
-    const isNeeded = entryOf(cluster).tls !== 'none';
+    const isNeeded = clientSecurityModes(cluster).tls !== 'none';
     const asked = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
     if (asked === this.lookedFor && timers.now() - this.lookedAt < lookAgainMs) return true;
     try {
@@ -91,16 +91,16 @@ export class ClientCertificate {
   }
 
   private async ownOne(cluster: KvorumCluster): Promise<string> {
-    const { tls, tlsAuthority } = namesOf(cluster.name);
+    const { tls, tlsAuthority } = objectNames(cluster.name);
     const now = this.options.timers.wall();
     const hosts = certificateHosts(cluster);
     const authority = await this.keyed(cluster, tlsAuthority, {
-      isGood: (found) => isGoodAuthority(found, now),
-      make: () => newAuthority(`Kvorum ${clusterIdOf(cluster)}`, now),
+      isGood: (found) => isValidCa(found, now),
+      make: () => createCa(`Kvorum ${clusterIdOf(cluster)}`, now),
     });
     const certificate = await this.keyed(cluster, tls, {
-      isGood: (found) => isGood(found, authority, hosts, now),
-      make: () => issue(authority, hosts, now),
+      isGood: (found) => isValidCertificate(found, authority, hosts, now),
+      make: () => issueCertificate(authority, hosts, now),
       ca: authority.cert,
     });
     await this.publish(cluster, authority.cert);
@@ -111,8 +111,8 @@ export class ClientCertificate {
   private async keyed(
     cluster: KvorumCluster,
     name: string,
-    by: { isGood(found: KeyedCertificate): boolean; make(): KeyedCertificate; ca?: string },
-  ): Promise<KeyedCertificate> {
+    by: { isGood(found: CertificateWithKey): boolean; make(): CertificateWithKey; ca?: string },
+  ): Promise<CertificateWithKey> {
     const kept = await this.read('secrets', cluster, name);
     const text = (field: string) => Buffer.from(kept?.data[field] ?? '', 'base64').toString('utf8');
     const found = { cert: text(fields.cert), key: text(fields.key) };
@@ -130,7 +130,7 @@ export class ClientCertificate {
 
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
   private async issued(cluster: KvorumCluster): Promise<string> {
-    const { tls } = namesOf(cluster.name);
+    const { tls } = objectNames(cluster.name);
     const { namespace } = cluster;
     const reply = await this.options.transport.request({
       method: 'PATCH',
@@ -151,7 +151,7 @@ export class ClientCertificate {
   }
 
   private async publish(cluster: KvorumCluster, ca: string): Promise<void> {
-    const { ca: name } = namesOf(cluster.name);
+    const { ca: name } = objectNames(cluster.name);
     const kept = await this.read('configmaps', cluster, name);
     if (kept?.data[fields.ca] === ca) return;
     const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: ca } };
@@ -177,7 +177,7 @@ export class ClientCertificate {
     const metadata = {
       name,
       namespace,
-      labels: labelsOf(cluster.name, 'operator'),
+      labels: commonLabels(cluster.name, 'operator'),
       ownerReferences: [ownerReference(cluster)],
       ...(before === null ? {} : { resourceVersion: before.resourceVersion }),
     };
@@ -201,9 +201,9 @@ function isCertificate(pem: string): boolean {
   }
 }
 
-function check(reply: ApiReply, what: string): unknown {
+function check(reply: ApiResponse, what: string): unknown {
   if (reply.type === 'done') return reply.body;
-  const message = `${what}: ${explain(reply)}`;
+  const message = `${what}: ${describeApiFailure(reply)}`;
   if (isPermanentFailure(reply)) throw new Refused(message);
   throw new TryAgain(reply.type === 'refused' && reply.status >= 500 ? message : '');
 }

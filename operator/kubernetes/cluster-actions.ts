@@ -3,23 +3,23 @@
  * that may be stale, so each destructive action first rechecks its preconditions against the API server, and
  * is conditional on the resource version or UID that it checked.
  */
-import type { LoadOutcome } from '../ports.js';
+import type { RingLoadOutcome } from '../ports.js';
 import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
-import { explain, isNotFound } from './api/api-transport.js';
-import type { ApiReply, ApiRequest, ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, isNotFound } from './api/api-transport.js';
+import type { ApiResponse, ApiRequest, ApiTransport } from './api/api-transport.js';
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
-import { notForVelero } from './objects/velero.js';
+import { veleroExcludeLabels } from './objects/velero.js';
 import { fieldManager } from './field-owner.js';
-import { namesOf } from './objects/object-names.js';
-import { holdersOf, restartAnnotation } from './objects/observation.js';
-import type { Observation, RestartMark } from './objects/observation.js';
+import { objectNames } from './objects/object-names.js';
+import { replicaHostOrdinals, restartAnnotation } from './objects/observation.js';
+import type { ObservedState, RestartTarget } from './objects/observation.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { ScalePlan } from './plans/plan-scale.js';
-import type { Growth } from './plans/plan-volumes.js';
-import { isDiskIn } from './plans/plan-lost-volumes.js';
+import type { VolumeExpansion } from './plans/plan-volumes.js';
+import { isVolumeBoundToNode } from './plans/plan-lost-volumes.js';
 import type { LostVolume } from './plans/plan-lost-volumes.js';
-import type { Withdrawal } from './plans/plan-withdrawals.js';
+import type { NotReadyMark } from './plans/plan-withdrawals.js';
 import { nodePath, objectPath, volumePath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 
@@ -30,27 +30,27 @@ import type { Resource } from './api/resource-paths.js';
  * - `refused`: the API server rejected the request permanently.
  * - `unneeded`: a fresh read showed that the action is not required.
  */
-export interface Outcome {
+export interface ActionOutcome {
   type: 'done' | 'later' | 'refused' | 'unneeded';
   reason: string;
 }
 
-const done: Outcome = { type: 'done', reason: '' };
-const later = (reason: string): Outcome => ({ type: 'later', reason });
+const done: ActionOutcome = { type: 'done', reason: '' };
+const later = (reason: string): ActionOutcome => ({ type: 'later', reason });
 
 export interface ClusterActionsOptions {
   transport: ApiTransport;
   namespace: string;
   cluster: string;
-  loadRing: (done: (result: LoadOutcome) => void) => void;
+  loadRing: (done: (result: RingLoadOutcome) => void) => void;
 }
 
 export class ClusterActions {
   constructor(private readonly options: ClusterActionsOptions) {}
 
-  async apply({ resource, name, body }: DesiredObject): Promise<Outcome> {
+  async apply({ resource, name, body }: DesiredObject): Promise<ActionOutcome> {
     const path = objectPath(resource, this.options.namespace, name);
-    return outcomeOf(await this.send(applyRequest(path, body)));
+    return toActionOutcome(await this.send(applyRequest(path, body)));
   }
 
   /**
@@ -59,18 +59,18 @@ export class ClusterActions {
    */
   async applyStatefulSet(
     desired: DesiredObject,
-    observation: Observation,
+    observation: ObservedState,
     scale: ScalePlan,
-  ): Promise<{ outcome: Outcome; applied: StatefulSet | null }> {
+  ): Promise<{ outcome: ActionOutcome; applied: StatefulSet | null }> {
     const path = objectPath('statefulsets', this.options.namespace, desired.name);
     const [current, problem] = await Promise.all([
       this.send({ method: 'GET', path }),
       this.whyNotFor(observation),
     ]);
-    const not = (outcome: Outcome) => ({ outcome, applied: null });
+    const not = (outcome: ActionOutcome) => ({ outcome, applied: null });
     if (problem !== '') return not(later(problem));
     const absent = isNotFound(current, desired.name);
-    if (!absent && current.type !== 'done') return not(later(explain(current)));
+    if (!absent && current.type !== 'done') return not(later(describeApiFailure(current)));
     const there = current.type === 'done' ? (current.body as StatefulSet) : null;
     const seen = observation.statefulSet;
     if ((there?.metadata?.uid ?? '') !== (seen?.metadata?.uid ?? ''))
@@ -84,10 +84,10 @@ export class ClusterActions {
     const { resourceVersion } = there?.metadata ?? {};
     const body = resourceVersion === undefined ? desired.body : withVersion(desired.body, resourceVersion);
     const reply = await this.send(applyRequest(path, body));
-    return { outcome: outcomeOf(reply), applied: reply.type === 'done' ? (reply.body as StatefulSet) : null };
+    return { outcome: toActionOutcome(reply), applied: reply.type === 'done' ? (reply.body as StatefulSet) : null };
   }
 
-  async restartStep(step: RolloutStep, observation: Observation): Promise<Outcome> {
+  async restartStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
     switch (step.type) {
       case 'mark':
         return this.writeMark(observation, step.mark);
@@ -99,24 +99,24 @@ export class ClusterActions {
         const { id, uid, resourceVersion } = step;
         const path = objectPath('pods', this.options.namespace, id);
         const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid, resourceVersion } };
-        return outcomeOf(await this.send({ method: 'DELETE', path, body }));
+        return toActionOutcome(await this.send({ method: 'DELETE', path, body }));
       }
     }
   }
 
-  async grow({ claim, to }: Growth): Promise<Outcome> {
+  async grow({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     const body = { spec: { resources: { requests: { storage: to } } } };
-    return outcomeOf(await this.send(patchRequest(path, body)));
+    return toActionOutcome(await this.send(patchRequest(path, body)));
   }
 
-  async keepFromVelero(claim: string): Promise<Outcome> {
+  async keepFromVelero(claim: string): Promise<ActionOutcome> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
-    return outcomeOf(await this.send(patchRequest(path, { metadata: { labels: notForVelero } })));
+    return toActionOutcome(await this.send(patchRequest(path, { metadata: { labels: veleroExcludeLabels } })));
   }
 
   /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
-  async replaceVolume(lost: LostVolume, observation: Observation): Promise<Outcome> {
+  async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ActionOutcome> {
     const problem = (await this.whyNotFor(observation)) || (await this.isNodeThere(lost.node));
     if (problem !== '') return later(problem);
     const kept = await this.whyKept(lost);
@@ -130,32 +130,32 @@ export class ClusterActions {
    * Returns null if the volume was lost with the node; otherwise the outcome to report instead of replacing
    * it. A volume that other nodes can attach is kept: its pod is only waiting for a node with free capacity.
    */
-  private async whyKept({ claim, node }: LostVolume): Promise<Outcome | null> {
+  private async whyKept({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     const found = await this.send({ method: 'GET', path });
-    if (found.type !== 'done') return outcomeOf(found);
+    if (found.type !== 'done') return toActionOutcome(found);
     const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
     if (volumeName === '') return null;
     const volume = await this.send({ method: 'GET', path: volumePath(volumeName) });
     if (isNotFound(volume, volumeName)) return null;
-    if (volume.type !== 'done') return outcomeOf(volume);
-    return isDiskIn(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };
+    if (volume.type !== 'done') return toActionOutcome(volume);
+    return isVolumeBoundToNode(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };
   }
 
   /**
    * Marks a pod as not ready, unless it changed since it was observed: the kubelet's status takes precedence.
    */
-  async withdraw({ pod, resourceVersion, conditions }: Withdrawal): Promise<Outcome> {
+  async withdraw({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
     const path = `${objectPath('pods', this.options.namespace, pod)}/status`;
-    return outcomeOf(
+    return toActionOutcome(
       await this.send(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } })),
     );
   }
 
-  private async removeExactly(resource: Resource, name: string, uid: string): Promise<Outcome> {
+  private async removeExactly(resource: Resource, name: string, uid: string): Promise<ActionOutcome> {
     const path = objectPath(resource, this.options.namespace, name);
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid } };
-    return outcomeOf(await this.send({ method: 'DELETE', path, body }));
+    return toActionOutcome(await this.send({ method: 'DELETE', path, body }));
   }
 
   private async isNodeThere(node: string): Promise<string> {
@@ -163,18 +163,18 @@ export class ClusterActions {
     return isNotFound(reply, node) ? '' : `it is not certain that ${node} is gone`;
   }
 
-  private async writeMark({ statefulSet }: Observation, mark: RestartMark | null): Promise<Outcome> {
+  private async writeMark({ statefulSet }: ObservedState, mark: RestartTarget | null): Promise<ActionOutcome> {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
     const annotations = { [restartAnnotation]: mark === null ? null : `${mark.pod}/${mark.uid}` };
     const path = objectPath('statefulsets', this.options.namespace, name);
-    return outcomeOf(await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })));
+    return toActionOutcome(await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })));
   }
 
   /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */
-  private async whyNotFor({ cluster }: Observation): Promise<string> {
+  private async whyNotFor({ cluster }: ObservedState): Promise<string> {
     const { namespace, cluster: name } = this.options;
     const reply = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
-    if (reply.type !== 'done') return explain(reply);
+    if (reply.type !== 'done') return describeApiFailure(reply);
     const now = parseKvorumCluster(reply.body as ApiObject, null);
     if (now.uid !== cluster.uid || now.deleted)
       return 'the KvorumCluster is another one, or is being deleted';
@@ -182,27 +182,27 @@ export class ClusterActions {
   }
 
   /** Returns a reason to abort if the restart annotation changed since the observation; otherwise ''. */
-  private async isMarkedElse({ statefulSet }: Observation): Promise<string> {
+  private async isMarkedElse({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
     const reply = await this.send({
       method: 'GET',
       path: objectPath('statefulsets', this.options.namespace, name),
     });
-    if (reply.type !== 'done') return explain(reply);
+    if (reply.type !== 'done') return describeApiFailure(reply);
     const now = (reply.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
     const seen = statefulSet?.metadata?.annotations?.[restartAnnotation];
     return now === seen ? '' : 'the turn has passed to another pod';
   }
 
   private async whoHoldsBeyond(replicas: number): Promise<string> {
-    const result = await new Promise<LoadOutcome>((resolve) => this.options.loadRing(resolve));
+    const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
     if (result.status !== 'loaded') return 'the ring cannot be read';
-    const names = namesOf(this.options.cluster);
-    const holding = [...holdersOf(names, result.record)].filter((ordinal) => ordinal >= replicas);
+    const names = objectNames(this.options.cluster);
+    const holding = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
     return holding.length === 0 ? '' : `${names.workers}-${Math.max(...holding)} still holds replicas`;
   }
 
-  private send(request: ApiRequest): Promise<ApiReply> {
+  private send(request: ApiRequest): Promise<ApiResponse> {
     return this.options.transport.request(request);
   }
 }
@@ -223,9 +223,9 @@ function withVersion(body: object, resourceVersion: string): object {
 }
 
 /** Maps a reply to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
-export function outcomeOf(reply: ApiReply): Outcome {
+export function toActionOutcome(reply: ApiResponse): ActionOutcome {
   if (reply.type === 'done') return done;
   const passing =
     reply.type === 'unanswered' || [404, 408, 409, 429].includes(reply.status) || reply.status >= 500;
-  return { type: passing ? 'later' : 'refused', reason: explain(reply) };
+  return { type: passing ? 'later' : 'refused', reason: describeApiFailure(reply) };
 }

@@ -2,16 +2,16 @@
  * Manages the cluster key on Kubernetes. The operator creates it in a Secret that the workers mount. An
  * administrator may rotate it at any time, so the Secret is reread every `rereadMs`.
  */
-import { ClusterKeyError, ClusterKeys, newKeyLine } from '../../platform/stream/cluster-keys.js';
+import { ClusterKeyError, ClusterKeys, generateClusterKey } from '../../platform/stream/cluster-keys.js';
 import type { Timers } from '../ports.js';
 import type { Secret } from './api/api-objects.js';
-import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
-import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
+import type { ApiResponse, ApiTransport } from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import { ownerReference } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { fieldManager } from './field-owner.js';
-import { keysField, labelsOf, namesOf } from './objects/object-names.js';
+import { clusterKeySecretField, commonLabels, objectNames } from './objects/object-names.js';
 
 export interface ClusterKeySecretOptions {
   transport: ApiTransport;
@@ -44,16 +44,16 @@ export class ClusterKeySecret {
   async read(cluster: KvorumCluster): Promise<boolean> {
     const { transport, timers } = this.options;
     if (timers.now() - this.readAt < rereadMs) return true;
-    const name = namesOf(cluster.name).clusterKey;
+    const name = objectNames(cluster.name).clusterKey;
     const path = objectPath('secrets', cluster.namespace, name);
     let reply = await transport.request({ method: 'GET', path });
     if (isNotFound(reply, name)) reply = await this.create(cluster, name);
     if (reply.type === 'done') this.take(reply.body as Secret, name);
-    else if (isPermanentFailure(reply)) this.tell(`Secret ${name}: ${explain(reply)}`);
+    else if (isPermanentFailure(reply)) this.tell(`Secret ${name}: ${describeApiFailure(reply)}`);
     else {
       // A server error can last, for example while an admission webhook is down. Report it and retry.
       if (this.keys.all.length === 0 && reply.type === 'refused' && reply.status >= 500)
-        this.tell(`Secret ${name}: ${explain(reply)}`);
+        this.tell(`Secret ${name}: ${describeApiFailure(reply)}`);
       return this.keys.all.length > 0 || this.problem !== '';
     }
     this.readAt = timers.now();
@@ -64,16 +64,16 @@ export class ClusterKeySecret {
    * Creates the Secret. A deleted Secret is recreated with its previous keys, which running workers still
    * use.
    */
-  private create(cluster: KvorumCluster, name: string): Promise<ApiReply> {
+  private create(cluster: KvorumCluster, name: string): Promise<ApiResponse> {
     const { namespace } = cluster;
-    if (this.text === '') this.text = newKeyLine();
+    if (this.text === '') this.text = generateClusterKey();
     const metadata = {
       name,
       namespace,
-      labels: labelsOf(cluster.name, 'operator'),
+      labels: commonLabels(cluster.name, 'operator'),
       ownerReferences: [ownerReference(cluster)],
     };
-    const data = { [keysField]: Buffer.from(this.text).toString('base64') };
+    const data = { [clusterKeySecretField]: Buffer.from(this.text).toString('base64') };
     return this.options.transport.request({
       method: 'POST',
       path: collectionPath('secrets', namespace),
@@ -83,9 +83,9 @@ export class ClusterKeySecret {
   }
 
   private take({ data }: Secret, name: string): void {
-    const text = Buffer.from(data?.[keysField] ?? '', 'base64').toString('utf8');
+    const text = Buffer.from(data?.[clusterKeySecretField] ?? '', 'base64').toString('utf8');
     try {
-      if (this.keys.replace(text, `Secret ${name}, field ${keysField},`)) {
+      if (this.keys.replace(text, `Secret ${name}, field ${clusterKeySecretField},`)) {
         const identities = this.keys.all.map(({ identity }) => identity).join();
         this.options.info('cluster key', { keys: identities });
       }

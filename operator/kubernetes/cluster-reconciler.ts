@@ -7,30 +7,30 @@ import { isTerminating } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
 import type { Timers } from '../ports.js';
 import type { ApiTransport } from './api/api-transport.js';
-import type { ClientCertificate } from './client-certificate.js';
-import { ClaimLabels } from './claim-labels.js';
+import type { ServingCertificate } from './client-certificate.js';
+import { PvcLabeler } from './claim-labels.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
-import { ClusterActions, outcomeOf } from './cluster-actions.js';
-import type { Outcome } from './cluster-actions.js';
-import { parseKvorumCluster, withRing } from './objects/cluster-spec.js';
+import { ClusterActions, toActionOutcome } from './cluster-actions.js';
+import type { ActionOutcome } from './cluster-actions.js';
+import { parseKvorumCluster, validateAgainstRing } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
-import type { ClusterSource, SourcedCluster } from './cluster-source.js';
+import type { ClusterSource, EffectiveCluster } from './cluster-source.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import type { DesiredObject } from './objects/desired-objects.js';
-import { upgradeCommand } from './definition-guard.js';
+import { crdUpgradeCommand } from './definition-guard.js';
 import { errorFields } from './error-fields.js';
 import type { EventRecorder } from './event-recorder.js';
-import { NamespaceHome } from './namespace-home.js';
-import { namesOf } from './objects/object-names.js';
-import type { OperatorMeasurements, ReconcileResult } from '../metrics/operator-measurements.js';
-import type { Observation } from './objects/observation.js';
-import { creationProblems } from './objects/restore-source.js';
+import { DeploymentIdResolver } from './namespace-home.js';
+import { objectNames } from './objects/object-names.js';
+import type { OperatorStats, ReconcileResult } from '../metrics/operator-measurements.js';
+import type { ObservedState } from './objects/observation.js';
+import { validateForCreation } from './objects/restore-source.js';
 import { planCluster } from './plans/plan-cluster.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
-import { growing, largerThanAsked } from './plans/plan-volumes.js';
-import { reportApplied, reportStep } from './reconcile-events.js';
+import { expandingPvcs, oversizedVolumeWarnings } from './plans/plan-volumes.js';
+import { reportStatefulSetApplied, reportRolloutStep } from './reconcile-events.js';
 
 export interface ClusterReconcilerOptions {
   transport: ApiTransport;
@@ -39,12 +39,12 @@ export interface ClusterReconcilerOptions {
   cluster: string;
   defaultImage: string | null;
   clusterKey: ClusterKeySecret;
-  certificate: ClientCertificate;
+  certificate: ServingCertificate;
   source: ClusterSource;
   watches: ClusterWatches;
   host: ControllerHost;
   events: EventRecorder;
-  measurements: OperatorMeasurements;
+  measurements: OperatorStats;
   warn: (message: string, fields: Record<string, string>) => void;
   info: (message: string, fields: Record<string, string>) => void;
 }
@@ -75,14 +75,14 @@ export class ClusterReconciler {
   private readonly refusedGrowth = new Map<string, { to: string; at: number; reason: string }>();
   private refusedObjects = new Map<string, string>();
   private readonly actions: ClusterActions;
-  private readonly claimLabels: ClaimLabels;
-  private readonly home: NamespaceHome;
+  private readonly claimLabels: PvcLabeler;
+  private readonly home: DeploymentIdResolver;
   private seen: KvorumCluster | null = null;
   private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     const { transport, namespace, cluster, host } = options;
-    this.home = new NamespaceHome(transport, namespace, options.warn);
+    this.home = new DeploymentIdResolver(transport, namespace, options.warn);
     this.actions = new ClusterActions({
       transport,
       namespace,
@@ -92,7 +92,7 @@ export class ClusterReconciler {
         else host.loadRing(this.seen, done);
       },
     });
-    this.claimLabels = new ClaimLabels({ ...options, actions: this.actions });
+    this.claimLabels = new PvcLabeler({ ...options, actions: this.actions });
   }
 
   start(): void {
@@ -154,15 +154,15 @@ export class ClusterReconciler {
     return this.again ? soonMs : idleMs;
   }
 
-  private observe(home: string, sourced: SourcedCluster): Observation {
+  private observe(home: string, sourced: EffectiveCluster): ObservedState {
     const { watches, cluster: name, defaultImage, host, timers, clusterKey } = this.options;
     const { object, isSuspended, retainedFields } = sourced;
     const controller = host.facts();
     const cluster = parseKvorumCluster(object, defaultImage, { home });
-    const statefulSet = watches.statefulSets.get(namesOf(name).workers) ?? null;
-    if (statefulSet === null) cluster.problems.push(...creationProblems(object));
+    const statefulSet = watches.statefulSets.get(objectNames(name).workers) ?? null;
+    if (statefulSet === null) cluster.problems.push(...validateForCreation(object));
     return {
-      cluster: withRing(cluster, controller?.ring ?? null),
+      cluster: validateAgainstRing(cluster, controller?.ring ?? null),
       isSuspended,
       retainedFields,
       statefulSet,
@@ -222,7 +222,7 @@ export class ClusterReconciler {
     const reason = readProblem === '' ? markerProblem : readProblem;
     if (reason !== '' && !this.wasSuspended) {
       const text = 'Reconciliation and status updates are suspended; failover continues';
-      const remedy = readProblem === '' ? `. If the CRD is outdated, run: ${upgradeCommand}` : '';
+      const remedy = readProblem === '' ? `. If the CRD is outdated, run: ${crdUpgradeCommand}` : '';
       warn('reconciliation is suspended', { reason });
       events.tell('Warning', 'Suspended', `${text}${remedy} (${reason})`);
     }
@@ -233,7 +233,7 @@ export class ClusterReconciler {
     return this.active;
   }
 
-  private async act(plan: ClusterPlan, observation: Observation): Promise<boolean> {
+  private async act(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
     for (const withdrawal of plan.withdrawals) {
       // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
       this.isFine(await this.actions.withdraw(withdrawal), 'status of pods');
@@ -248,7 +248,7 @@ export class ClusterReconciler {
     for (const step of plan.rollout.steps) {
       if (!this.active) return false;
       const outcome = await this.actions.restartStep(step, observation);
-      if (outcome.type === 'done') reportStep(this.options.events, step);
+      if (outcome.type === 'done') reportRolloutStep(this.options.events, step);
       if (!this.isFine(outcome, step.type)) return false;
     }
     for (const lost of plan.lostVolumes) {
@@ -277,7 +277,7 @@ export class ClusterReconciler {
     this.applied.set(key, { text: JSON.stringify(object.body), at: this.options.timers.now(), generation });
   }
 
-  private async applyObject(object: DesiredObject): Promise<Outcome> {
+  private async applyObject(object: DesiredObject): Promise<ActionOutcome> {
     const outcome = await this.actions.apply(object);
     if (outcome.type === 'done') this.remember(object, 0);
     return outcome;
@@ -286,19 +286,19 @@ export class ClusterReconciler {
   private async applyStatefulSet(
     desired: DesiredObject,
     plan: ClusterPlan,
-    observation: Observation,
+    observation: ObservedState,
   ): Promise<boolean> {
     const before = observation.statefulSet;
     if (before !== null && this.isApplied(desired, before.metadata?.generation ?? 0)) return true;
     const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, plan.scale);
     if (applied !== null) {
       this.remember(desired, applied.metadata?.generation ?? 0);
-      reportApplied(this.options.events, before, applied, plan.scale.replicas);
+      reportStatefulSetApplied(this.options.events, before, applied, plan.scale.replicas);
     }
     return this.isFine(outcome, desired.name);
   }
 
-  private async grow(plan: ClusterPlan, observation: Observation): Promise<boolean> {
+  private async grow(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
     const now = this.options.timers.now();
     let fine = true;
     for (const growth of plan.growth) {
@@ -316,7 +316,7 @@ export class ClusterReconciler {
         this.refusedGrowth.set(claim, { to, at: now, reason: outcome.reason });
       }
     }
-    const asked = new Set([...plan.growth.map(({ claim }) => claim), ...growing(observation)]);
+    const asked = new Set([...plan.growth.map(({ claim }) => claim), ...expandingPvcs(observation)]);
     for (const claim of this.refusedGrowth.keys()) if (!asked.has(claim)) this.refusedGrowth.delete(claim);
     return fine;
   }
@@ -324,7 +324,7 @@ export class ClusterReconciler {
   /**
    * Returns whether an action succeeded. A rejection is logged once and stays in the status until resolved.
    */
-  private isFine(outcome: Outcome, what: string): boolean {
+  private isFine(outcome: ActionOutcome, what: string): boolean {
     if (outcome.type !== 'refused') {
       this.refusedObjects.delete(what);
       return outcome.type === 'done' || outcome.type === 'unneeded';
@@ -348,12 +348,12 @@ export class ClusterReconciler {
       ...[...this.refusedGrowth].map(
         ([claim, { to, reason }]) => `volume ${claim} cannot grow to ${to}: ${reason}`,
       ),
-      ...largerThanAsked(observation),
+      ...oversizedVolumeWarnings(observation),
     ];
     const { view, scale, rollout } = plan;
     const status = planStatus({ observation, view, scale, rollout, refusals });
     if (status === null || sameStatus(status, withoutAccess(observation.cluster.status))) return;
-    const outcome = outcomeOf(await source.writeStatus(sourced.object, status));
+    const outcome = toActionOutcome(await source.writeStatus(sourced.object, status));
     if (outcome.type === 'refused') this.options.warn('the status is refused', { reason: outcome.reason });
     else if (outcome.type === 'done')
       this.options.info('status', { phase: status.phase, message: status.message });

@@ -9,17 +9,17 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Timers } from '../ports.js';
 import { isTerminating, uidOf } from './api/api-objects.js';
 import type { ApiObject, ConfigMap } from './api/api-objects.js';
-import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
-import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
+import type { ApiResponse, ApiTransport } from './api/api-transport.js';
 import type { ListWatch } from './api/list-watch.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
 import { fieldManager } from './field-owner.js';
 import { ownerReference } from './objects/cluster-spec.js';
-import { labelsOf, namesOf } from './objects/object-names.js';
-import { effectiveSpec, emptyRecord, hasMarker, parseRecord } from './objects/spec-record.js';
-import { schemaMarker, updateRecord } from './objects/spec-record.js';
+import { commonLabels, objectNames } from './objects/object-names.js';
+import { effectiveSpec, emptySpecRecord, hasSchemaMarker, parseSpecRecord } from './objects/spec-record.js';
+import { schemaMarker, updateSpecRecord } from './objects/spec-record.js';
 import type { SpecRecord } from './objects/spec-record.js';
-import { notForVelero } from './objects/velero.js';
+import { veleroExcludeLabels } from './objects/velero.js';
 import { patchStatus } from './patch-status.js';
 
 export interface ClusterSourceOptions {
@@ -34,7 +34,7 @@ export interface ClusterSourceOptions {
   refreshed: () => void;
 }
 
-export interface SourcedCluster {
+export interface EffectiveCluster {
   /** The cached object, with the effective spec and its generation. */
   object: ApiObject;
   /** The CRD is outdated or the record is unreadable. Do not reconcile the spec or write the status. */
@@ -61,7 +61,7 @@ export class ClusterSource {
   markerProblem = '';
   /** Why the record cannot be read; '' if it can. */
   readProblem = '';
-  private record = emptyRecord;
+  private record = emptySpecRecord;
   private latest: ApiObject | null = null;
   private readAt = -Infinity;
 
@@ -78,7 +78,7 @@ export class ClusterSource {
   }
 
   /** Returns the cluster, or null if it does not exist or has not been read yet. */
-  current(): SourcedCluster | null {
+  current(): EffectiveCluster | null {
     const { watch, cluster, revision } = this.options;
     const { latest, record } = this;
     const cached = watch.get(cluster);
@@ -86,7 +86,7 @@ export class ClusterSource {
     const metadata = { ...cached.metadata, generation: latest.metadata?.generation ?? 0 };
     return {
       object: { ...cached, metadata, spec: effectiveSpec(record, latest) } as ApiObject,
-      isSuspended: this.readProblem !== '' || !hasMarker(latest, revision) || !hasMarker(cached, revision),
+      isSuspended: this.readProblem !== '' || !hasSchemaMarker(latest, revision) || !hasSchemaMarker(cached, revision),
       isComplete: record.uid === uidOf(latest),
       retainedFields: Object.keys(record.retained).sort(),
     };
@@ -113,7 +113,7 @@ export class ClusterSource {
     this.readProblem = '';
     this.readAt = timers.now();
     // Restoring the CRD changes no resource version, so the watch would keep its pruned copy.
-    if (hasMarker(object, revision) && !hasMarker(cached, revision)) watch.relist();
+    if (hasSchemaMarker(object, revision) && !hasSchemaMarker(cached, revision)) watch.relist();
     this.options.refreshed();
   }
 
@@ -121,7 +121,7 @@ export class ClusterSource {
    * Patches the status, provided that the stored object is still `object` and the installed CRD is current.
    * Otherwise the write could prune the spec, or restore the marker of a spec that is already pruned.
    */
-  writeStatus({ metadata }: ApiObject, status: object): Promise<ApiReply> {
+  writeStatus({ metadata }: ApiObject, status: object): Promise<ApiResponse> {
     const { cluster, revision } = this.options;
     const body = {
       metadata: { resourceVersion: metadata?.resourceVersion ?? '' },
@@ -134,7 +134,7 @@ export class ClusterSource {
   /** Lets failover continue. Starts no record in memory, because the stored one may retain pruned fields. */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
-    this.record = isKnown ? updateRecord(this.record, object, this.options.revision) : emptyRecord;
+    this.record = isKnown ? updateSpecRecord(this.record, object, this.options.revision) : emptySpecRecord;
     [this.latest, this.readProblem] = [object, problem];
     this.options.refreshed();
   }
@@ -151,13 +151,13 @@ export class ClusterSource {
   private async mark(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
     // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
     if (!(await this.adopt(object, stored))) return null;
-    if (hasMarker(object, this.options.revision)) {
+    if (hasSchemaMarker(object, this.options.revision)) {
       this.markerProblem = '';
       return object;
     }
     if (this.recordProblem !== '' && Object.keys(this.record.retained).length > 0) return object;
     const reply = await this.writeStatus(object, {});
-    if (isPermanentFailure(reply)) this.markerProblem = explain(reply);
+    if (isPermanentFailure(reply)) this.markerProblem = describeApiFailure(reply);
     if (reply.type !== 'done') return object;
     this.markerProblem = '';
     const marked = reply.body as ApiObject;
@@ -167,8 +167,8 @@ export class ClusterSource {
   /** Makes `object` the latest read and updates `stored`. Returns false after a transient failure. */
   private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
     const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;
-    const record = updateRecord(previous, object, this.options.revision);
-    if (isDeepStrictEqual(record, stored.record ?? emptyRecord)) this.recordProblem = '';
+    const record = updateSpecRecord(previous, object, this.options.revision);
+    if (isDeepStrictEqual(record, stored.record ?? emptySpecRecord)) this.recordProblem = '';
     else {
       const reply = await this.save(record, object, stored.resourceVersion);
       if (reply.type === 'done') {
@@ -177,7 +177,7 @@ export class ClusterSource {
         this.recordProblem = '';
       } else if (reply.type === 'refused' && reply.status !== 409) {
         // A quota or a failing admission webhook must not prevent failover.
-        this.recordProblem = `ConfigMap ${this.name} cannot be written: ${explain(reply)}`;
+        this.recordProblem = `ConfigMap ${this.name} cannot be written: ${describeApiFailure(reply)}`;
       } else return false;
     }
     [this.record, this.latest] = [record, object];
@@ -185,7 +185,7 @@ export class ClusterSource {
   }
 
   private get name(): string {
-    return namesOf(this.options.cluster).specRecord;
+    return objectNames(this.options.cluster).specRecord;
   }
 
   /** Returns null after a transient failure. */
@@ -195,22 +195,22 @@ export class ClusterSource {
     const reply = await transport.request({ method: 'GET', path });
     if (isNotFound(reply, this.name)) return { resourceVersion: null, record: null };
     if (isPermanentFailure(reply))
-      return { problem: `ConfigMap ${this.name} cannot be read: ${explain(reply)}` };
+      return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(reply)}` };
     if (reply.type !== 'done') return null;
     const { metadata, data } = reply.body as ConfigMap;
     return {
       resourceVersion: metadata?.resourceVersion ?? null,
-      record: parseRecord(data?.[recordKey] ?? ''),
+      record: parseSpecRecord(data?.[recordKey] ?? ''),
     };
   }
 
-  private save(record: SpecRecord, owner: ApiObject, resourceVersion: string | null): Promise<ApiReply> {
+  private save(record: SpecRecord, owner: ApiObject, resourceVersion: string | null): Promise<ApiResponse> {
     const { transport, namespace, cluster } = this.options;
     const { name } = this;
     const isNew = resourceVersion === null;
     const metadata = {
       ...{ name, namespace, ...(isNew ? {} : { resourceVersion }) },
-      labels: { ...labelsOf(cluster, 'operator'), ...notForVelero },
+      labels: { ...commonLabels(cluster, 'operator'), ...veleroExcludeLabels },
       ownerReferences: [ownerReference({ name: cluster, uid: uidOf(owner) })],
     };
     return transport.request({

@@ -4,11 +4,11 @@
  */
 import type { ApiList, ApiObject, Pod, StatefulSet, VolumeClaim } from './api/api-objects.js';
 import { itemsOf, nameOf } from './api/api-objects.js';
-import { explain } from './api/api-transport.js';
+import { describeApiFailure } from './api/api-transport.js';
 import type { Timers } from '../ports.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
-import { labelsOf, namesOf, selectorText, workerSelector } from './objects/object-names.js';
+import { commonLabels, objectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
 import { collectionPath, nodesPath } from './api/resource-paths.js';
 
 export interface ClusterWatchesOptions {
@@ -42,13 +42,13 @@ export class ClusterWatches {
   constructor(private readonly options: ClusterWatchesOptions) {
     const { namespace, cluster } = options;
     const named = (name: string) => ({ fieldSelector: `metadata.name=${name}` });
-    const labelled = { labelSelector: selectorText(workerSelector(cluster)) };
+    const labelled = { labelSelector: formatLabelSelector(workerSelector(cluster)) };
     const path = collectionPath;
     this.clusters = this.watch(path('kvorumclusters', namespace), named(cluster));
-    this.statefulSets = this.watch(path('statefulsets', namespace), named(namesOf(cluster).workers));
+    this.statefulSets = this.watch(path('statefulsets', namespace), named(objectNames(cluster).workers));
     this.pods = this.watch(path('pods', namespace), labelled);
     this.claims = this.watch(path('persistentvolumeclaims', namespace), labelled);
-    const servers = { labelSelector: selectorText(labelsOf(cluster, 'backups')) };
+    const servers = { labelSelector: formatLabelSelector(commonLabels(cluster, 'backups')) };
     this.claimServers = this.watch(path('statefulsets', namespace), servers);
     this.accesses = this.watch(path('kvorumaccesses', namespace), {});
   }
@@ -93,7 +93,7 @@ export class ClusterWatches {
       this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
     } else if (!this.toldOfNodes) {
       this.toldOfNodes = true;
-      warn('nodes cannot be read: each counts as a zone of its own', { reason: explain(reply) });
+      warn('nodes cannot be read: each counts as a zone of its own', { reason: describeApiFailure(reply) });
     }
     this.zonesAsked = true;
     changed();

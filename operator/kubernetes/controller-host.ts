@@ -4,33 +4,33 @@
  * new controller continues from the observed state.
  */
 import type { Limits } from '../../core/limits.js';
-import type { AccessCopy } from '../../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../../core/protocol/access-copy.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
-import type { Backups } from '../backup/backups.js';
+import type { BackupRunner } from '../backup/backups.js';
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
-import type { KeyRestores } from '../backup/key-restores.js';
+import type { KeyRestoreRunner } from '../backup/key-restores.js';
 import { packageVersion } from '../../platform/metrics/expose-process.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
-import type { OperatorMeasurements } from '../metrics/operator-measurements.js';
+import type { OperatorStats } from '../metrics/operator-measurements.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { Controller, idleTicks } from '../controller.js';
-import type { ControllerNote } from '../controller.js';
-import type { ControllerInbox, WorkerExpectation, Links, LoadOutcome, Timers } from '../ports.js';
+import { Controller, idleTickFactor } from '../controller.js';
+import type { ControllerLogEvent } from '../controller.js';
+import type { ControllerInbox, ExpectedWorker, WorkerConnections, RingLoadOutcome, Timers } from '../ports.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
-import { labelsOf, namesOf, secureDefaultsAnnotations } from './objects/object-names.js';
-import type { ControllerFacts } from './objects/observation.js';
-import { notForVelero } from './objects/velero.js';
+import { commonLabels, objectNames, secureDefaultsAnnotations } from './objects/object-names.js';
+import type { ObservedController } from './objects/observation.js';
+import { veleroExcludeLabels } from './objects/velero.js';
 
-export interface ClosableLinks extends Links {
+export interface ClosableWorkerConnections extends WorkerConnections {
   close(): void;
 }
 
 /** The version and hash of the access policy that a worker reports. `access` is null if it has no policy. */
-export interface HeldAccess {
+export interface ReportedPolicyVersion {
   worker: string;
   access: { version: number; hash: string } | null;
 }
@@ -48,17 +48,17 @@ export interface ControllerHostOptions {
     limits: Limits,
     inbox: () => ControllerInbox,
     keys: ClusterKeys,
-  ) => ClosableLinks;
+  ) => ClosableWorkerConnections;
   /** Authenticates the links. */
   keys: ClusterKeys;
-  note: (note: ControllerNote) => void;
-  measurements: OperatorMeasurements;
+  note: (note: ControllerLogEvent) => void;
+  measurements: OperatorStats;
 }
 
 interface Running {
   key: string;
   controller: Controller;
-  links: ClosableLinks;
+  links: ClosableWorkerConnections;
   startedAt: number;
   expected: string;
   cancelTick: () => void;
@@ -71,14 +71,14 @@ export class ControllerHost {
   private count = 0;
   /** The current `spec.acceptDataLoss` of the KvorumCluster. */
   private acceptedLoss = '';
-  private access: AccessCopy | null = null;
+  private access: SerializedPolicy | null = null;
 
   constructor(private readonly options: ControllerHostOptions) {}
 
   /**
    * Starts or replaces the controller as needed, and updates its log archive settings and expected workers.
    */
-  ensure(cluster: KvorumCluster, expected: WorkerExpectation[]): void {
+  ensure(cluster: KvorumCluster, expected: ExpectedWorker[]): void {
     this.acceptedLoss = cluster.spec.acceptLoss;
     const limits = limitsOfCluster(cluster.spec, this.options.limits);
     const { replicationFactor, restore } = cluster.spec;
@@ -90,7 +90,7 @@ export class ControllerHost {
     this.tell(expected);
   }
 
-  tell(expected: WorkerExpectation[]): void {
+  tell(expected: ExpectedWorker[]): void {
     const { running } = this;
     const text = JSON.stringify(expected);
     if (running === null || running.expected === text) return;
@@ -99,7 +99,7 @@ export class ControllerHost {
   }
 
   /** Distributes the access policy to the workers. It is retained for later controllers. */
-  publishAccess(document: AccessCopy): void {
+  publishAccess(document: SerializedPolicy): void {
     if (this.access?.version === document.version && this.access.hash === document.hash) return;
     this.access = document;
     this.running?.controller.accessChanged(document);
@@ -108,7 +108,7 @@ export class ControllerHost {
   /**
    * Returns the policy of each expected worker, except those declared dead, which are not serving clients.
    */
-  heldAccess(): HeldAccess[] {
+  heldAccess(): ReportedPolicyVersion[] {
     const workers = this.running?.controller.controllerView().workers.all() ?? [];
     return workers
       .filter(({ expected, liveness }) => expected !== null && liveness !== 'dead')
@@ -144,7 +144,7 @@ export class ControllerHost {
       await writeFinalRestorePoint(log, timers, (message) => note({ message, fields: {} }));
   }
 
-  facts(): ControllerFacts | null {
+  facts(): ObservedController | null {
     const { running } = this;
     if (running === null) return null;
     const status = running.controller.status();
@@ -159,13 +159,13 @@ export class ControllerHost {
     return this.running?.controller.controllerView() ?? null;
   }
 
-  /** Returns the `Backups` of the running controller, or null if none is running. */
-  backups(): Backups | null {
+  /** Returns the `BackupRunner` of the running controller, or null if none is running. */
+  backups(): BackupRunner | null {
     return this.running?.controller.backups ?? null;
   }
 
-  /** Returns the `KeyRestores` of the running controller, or null if none is running. */
-  keyRestores(): KeyRestores | null {
+  /** Returns the `KeyRestoreRunner` of the running controller, or null if none is running. */
+  keyRestores(): KeyRestoreRunner | null {
     return this.running?.controller.keyRestores ?? null;
   }
 
@@ -178,7 +178,7 @@ export class ControllerHost {
   }
 
   /** Loads the persisted ring directly from the API server. */
-  loadRing(cluster: KvorumCluster, done: (result: LoadOutcome) => void): void {
+  loadRing(cluster: KvorumCluster, done: (result: RingLoadOutcome) => void): void {
     this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).load(done);
   }
 
@@ -224,7 +224,7 @@ export class ControllerHost {
     const tick = () => {
       wait(limits.tickIntervalMs);
       const state = controller.tick();
-      if (state === 'idle' && this.running === running) wait(idleTicks * limits.tickIntervalMs);
+      if (state === 'idle' && this.running === running) wait(idleTickFactor * limits.tickIntervalMs);
     };
     const wait = (pauseMs: number) => {
       running.cancelTick();
@@ -238,12 +238,12 @@ export class ControllerHost {
 
   private ringStore(cluster: KvorumCluster, limits: Limits): ConfigMapRingStore {
     const { transport } = this.options;
-    const { ring } = namesOf(cluster.name);
+    const { ring } = objectNames(cluster.name);
     return new ConfigMapRingStore({
       transport,
       namespace: cluster.namespace,
       name: ring,
-      labels: { ...labelsOf(cluster.name, 'operator'), ...notForVelero },
+      labels: { ...commonLabels(cluster.name, 'operator'), ...veleroExcludeLabels },
       annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
       // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays

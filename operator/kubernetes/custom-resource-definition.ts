@@ -6,12 +6,12 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { explain } from './api/api-transport.js';
+import { describeApiFailure } from './api/api-transport.js';
 import { nameOf } from './api/api-objects.js';
 import type { ApiObject } from './api/api-objects.js';
 import type { ApiTransport } from './api/api-transport.js';
-import { definitionPathOf, kvorumGroup } from './api/resource-paths.js';
-import { fieldsOf, listOf } from './objects/untrusted-fields.js';
+import { crdPath, kvorumGroup } from './api/resource-paths.js';
+import { asObject, asArray } from './objects/untrusted-fields.js';
 
 export const customResources = [
   'kvorumclusters',
@@ -22,7 +22,7 @@ export const customResources = [
 ] as const;
 
 export type CustomResource = (typeof customResources)[number];
-export type Definitions = Readonly<Record<CustomResource, ApiObject>>;
+export type CrdSet = Readonly<Record<CustomResource, ApiObject>>;
 
 /** Annotation on a CRD that contains its schema revision. */
 export const revisionAnnotation = 'kvorum.dev/schema-revision';
@@ -40,16 +40,16 @@ const bundledFile = fileURLToPath(
  * @param file - Defaults to the file that is shipped with this operator.
  * @throws If a file is missing, defines another resource or has no schema revision.
  */
-export function readDefinitions(file = bundledFile): Definitions {
+export function readCrds(file = bundledFile): CrdSet {
   const entries = customResources.map((resource) => {
     const source = resource === 'kvorumclusters' ? file : path.join(path.dirname(file), `${resource}.yaml`);
-    const definition: ApiObject = fieldsOf(parse(readFileSync(source, 'utf8')));
+    const definition: ApiObject = asObject(parse(readFileSync(source, 'utf8')));
     const name = `${resource}.${kvorumGroup}`;
     if (nameOf(definition) !== name) throw new Error(`${source} does not define ${name}`);
-    if (revisionOf(definition) === 0) throw new Error(`${source} has no schema revision`);
+    if (crdRevision(definition) === 0) throw new Error(`${source} has no schema revision`);
     return [resource, definition];
   });
-  return Object.fromEntries(entries) as Definitions;
+  return Object.fromEntries(entries) as CrdSet;
 }
 
 /**
@@ -58,7 +58,7 @@ export function readDefinitions(file = bundledFile): Definitions {
  * The title of the schema must confirm the annotation. Server-side apply under another field manager replaces
  * the schema but keeps the annotation, so the annotation alone can describe a schema that is gone.
  */
-export function revisionOf(definition: ApiObject): number {
+export function crdRevision(definition: ApiObject): number {
   const { title } = schemaOf(definition);
   const titled = typeof title === 'string' ? /revision (\d+)$/.exec(title)?.[1] : undefined;
   const revisions = [definition.metadata?.annotations?.[revisionAnnotation], titled];
@@ -67,25 +67,25 @@ export function revisionOf(definition: ApiObject): number {
 
 /** Returns whether the API server removes a spec field of `required` while `installed` is in effect. */
 export function prunesSpec(installed: ApiObject, required: ApiObject): boolean {
-  const specOf = (definition: ApiObject) => fieldsOf(schemaOf(definition).properties).spec;
+  const specOf = (definition: ApiObject) => asObject(schemaOf(definition).properties).spec;
   return lacksField(specOf(installed), specOf(required));
 }
 
 function lacksField(installed: unknown, required: unknown): boolean {
   if (required === undefined) return false;
   if (installed === undefined) return true;
-  const [actual, expected] = [fieldsOf(installed), fieldsOf(required)];
+  const [actual, expected] = [asObject(installed), asObject(required)];
   return (
     lacksField(actual.items, expected.items) ||
-    Object.entries(fieldsOf(expected.properties)).some(([name, schema]) =>
-      lacksField(fieldsOf(actual.properties)[name], schema),
+    Object.entries(asObject(expected.properties)).some(([name, schema]) =>
+      lacksField(asObject(actual.properties)[name], schema),
     )
   );
 }
 
 function schemaOf(definition: ApiObject): Record<string, unknown> {
-  const versions = listOf(fieldsOf(fieldsOf(definition).spec).versions).map(fieldsOf);
-  return fieldsOf(fieldsOf(versions.find(({ storage }) => storage === true)?.schema).openAPIV3Schema);
+  const versions = asArray(asObject(asObject(definition).spec).versions).map(asObject);
+  return asObject(asObject(versions.find(({ storage }) => storage === true)?.schema).openAPIV3Schema);
 }
 
 /**
@@ -95,7 +95,7 @@ function schemaOf(definition: ApiObject): Record<string, unknown> {
  * the CRD has changed since. Omit it to create the CRD.
  * @returns The reason for a failure, or null.
  */
-export async function applyDefinition(
+export async function applyCrd(
   transport: ApiTransport,
   definition: ApiObject,
   resourceVersion?: string,
@@ -103,10 +103,10 @@ export async function applyDefinition(
   const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
   const reply = await transport.request({
     method: 'PATCH',
-    path: definitionPathOf(nameOf(definition)),
+    path: crdPath(nameOf(definition)),
     query: { fieldManager: definitionManager, force: 'true' },
     body: { ...definition, metadata },
     contentType: 'application/apply-patch+yaml',
   });
-  return reply.type === 'done' ? null : explain(reply);
+  return reply.type === 'done' ? null : describeApiFailure(reply);
 }

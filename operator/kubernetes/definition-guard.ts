@@ -5,13 +5,13 @@
 import type { Timers } from '../ports.js';
 import { isTerminating, nameOf } from './api/api-objects.js';
 import type { ApiObject } from './api/api-objects.js';
-import { explain, isNotFound, isPermanentFailure } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
-import { definitionPathOf, definitionsPath } from './api/resource-paths.js';
-import { applyDefinition, prunesSpec, revisionOf } from './custom-resource-definition.js';
+import { crdPath, crdCollectionPath } from './api/resource-paths.js';
+import { applyCrd, prunesSpec, crdRevision } from './custom-resource-definition.js';
 
-export interface DefinitionGuardOptions {
+export interface CrdGuardOptions {
   transport: ApiTransport;
   timers: Timers;
   /** The CRD that this operator was built for. */
@@ -26,7 +26,7 @@ export interface DefinitionGuardOptions {
 }
 
 /** The command that messages suggest for upgrading the CRDs manually. */
-export const upgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
+export const crdUpgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
 
 /** Interval of checks in addition to the watch. */
 const pollMs = 60_000;
@@ -35,7 +35,7 @@ const retryMs = 2_000;
 /** Time for all API server instances to load a restored schema. */
 const propagationMs = 2_000;
 
-export class DefinitionGuard {
+export class CrdGuard {
   private readonly name: string;
   private readonly watch: ListWatch<ApiObject>;
   private isStopped = true;
@@ -52,11 +52,11 @@ export class DefinitionGuard {
   private requestedFor = -Infinity;
   private lastWarning = '';
 
-  constructor(private readonly options: DefinitionGuardOptions) {
+  constructor(private readonly options: CrdGuardOptions) {
     const { transport, timers, definition } = options;
     this.name = nameOf(definition);
     this.watch = new ListWatch({
-      ...{ transport, timers, path: definitionsPath },
+      ...{ transport, timers, path: crdCollectionPath },
       query: { fieldSelector: `metadata.name=${this.name}` },
       changed: () => void this.check(),
       failed: (reason) => this.warnOnce('cannot watch the CRD; polling it instead', reason),
@@ -109,7 +109,7 @@ export class DefinitionGuard {
   private async reconcile(): Promise<number> {
     const { transport, timers, isManaged } = this.options;
     const sentAt = timers.now();
-    const reply = await transport.request({ method: 'GET', path: definitionPathOf(this.name) });
+    const reply = await transport.request({ method: 'GET', path: crdPath(this.name) });
     if (this.isStopped) return pollMs;
     if (reply.type !== 'done' && !isPermanentFailure(reply)) return retryMs;
     this.checkedAt = sentAt;
@@ -118,19 +118,19 @@ export class DefinitionGuard {
     // Create it only at startup: a CRD that is deleted later is being uninstalled.
     if (isManaged && this.generation === null && isNotFound(reply, this.name))
       return (await this.apply()) ? 0 : retryMs;
-    this.warnOnce('cannot read the CRD, so it is not kept up to date', explain(reply));
+    this.warnOnce('cannot read the CRD, so it is not kept up to date', describeApiFailure(reply));
     this.generation ??= 0;
     return pollMs;
   }
 
   private async compare(installed: ApiObject): Promise<number> {
     const { definition, isManaged, timers } = this.options;
-    const [actual, required] = [revisionOf(installed), revisionOf(definition)];
+    const [actual, required] = [crdRevision(installed), crdRevision(definition)];
     const isOutdated = actual < required;
     const isPruning = isOutdated && prunesSpec(installed, definition);
     if (this.isPruning && !isPruning) this.usableAt = timers.now() + propagationMs;
     if (isOutdated && !this.isOutdated) {
-      const remedy = isManaged ? 'Reapplying it.' : `Run: ${upgradeCommand}`;
+      const remedy = isManaged ? 'Reapplying it.' : `Run: ${crdUpgradeCommand}`;
       this.options.outdated(
         `CRD ${this.name} has schema revision ${actual}, but this operator requires ${required}. ${remedy}`,
       );
@@ -145,7 +145,7 @@ export class DefinitionGuard {
 
   private async apply(resourceVersion?: string): Promise<boolean> {
     const { transport, definition } = this.options;
-    const problem = await applyDefinition(transport, definition, resourceVersion);
+    const problem = await applyCrd(transport, definition, resourceVersion);
     if (problem !== null) this.warnOnce('cannot apply the CRD', problem);
     return problem === null;
   }

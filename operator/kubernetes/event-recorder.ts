@@ -4,22 +4,22 @@
  * the status page; nothing else depends on them.
  */
 import type { EventsV1Event } from '@kubernetes/client-node';
-import type { EventType, TellEvent } from '../events/event-batcher.js';
-import type { PastEvent } from '../events/event-log.js';
+import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
+import type { StoredEvent } from '../events/event-log.js';
 import type { Timers } from '../ports.js';
 import { itemsOf } from './api/api-objects.js';
 import type { ApiList, Json } from './api/api-objects.js';
 import type { ApiTransport } from './api/api-transport.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { fieldManager } from './field-owner.js';
-import { labelsOf, selectorText } from './objects/object-names.js';
+import { commonLabels, formatLabelSelector } from './objects/object-names.js';
 import { collectionPath, kvorumGroup, kvorumVersion } from './api/resource-paths.js';
 
 export interface EventRecorderOptions {
   transport: ApiTransport;
   timers: Timers;
   identity: string;
-  alsoTell: TellEvent;
+  alsoTell: ClusterEventSink;
 }
 
 const waitingMax = 64;
@@ -53,7 +53,7 @@ export class EventRecorder {
       metadata: {
         name: `${name}.${timers.wall().toString(16)}${this.count.toString(16)}`,
         namespace,
-        labels: labelsOf(name, 'operator'),
+        labels: commonLabels(name, 'operator'),
       },
       eventTime: new Date(timers.wall()).toISOString().replace('Z', '000Z'),
       type,
@@ -77,14 +77,14 @@ export class EventRecorder {
    * Returns the events recorded by other operators of this cluster, which Kubernetes retains for an hour by
    * default. Returns an empty list if they cannot be read.
    */
-  async ofOthers(namespace: string, cluster: string): Promise<PastEvent[]> {
+  async ofOthers(namespace: string, cluster: string): Promise<StoredEvent[]> {
     const { transport, identity } = this.options;
     const path = collectionPath('events', namespace);
-    const query = { labelSelector: selectorText(labelsOf(cluster, 'operator')), limit: String(listedMax) };
+    const query = { labelSelector: formatLabelSelector(commonLabels(cluster, 'operator')), limit: String(listedMax) };
     const reply = await transport.request({ method: 'GET', path, query });
     if (reply.type !== 'done') return [];
     const events = itemsOf(reply.body as ApiList) as Json<EventsV1Event>[];
-    return events.flatMap(({ eventTime, type, reason, note, reportingInstance }): PastEvent[] => {
+    return events.flatMap(({ eventTime, type, reason, note, reportingInstance }): StoredEvent[] => {
       const at = Date.parse(eventTime ?? '');
       if (Number.isNaN(at) || reportingInstance === identity.slice(0, instanceLengthMax)) return [];
       const severity = type === 'Warning' ? 'warning' : 'info';

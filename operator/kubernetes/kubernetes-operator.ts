@@ -4,40 +4,40 @@
  */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
-import { namedWorkers } from '../../core/control/ring/membership.js';
+import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
 import type { Limits } from '../../core/limits.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
-import type { ControllerNote } from '../controller.js';
-import { OperatorMeasurements } from '../metrics/operator-measurements.js';
+import type { ControllerLogEvent } from '../controller.js';
+import { OperatorStats } from '../metrics/operator-measurements.js';
 import { ClusterEvents } from '../events/cluster-events.js';
-import type { TellEvent } from '../events/event-batcher.js';
-import type { PastEvent } from '../events/event-log.js';
-import type { Timers, WatchProcess } from '../ports.js';
-import { ClusterAccess } from './access/cluster-access.js';
+import type { ClusterEventSink } from '../events/event-batcher.js';
+import type { StoredEvent } from '../events/event-log.js';
+import type { Timers, ProcessExitWatcher } from '../ports.js';
+import { AccessReconciler } from './access/cluster-access.js';
 import type { ApiTransport } from './api/api-transport.js';
 import type { Resource } from './api/resource-paths.js';
-import { BackupKeeper } from './backups/backup-keeper.js';
-import { TestRestores } from './backups/test-restores.js';
-import { ClientCertificate } from './client-certificate.js';
+import { BackupReconciler } from './backups/backup-keeper.js';
+import { TestRestoreReconciler } from './backups/test-restores.js';
+import { ServingCertificate } from './client-certificate.js';
 import { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterReconciler } from './cluster-reconciler.js';
 import { ClusterSource } from './cluster-source.js';
 import { ClusterWatches } from './cluster-watches.js';
 import { ControllerHost } from './controller-host.js';
 import type { ControllerHostOptions } from './controller-host.js';
-import { customResources, revisionOf } from './custom-resource-definition.js';
-import type { Definitions } from './custom-resource-definition.js';
-import { DefinitionGuard } from './definition-guard.js';
+import { customResources, crdRevision } from './custom-resource-definition.js';
+import type { CrdSet } from './custom-resource-definition.js';
+import { CrdGuard } from './definition-guard.js';
 import { EventRecorder } from './event-recorder.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { LeaseElection } from './election/lease-election.js';
-import { labelsOf, namesOf } from './objects/object-names.js';
-import { notForVelero } from './objects/velero.js';
-import { LeaseHolder } from './election/lease-holder.js';
+import { commonLabels, objectNames } from './objects/object-names.js';
+import { veleroExcludeLabels } from './objects/velero.js';
+import { LeaseHolderMonitor } from './election/lease-holder.js';
 import { clusterIdOf, ownerReference, parseKvorumCluster } from './objects/cluster-spec.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
-import { RestoreKeeper } from './restores/restore-keeper.js';
+import { RestoreReconciler } from './restores/restore-keeper.js';
 
 export interface OperatorLog {
   info(message: string, fields?: Record<string, unknown>): void;
@@ -55,17 +55,17 @@ export interface KubernetesOperatorOptions {
   leaseRetryMs: number;
   limits: Limits;
   createLinks: ControllerHostOptions['createLinks'];
-  watchProcess: WatchProcess;
+  watchProcess: ProcessExitWatcher;
   /** The port on which all operator replicas listen. */
   port: number;
-  measurements?: OperatorMeasurements;
+  measurements?: OperatorStats;
   log: OperatorLog;
   /** Receives every event, in addition to the API server. */
-  tell: TellEvent;
+  tell: ClusterEventSink;
   /** Receives the events of previous operators when this one becomes active. */
-  recall?: (events: readonly PastEvent[]) => void;
+  recall?: (events: readonly StoredEvent[]) => void;
   /** The CRDs that this operator was built for. */
-  definitions: Definitions;
+  definitions: CrdSet;
   /** Whether to apply `definitions` where the installed CRDs are missing or outdated. */
   managesDefinitions: boolean;
   /** Fetches JSON from a URL outside the Kubernetes cluster. Used for the keys of token issuers. */
@@ -77,23 +77,23 @@ const finishMs = 3_000;
 
 export class KubernetesOperator {
   private readonly watches: ClusterWatches;
-  private readonly guards: ReadonlyMap<Resource, DefinitionGuard>;
+  private readonly guards: ReadonlyMap<Resource, CrdGuard>;
   private readonly source: ClusterSource;
   private readonly host: ControllerHost;
   private readonly events: EventRecorder;
   private readonly clusterKey: ClusterKeySecret;
   private readonly reconciler: ClusterReconciler;
-  private readonly access: ClusterAccess;
-  private readonly backups: BackupKeeper;
-  private readonly restores: RestoreKeeper;
-  private readonly holder: LeaseHolder;
+  private readonly access: AccessReconciler;
+  private readonly backups: BackupReconciler;
+  private readonly restores: RestoreReconciler;
+  private readonly holder: LeaseHolderMonitor;
   private readonly election: LeaseElection;
   private following = '';
-  private readonly measurements: OperatorMeasurements;
+  private readonly measurements: OperatorStats;
 
   constructor(private readonly options: KubernetesOperatorOptions) {
     const { transport, timers, namespace, cluster, identity, limits, createLinks, log } = options;
-    const measurements = options.measurements ?? new OperatorMeasurements();
+    const measurements = options.measurements ?? new OperatorStats();
     this.measurements = measurements;
     const warn = (message: string, fields: Record<string, string>) => log.warn(message, fields);
     const info = (message: string, fields: Record<string, string>) => log.info(message, fields);
@@ -106,7 +106,7 @@ export class KubernetesOperator {
       },
       (type, reason, text) => this.events.tell(type, reason, text),
     );
-    const note = (told: ControllerNote) => {
+    const note = (told: ControllerLogEvent) => {
       log.info(told.message, told.fields);
       clusterEvents.note(told);
       this.reconciler.changed();
@@ -131,32 +131,32 @@ export class KubernetesOperator {
     const parts = { source, watches, host, events, warn, info, measurements };
     this.reconciler = new ClusterReconciler({
       ...{ transport, timers, namespace, cluster, defaultImage, clusterKey },
-      certificate: new ClientCertificate({ transport, timers, info, warn }),
+      certificate: new ServingCertificate({ transport, timers, info, warn }),
       ...parts,
     });
     const { readPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
     const place = { transport, timers, namespace };
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
-    this.access = new ClusterAccess({
+    this.access = new AccessReconciler({
       ...{ ...place, cluster, source, watches, host },
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
       ...{ readPublic, info, warn },
     });
-    const tell: TellEvent = (type, reason, text) => events.tell(type, reason, text);
+    const tell: ClusterEventSink = (type, reason, text) => events.tell(type, reason, text);
     const kept = { transport, timers, namespace, cluster, warn, tell, schemaVersion };
     const measured = measurements.backups;
-    this.backups = new BackupKeeper({
+    this.backups = new BackupReconciler({
       ...{ ...kept, backups: () => host.backups(), measured },
-      tests: new TestRestores({ ...kept, measured, cluster: () => this.cluster() }),
+      tests: new TestRestoreReconciler({ ...kept, measured, cluster: () => this.cluster() }),
       target: () => this.backupSource()?.target ?? null,
     });
-    this.restores = new RestoreKeeper({
+    this.restores = new RestoreReconciler({
       ...kept,
       restores: () => host.keyRestores(),
       source: () => this.backupSource(),
     });
-    this.holder = new LeaseHolder({ ...place, watchProcess, port, retryMs });
+    this.holder = new LeaseHolderMonitor({ ...place, watchProcess, port, retryMs });
     this.election = this.createElection();
   }
 
@@ -224,7 +224,7 @@ export class KubernetesOperator {
   private isMissed(worker: string): boolean {
     const ring = this.host.ring();
     if (ring === null) return false;
-    return ring.members[worker]?.state !== 'draining' || namedWorkers(ring).has(worker);
+    return ring.members[worker]?.state !== 'draining' || replicaHostingWorkers(ring).has(worker);
   }
 
   private createElection(): LeaseElection {
@@ -233,8 +233,8 @@ export class KubernetesOperator {
       transport,
       timers,
       namespace,
-      name: namesOf(cluster).lease,
-      labels: { ...labelsOf(cluster, 'operator'), ...notForVelero },
+      name: objectNames(cluster).lease,
+      labels: { ...commonLabels(cluster, 'operator'), ...veleroExcludeLabels },
       owner: () => {
         const object = this.watches.clusters.get(cluster);
         return object === undefined ? null : ownerReference(parseKvorumCluster(object, null));
@@ -294,13 +294,13 @@ export class KubernetesOperator {
     const { transport, timers, namespace, cluster, definitions } = this.options;
     return new ClusterSource({
       ...{ transport, timers, namespace, cluster },
-      revision: revisionOf(definitions.kvorumclusters),
+      revision: crdRevision(definitions.kvorumclusters),
       watch: this.watches.clusters,
       refreshed: () => this.access.changed(),
     });
   }
 
-  private createGuards(): Map<Resource, DefinitionGuard> {
+  private createGuards(): Map<Resource, CrdGuard> {
     const { transport, timers, definitions, managesDefinitions: isManaged, log } = this.options;
     const shared = {
       ...{ transport, timers, isManaged },
@@ -317,7 +317,7 @@ export class KubernetesOperator {
     return new Map(
       customResources.map((name) => [
         name,
-        new DefinitionGuard({ ...shared, definition: definitions[name] }),
+        new CrdGuard({ ...shared, definition: definitions[name] }),
       ]),
     );
   }

@@ -3,7 +3,7 @@
  * volume does not carry over. It is read once, before any other reconciliation, because it is part of the
  * workers' pod template and a different value would restart all of them.
  */
-import { explain, isNotFound } from './api/api-transport.js';
+import { describeApiFailure, isNotFound } from './api/api-transport.js';
 import type { ApiObject } from './api/api-objects.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { uidOf } from './api/api-objects.js';
@@ -11,7 +11,7 @@ import { namespacePath } from './api/resource-paths.js';
 
 const forbidden = 403;
 
-export class NamespaceHome {
+export class DeploymentIdResolver {
   /** The deployment ID; '' if the namespace cannot be read, and null until it has been determined. */
   private home: string | null = null;
 
@@ -32,7 +32,7 @@ export class NamespaceHome {
       this.home = '';
       const advice =
         'a copy of this cluster elsewhere could reach it; the chart of this release grants the right';
-      this.warn('the namespace cannot be read', { reason: explain(reply), advice });
+      this.warn('the namespace cannot be read', { reason: describeApiFailure(reply), advice });
     }
     return this.home;
   }

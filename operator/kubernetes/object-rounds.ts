@@ -11,12 +11,12 @@ import { collectionPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 import { errorFields } from './error-fields.js';
 
-export interface ObjectRoundsOptions {
+export interface ReconcileLoopOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
   /**
-   * Returns the `schemaVersion` of the resource's `DefinitionGuard`. Reconciliation pauses while it is null.
+   * Returns the `schemaVersion` of the resource's `CrdGuard`. Reconciliation pauses while it is null.
    */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
   warn: (message: string, fields: Record<string, string>) => void;
@@ -24,14 +24,14 @@ export interface ObjectRoundsOptions {
 
 const pauseMs = 2_000;
 
-export class ObjectRounds<Kind extends Resource> {
+export class ReconcileLoop<Kind extends Resource> {
   private readonly watches: ReadonlyMap<Kind, ListWatch<ApiObject>>;
   private isActive = false;
   private isLooking = false;
   private cancel: () => void = () => undefined;
 
   constructor(
-    private readonly options: ObjectRoundsOptions,
+    private readonly options: ReconcileLoopOptions,
     kinds: readonly Kind[],
     private readonly look: () => Promise<void>,
   ) {

@@ -1,5 +1,5 @@
 /** Patches the status subresource of an object. Only the operator writes these statuses. */
-import type { ApiReply, ApiTransport } from './api/api-transport.js';
+import type { ApiResponse, ApiTransport } from './api/api-transport.js';
 import { objectPath } from './api/resource-paths.js';
 import type { Resource } from './api/resource-paths.js';
 import { fieldManager } from './field-owner.js';
@@ -18,7 +18,7 @@ export function patchStatus(
   name: string,
   body: StatusPatch,
   query: Record<string, string> = {},
-): Promise<ApiReply> {
+): Promise<ApiResponse> {
   return transport.request({
     method: 'PATCH',
     path: `${objectPath(resource, namespace, name)}/status`,

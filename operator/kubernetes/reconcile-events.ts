@@ -1,14 +1,14 @@
 /** The Kubernetes Events that report changes to the workers. */
-import type { TellEvent } from '../events/event-batcher.js';
+import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { StatefulSet } from './api/api-objects.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 
 interface Recorder {
-  tell: TellEvent;
+  tell: ClusterEventSink;
 }
 
 /** Reports that the StatefulSet was applied with `to` replicas. `before` is null if it was created. */
-export function reportApplied(
+export function reportStatefulSetApplied(
   events: Recorder,
   before: StatefulSet | null,
   applied: StatefulSet,
@@ -28,7 +28,7 @@ export function reportApplied(
 }
 
 /** Reports a completed step of a rolling restart. */
-export function reportStep(events: Recorder, step: RolloutStep): void {
+export function reportRolloutStep(events: Recorder, step: RolloutStep): void {
   switch (step.type) {
     case 'mark':
       return events.tell(

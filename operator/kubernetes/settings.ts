@@ -51,13 +51,13 @@
  *                          true: the operator supplies the access policy
  * Heartbeat and transfer settings come from the spec. Renamed variables are also set under their 0.2.0 names.
  */
-import { duration, text } from '../../platform/configuration/setting.js';
+import { durationSetting, stringSetting } from '../../platform/configuration/setting.js';
 
 const group = 'Kubernetes:';
 const objectName = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 export const kubernetesSettings = {
-  cluster: text({
+  cluster: stringSetting({
     description: 'name of the KvorumCluster to manage (required)',
     placeholder: 'NAME',
     default: null,
@@ -65,7 +65,7 @@ export const kubernetesSettings = {
     expected: 'the name of a Kubernetes object',
     group,
   }),
-  namespace: text({
+  namespace: stringSetting({
     description: 'namespace of the KvorumCluster (default: that of the pod, or of the kubeconfig context)',
     placeholder: 'NAME',
     default: null,
@@ -73,32 +73,32 @@ export const kubernetesSettings = {
     expected: 'the name of a namespace',
     group,
   }),
-  podName: text({
+  podName: stringSetting({
     description: 'identity of this process in leader election (default: host name and process ID)',
     placeholder: 'NAME',
     default: null,
     group,
   }),
-  workerImage: text({
+  workerImage: stringSetting({
     description: 'container image of the workers if the KvorumCluster has no spec.image',
     placeholder: 'IMAGE',
     default: null,
     group,
   }),
-  crdFile: text({
+  crdFile: stringSetting({
     description:
       'file with the KvorumCluster CRD; outdated CRDs are updated from its directory; none disables CRD updates',
     placeholder: 'FILE',
     default: 'charts/kvorum/crds/kvorumclusters.yaml',
     group,
   }),
-  leaderElectLeaseDurationMs: duration({
+  leaderElectLeaseDurationMs: durationSetting({
     description: 'time after the last Lease renewal at which a standby operator takes over',
     defaultMs: 6_000,
     range: { min: 1_000, max: 60_000 },
     group,
   }),
-  leaderElectRetryPeriodMs: duration({
+  leaderElectRetryPeriodMs: durationSetting({
     description: 'interval at which the active operator renews the Lease and standby operators check it',
     defaultMs: 1_000,
     range: { min: 100, max: 10_000 },
@@ -110,7 +110,7 @@ export const kubernetesSettings = {
  * Validates the Lease timing. If the Lease is too short to be renewed in time, its holder keeps stepping
  * down.
  */
-export function leaseProblems(values: {
+export function validateLeaseTiming(values: {
   leaderElectLeaseDurationMs: number;
   leaderElectRetryPeriodMs: number;
 }): string[] {

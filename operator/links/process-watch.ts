@@ -17,7 +17,7 @@ const connectTimeoutMs = 1_000;
 /**
  * Calls `ended` at most once, when the process at `address` exits. Returns a function that stops watching.
  */
-export function watchProcess(address: Address, ended: () => void): () => void {
+export function watchProcessExit(address: Address, ended: () => void): () => void {
   let socket: Socket | null = null;
   let timer: NodeJS.Timeout | null = null;
   let isOver = false;

@@ -4,7 +4,7 @@
 const timeoutMs = 5_000;
 const bytesMax = 256 * 1024;
 
-export async function readPublic(url: string): Promise<unknown> {
+export async function fetchPublicJson(url: string): Promise<unknown> {
   if (!url.startsWith('https://')) throw new Error('it does not begin with https://');
   const response = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(timeoutMs) });
   if (!response.ok || response.body === null) {

@@ -15,11 +15,11 @@ import type { Member, WorkerId } from '../../core/ring/ring-record.js';
 import type { FramedStream } from '../../platform/stream/framed-stream.js';
 import type { Address, DialerOptions } from '../../platform/stream/stream-dialer.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
-import type { ControllerInbox, Links } from '../ports.js';
+import type { ControllerInbox, WorkerConnections } from '../ports.js';
 
 type Inbox = Pick<ControllerInbox, 'workerConnected' | 'workerDisconnected' | 'workerReport'>;
 
-export class TcpLinks implements Links {
+export class TcpWorkerConnections implements WorkerConnections {
   private readonly dialers = new Map<WorkerId, StreamDialer>();
   private readonly streams = new Map<WorkerId, { stream: FramedStream; pid: number }>();
 

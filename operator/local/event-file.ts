@@ -4,27 +4,27 @@
  */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { pastEventsOf } from '../events/event-log.js';
-import type { PastEvent } from '../events/event-log.js';
+import { parseStoredEvents } from '../events/event-log.js';
+import type { StoredEvent } from '../events/event-log.js';
 
 /** Delay before a write, which coalesces bursts of events. */
 const pauseMs = 500;
 
 export class EventFile {
-  private newest: readonly PastEvent[] = [];
+  private newest: readonly StoredEvent[] = [];
   private isWaiting = false;
 
   constructor(private readonly file: string) {}
 
-  read(): PastEvent[] {
+  read(): StoredEvent[] {
     try {
-      return pastEventsOf(JSON.parse(readFileSync(this.file, 'utf8')));
+      return parseStoredEvents(JSON.parse(readFileSync(this.file, 'utf8')));
     } catch {
       return [];
     }
   }
 
-  write(events: readonly PastEvent[]): void {
+  write(events: readonly StoredEvent[]): void {
     this.newest = events;
     if (this.isWaiting) return;
     this.isWaiting = true;

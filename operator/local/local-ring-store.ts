@@ -7,21 +7,21 @@
  */
 import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
-import { formatRing, RingJsonError, ringOf } from '../../core/ring/ring-json.js';
-import { ringNotesOf } from '../../core/ring/ring-notes.js';
+import { formatRing, RingJsonError, parseRingJson } from '../../core/ring/ring-json.js';
+import { parseRingMetadata } from '../../core/ring/ring-notes.js';
 import { checksum } from '../../platform/checksum.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
-import type { RingNotes } from '../../core/ring/ring-notes.js';
+import type { RingMetadata } from '../../core/ring/ring-notes.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { LoadOutcome, Revision, RingStore, SwapOutcome } from '../ports.js';
+import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../ports.js';
 
 const lockRetryMs = 10;
 
 interface Stored {
   revision: Revision;
   record: RingRecord;
-  notes: RingNotes | null;
+  notes: RingMetadata | null;
 }
 
 export class LocalRingStore implements RingStore {
@@ -39,18 +39,18 @@ export class LocalRingStore implements RingStore {
     this.lockFile = `${file}.lock`;
   }
 
-  load(done: (result: LoadOutcome) => void): void {
-    const failed = (reason: string): LoadOutcome => ({ status: 'failed', reason });
+  load(done: (result: RingLoadOutcome) => void): void {
+    const failed = (reason: string): RingLoadOutcome => ({ status: 'failed', reason });
     this.run(() => this.loadLocked(), failed, done);
   }
 
   swap(
     expected: Revision | null,
     record: RingRecord,
-    notes: RingNotes,
-    done: (result: SwapOutcome) => void,
+    notes: RingMetadata,
+    done: (result: RingUpdateOutcome) => void,
   ): void {
-    const unknown = (reason: string): SwapOutcome => ({ status: 'unknown', reason });
+    const unknown = (reason: string): RingUpdateOutcome => ({ status: 'unknown', reason });
     this.run(() => this.swapLocked(expected, record, notes), unknown, done);
   }
 
@@ -83,7 +83,7 @@ export class LocalRingStore implements RingStore {
     }
   }
 
-  private async loadLocked(): Promise<LoadOutcome> {
+  private async loadLocked(): Promise<RingLoadOutcome> {
     const stored = await this.read();
     if (stored === null) return { status: 'absent' };
     // The previous writer may have crashed between the rename and the directory fsync. Sync first, so that
@@ -95,8 +95,8 @@ export class LocalRingStore implements RingStore {
   private async swapLocked(
     expected: Revision | null,
     record: RingRecord,
-    notes: RingNotes,
-  ): Promise<SwapOutcome> {
+    notes: RingMetadata,
+  ): Promise<RingUpdateOutcome> {
     const stored = await this.read();
     if ((stored?.revision ?? null) !== expected) return { status: 'conflict' };
     const revision = `${record.version}-${randomId()}`;
@@ -143,7 +143,7 @@ export class LocalRingStore implements RingStore {
   }
 }
 
-function formatStored(revision: Revision, record: RingRecord, notes: RingNotes): string {
+function formatStored(revision: Revision, record: RingRecord, notes: RingMetadata): string {
   const ring = formatRing(record);
   const beside = JSON.stringify(notes);
   const head = `"revision": ${JSON.stringify(revision)}, "checksum": ${checksumOf(ring)}`;
@@ -173,10 +173,10 @@ function parseStored(text: string): Stored {
   if (typeof document !== 'object' || document === null) throw new RingJsonError('it is not an object');
   const { revision, checksum, ring, notes, notesChecksum } = document as Record<string, unknown>;
   if (typeof revision !== 'string' || revision === '') throw new RingJsonError('it has no revision');
-  const record = ringOf(ring);
+  const record = parseRingJson(ring);
   if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum differs');
   // Discard corrupt metadata, which could make a healthy replica ineligible to vote. Without metadata, the
   // controller queries the workers again.
   const areSound = notesChecksum === checksumOf(JSON.stringify(notes));
-  return { revision, record, notes: areSound ? ringNotesOf(notes) : null };
+  return { revision, record, notes: areSound ? parseRingMetadata(notes) : null };
 }

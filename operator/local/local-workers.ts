@@ -1,9 +1,9 @@
 /** Worker discovery in local mode: a fixed list from the configuration. */
-import type { ControllerInbox, WorkerExpectation } from '../ports.js';
+import type { ControllerInbox, ExpectedWorker } from '../ports.js';
 
 export class LocalWorkers {
   constructor(
-    private readonly workers: WorkerExpectation[],
+    private readonly workers: ExpectedWorker[],
     /** Whether clients must use TLS. */
     private readonly isSecure: boolean,
     private readonly inbox: Pick<ControllerInbox, 'workersExpected'>,

@@ -6,7 +6,7 @@ import type { BackupSummary } from '../../core/backup/backup-message.js';
 const lateShare = 1.1;
 const testGraceMs = 86_400_000;
 
-export class BackupMeasurements {
+export class BackupStats {
   /** Whether a backup target is configured. */
   hasTarget = false;
   /** Whether the target's backups have been listed. */

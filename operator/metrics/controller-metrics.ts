@@ -3,14 +3,14 @@
  * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
  * metrics. `docs/monitoring.md` is generated from these declarations.
  */
-import type { TaskKind } from '../../core/control/task.js';
+import type { ReconfigurationKind } from '../../core/control/task.js';
 import { durationBuckets, latencyBuckets } from '../../core/distribution.js';
 import { counter, gauge, histogram } from '../../platform/metrics/declaration.js';
 import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';
 
 /** The value of the `kind` label for each kind of reconfiguration. */
-export const taskLabels: Record<TaskKind, string> = {
+export const taskLabels: Record<ReconfigurationKind, string> = {
   first: 'bootstrap',
   failover: 'failover',
   move: 'move',
@@ -216,7 +216,7 @@ export const controllerMetrics = {
 };
 
 /** All metrics that a controller process exports. */
-export const controllerDeclarations = [
+export const controllerMetricDeclarations = [
   clusterMetrics,
   backupMetrics,
   controllerMetrics,

@@ -1,20 +1,20 @@
 /** Registers the metrics collectors for the controller and for its view of the cluster. */
-import { statusOf } from '../../core/control/status/cluster-status.js';
+import { buildClusterStatus } from '../../core/control/status/cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from '../../core/control/status/cluster-status.js';
-import { orderKinds } from '../../core/control/workers/control-measurements.js';
-import { repairsOf } from '../../core/control/status/repairs.js';
-import type { Repairs } from '../../core/control/status/repairs.js';
+import { commandKinds } from '../../core/control/workers/control-measurements.js';
+import { countRepairBacklog } from '../../core/control/status/repairs.js';
+import type { RepairBacklog } from '../../core/control/status/repairs.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { ProgressEstimate } from '../../core/snapshot/progress-estimate.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import { backupMetrics, clusterMetrics, controllerMetrics, taskLabels } from './controller-metrics.js';
-import type { OperatorMeasurements } from './operator-measurements.js';
+import type { OperatorStats } from './operator-measurements.js';
 
-export interface ShownController {
+export interface ControllerMetricsSource {
   /** Returns the controller's state, or null on a standby operator. */
   controllerView: () => ControllerView | null;
   isLeader: () => boolean;
-  measurements: OperatorMeasurements;
+  measurements: OperatorStats;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
@@ -22,7 +22,7 @@ export interface ShownController {
 interface Seen {
   at: number;
   status: ClusterStatus | null;
-  repairs: Repairs;
+  repairs: RepairBacklog;
   heartbeatAges: (readonly [worker: string, seconds: number])[];
   halted: boolean;
 }
@@ -31,9 +31,9 @@ interface Seen {
 const freshForMs = 1_000;
 /** Interval at which the repair rate is sampled, independently of scrapes. */
 const paceEveryMs = 5_000;
-const noRepairs: Repairs = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
+const noRepairs: RepairBacklog = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
 
-export function exposeController(metrics: Metrics, shown: ShownController): void {
+export function registerControllerMetrics(metrics: Metrics, shown: ControllerMetricsSource): void {
   let seen: Seen | null = null;
   const look = () => {
     if (seen === null || shown.now() - seen.at > freshForMs) seen = see(shown);
@@ -46,15 +46,15 @@ export function exposeController(metrics: Metrics, shown: ShownController): void
   exposeBackups(metrics, shown.measurements);
 }
 
-function see({ controllerView, now }: ShownController): Seen {
+function see({ controllerView, now }: ControllerMetricsSource): Seen {
   const found = controllerView();
   if (found === null)
     return { at: now(), status: null, repairs: noRepairs, heartbeatAges: [], halted: false };
   const workers = found.workers.all();
   return {
     at: now(),
-    status: statusOf(found),
-    repairs: found.view === null ? noRepairs : repairsOf(found.view),
+    status: buildClusterStatus(found),
+    repairs: found.view === null ? noRepairs : countRepairBacklog(found.view),
     heartbeatAges: workers.map(({ id, heardAt }) => [id, (found.now - heardAt) / 1_000]),
     halted: found.halted !== '',
   };
@@ -100,7 +100,7 @@ function exposeCluster(metrics: Metrics, look: () => Seen): void {
   );
 }
 
-function exposeRepairs(metrics: Metrics, { measurements, now }: ShownController, look: () => Seen): void {
+function exposeRepairs(metrics: Metrics, { measurements, now }: ControllerMetricsSource, look: () => Seen): void {
   metrics.gauge(clusterMetrics.corrupt, () => look().repairs.corrupt);
   metrics.gauge(clusterMetrics.missing, () => look().repairs.missing);
   metrics.gauge(clusterMetrics.misplaced, () => look().repairs.misplaced);
@@ -120,13 +120,13 @@ function exposeRepairs(metrics: Metrics, { measurements, now }: ShownController,
   ]);
 }
 
-function exposeReconfigurations(metrics: Metrics, { control }: OperatorMeasurements): void {
+function exposeReconfigurations(metrics: Metrics, { control }: OperatorStats): void {
   metrics.histogram(controllerMetrics.failover, () => control.failover);
   metrics.histogram(controllerMetrics.reconfiguration, () =>
-    orderKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
+    commandKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
   );
   metrics.total(controllerMetrics.reconfigurations, () =>
-    orderKinds.flatMap((kind) => [
+    commandKinds.flatMap((kind) => [
       [{ kind: taskLabels[kind], result: 'success' }, control.done[kind]] as const,
       [{ kind: taskLabels[kind], result: 'failed' }, control.failed[kind]] as const,
     ]),
@@ -135,7 +135,7 @@ function exposeReconfigurations(metrics: Metrics, { control }: OperatorMeasureme
   metrics.total(controllerMetrics.lost, () => control.lost);
 }
 
-function exposeBackups(metrics: Metrics, { backups, log }: OperatorMeasurements): void {
+function exposeBackups(metrics: Metrics, { backups, log }: OperatorStats): void {
   metrics.total(backupMetrics.ended, () =>
     Object.entries(backups.ended).map(([result, count]) => [{ result }, count] as const),
   );
@@ -151,7 +151,7 @@ function exposeBackups(metrics: Metrics, { backups, log }: OperatorMeasurements)
   metrics.total(backupMetrics.logGaps, () => log.gaps);
 }
 
-function exposeProgram(metrics: Metrics, shown: ShownController, look: () => Seen): void {
+function exposeProgram(metrics: Metrics, shown: ControllerMetricsSource, look: () => Seen): void {
   const { measurements } = shown;
   const byResult = (counts: Record<string, number>) =>
     Object.entries(counts).map(([result, count]) => [{ result }, count] as const);

@@ -1,9 +1,9 @@
 /** The state of the log archive and the age of the latest restore point, for metrics and the status. */
 
 /** How far the latest restore point may exceed the objective before the status and the alert report it. */
-export const objectiveGraceMs = 15_000;
+export const rpoGraceMs = 15_000;
 
-export class LogMeasurements {
+export class LogArchiveStats {
   /** Time of the latest archived consistent cut; 0 if none is known. Restoring it requires a base backup. */
   markedMs = 0;
   /** Start of the current recovery window; 0 if the log has no known base backup. */
@@ -54,6 +54,6 @@ export class LogMeasurements {
   }
 
   missesObjective(wallMs: number): boolean {
-    return this.lagMs(wallMs) > this.objectiveMs + objectiveGraceMs;
+    return this.lagMs(wallMs) > this.objectiveMs + rpoGraceMs;
   }
 }

@@ -2,27 +2,27 @@
  * Stats of the process that hosts the controller: ring writes, API server requests, reconciliations and
  * leader changes.
  */
-import { ControlMeasurements } from '../../core/control/workers/control-measurements.js';
-import { Distribution, latencyBuckets } from '../../core/distribution.js';
-import { BackupMeasurements } from './backup-measurements.js';
-import { LogMeasurements } from './log-measurements.js';
+import { ControllerStats } from '../../core/control/workers/control-measurements.js';
+import { BucketHistogram, latencyBuckets } from '../../core/distribution.js';
+import { BackupStats } from './backup-measurements.js';
+import { LogArchiveStats } from './log-measurements.js';
 
 export type RingWriteResult = 'swapped' | 'conflict' | 'unknown';
 export type ReconcileResult = 'success' | 'requeue' | 'failed';
 
 const msPerSecond = 1_000;
 
-export class OperatorMeasurements {
-  readonly control = new ControlMeasurements();
-  readonly backups = new BackupMeasurements();
-  readonly log = new LogMeasurements();
+export class OperatorStats {
+  readonly control = new ControllerStats();
+  readonly backups = new BackupStats();
+  readonly log = new LogArchiveStats();
   readonly ringWrites = { success: 0, conflict: 0, unknown: 0 };
-  readonly ringWrite = new Distribution(latencyBuckets);
+  readonly ringWrite = new BucketHistogram(latencyBuckets);
   readonly reconciles: Record<ReconcileResult, number> = { success: 0, requeue: 0, failed: 0 };
-  readonly reconcile = new Distribution(latencyBuckets);
+  readonly reconcile = new BucketHistogram(latencyBuckets);
   /** Request counts, by method and result. */
   readonly apiRequests = new Map<string, { method: string; result: string; count: number }>();
-  readonly apiRequest = new Distribution(latencyBuckets);
+  readonly apiRequest = new BucketHistogram(latencyBuckets);
   watchEnds = 0;
   leaderChanges = 0;
 

@@ -1,34 +1,34 @@
 /** The backend of the status page. Combines the event log, the snapshot feed and the connected viewers. */
-import { statusOf } from '../../core/control/status/cluster-status.js';
+import { buildClusterStatus } from '../../core/control/status/cluster-status.js';
 import { EventLog } from '../events/event-log.js';
-import type { PastEvent } from '../events/event-log.js';
-import type { TellEvent } from '../events/event-batcher.js';
+import type { StoredEvent } from '../events/event-log.js';
+import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { Timers } from '../ports.js';
 import { SnapshotFeed } from './snapshot-feed.js';
 import type { SnapshotSource } from './snapshot-feed.js';
-import { Viewers } from './viewers.js';
-import { WorkerActivities } from './worker-activities.js';
-import type { AskWorker } from './worker-activities.js';
+import { SseClients } from './viewers.js';
+import { ActivityPoller } from './worker-activities.js';
+import type { ActivityFetcher } from './worker-activities.js';
 
-export interface LivePageOptions {
+export interface StatusPageOptions {
   /** Unique per process. */
   streamId: string;
   source: Omit<SnapshotSource, 'events'>;
-  askWorker: AskWorker;
+  askWorker: ActivityFetcher;
   timers: Timers;
   /** Called with all events after each change, to persist them. */
-  keep?: (events: readonly PastEvent[]) => void;
+  keep?: (events: readonly StoredEvent[]) => void;
 }
 
 const askMs = 60_000;
 
-export class LivePage {
-  readonly viewers: Viewers;
+export class StatusPage {
+  readonly viewers: SseClients;
   private readonly events: EventLog;
   private readonly feed: SnapshotFeed;
-  private readonly activities: WorkerActivities;
+  private readonly activities: ActivityPoller;
 
-  constructor(private readonly options: LivePageOptions) {
+  constructor(private readonly options: StatusPageOptions) {
     const { streamId, source, askWorker, timers, keep } = options;
     this.events = new EventLog(
       () => timers.wall(),
@@ -37,21 +37,21 @@ export class LivePage {
         this.feed.sendSoon();
       },
     );
-    this.activities = new WorkerActivities(askWorker, timers);
+    this.activities = new ActivityPoller(askWorker, timers);
     this.feed = new SnapshotFeed({
       streamId,
       source: { ...source, events: () => this.events.all() },
       activities: this.activities,
       timers,
     });
-    this.viewers = new Viewers({ feed: this.feed, timers });
+    this.viewers = new SseClients({ feed: this.feed, timers });
   }
 
   /** Adds an event to the event log. */
-  readonly tell: TellEvent = (type, reason, text) => this.events.add(type, reason, text);
+  readonly tell: ClusterEventSink = (type, reason, text) => this.events.add(type, reason, text);
 
   /** Merges the events of a previous controller into the event log. */
-  recall(events: readonly PastEvent[]): void {
+  recall(events: readonly StoredEvent[]): void {
     this.events.recall(events);
   }
 
@@ -63,7 +63,7 @@ export class LivePage {
     const { timers, source } = this.options;
     timers.after(askMs, () => {
       const view = this.feed.isAwake ? null : source.controllerView();
-      if (view !== null) void this.activities.refresh(statusOf(view).workers);
+      if (view !== null) void this.activities.refresh(buildClusterStatus(view).workers);
       this.rememberWorkers();
     });
     return this;

@@ -1,26 +1,26 @@
 /** Read-only HTTP routes of the status page: its static files and the event stream that updates it. */
 import express from 'express';
 import type { Response, Router } from 'express';
-import { pageFields, servePage } from '../../platform/http/page-routes.js';
-import type { Viewers } from './viewers.js';
+import { uiSecurityHeaders, serveStaticAssets } from '../../platform/http/page-routes.js';
+import type { SseClients } from './viewers.js';
 
 export const streamPath = '/page/stream';
 
 /** Location of the status page's static files. */
-export const livePage = { path: '/', folder: 'page/', style: 'live.css', firstModule: 'page/live/main.js' };
+export const statusPageAssets = { path: '/', folder: 'page/', style: 'live.css', firstModule: 'page/live/main.js' };
 /** Matches the URL paths that belong to the status page. */
-export const livePagePaths = /^\/(page\/.*)?$/;
+export const statusPagePaths = /^\/(page\/.*)?$/;
 const idLengthMax = 100;
 
 /** Returns the router of the status page. `refuse` sends the response when there are too many viewers. */
-export function pageRoutes(viewers: Viewers, refuse: (response: Response) => void): Router {
+export function createStatusPageRouter(viewers: SseClients, refuse: (response: Response) => void): Router {
   const router = express.Router();
   router.get(streamPath, (request, response) => {
-    response.set(pageFields);
+    response.set(uiSecurityHeaders);
     const { after } = request.query;
     const asked = request.get('Last-Event-ID') ?? (typeof after === 'string' ? after : '');
     if (!viewers.admit(request, response, asked.slice(0, idLengthMax))) refuse(response);
   });
-  servePage(router, livePagePaths, livePage);
+  serveStaticAssets(router, statusPagePaths, statusPageAssets);
   return router;
 }

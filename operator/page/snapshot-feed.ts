@@ -4,16 +4,16 @@
  *
  *   asleep --(first viewer)--> awake --(no viewers for `lingerMs`)--> asleep
  */
-import { noPartitions } from '../../core/control/status/cluster-status.js';
-import { snapshotOf } from '../../core/control/status/snapshot-of.js';
+import { emptyPartitionCounts } from '../../core/control/status/cluster-status.js';
+import { buildStatusSnapshot } from '../../core/control/status/snapshot-of.js';
 import type { ControlSnapshot } from '../../core/control/status/snapshot-of.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { BackupSnapshot, ClusterSnapshot, EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import { slotMs, slotsMax } from '../../core/snapshot/latency-history.js';
-import { changeBetween } from '../../core/snapshot/snapshot-delta.js';
+import { diffSnapshots } from '../../core/snapshot/snapshot-delta.js';
 import { ProgressEstimate } from '../../core/snapshot/progress-estimate.js';
 import type { Timers } from '../ports.js';
-import type { WorkerActivities } from './worker-activities.js';
+import type { ActivityPoller } from './worker-activities.js';
 
 /** The controller state from which snapshots are built. */
 export interface SnapshotSource {
@@ -35,7 +35,7 @@ export interface FeedOptions {
   /** Unique per process, because a viewer cannot resume one process's stream from another process. */
   streamId: string;
   source: SnapshotSource;
-  activities: WorkerActivities;
+  activities: ActivityPoller;
   timers: Timers;
 }
 
@@ -162,7 +162,7 @@ export class SnapshotFeed {
     const { snapshot } = this;
     this.snapshot = next;
     if (snapshot === null) return;
-    const change = changeBetween(snapshot, next) ?? (now - this.saidAt >= beatMs ? { at: next.at } : null);
+    const change = diffSnapshots(snapshot, next) ?? (now - this.saidAt >= beatMs ? { at: next.at } : null);
     if (change === null) return;
     this.saidAt = now;
     this.stateText = null;
@@ -178,7 +178,7 @@ export class SnapshotFeed {
   private make(now: number): ClusterSnapshot {
     const { source, timers, activities } = this.options;
     const controllerView = source.controllerView();
-    const seen = controllerView === null ? this.blind() : snapshotOf(controllerView);
+    const seen = controllerView === null ? this.blind() : buildStatusSnapshot(controllerView);
     const { fullyReplicated, total, moving } = seen.head.counts;
     const left = Math.max(total - fullyReplicated, moving);
     const workers = seen.workers.map((worker) => ({
@@ -227,7 +227,7 @@ export class SnapshotFeed {
         replicationFactor: 0,
         message: leads ? 'initializing' : 'standing by',
         waitingFor: leads ? 'the KvorumCluster object' : 'the Lease of the active operator',
-        counts: noPartitions,
+        counts: emptyPartitionCounts,
       },
       workers: [],
       ages: [],

@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Timers } from '../ports.js';
 import type { SnapshotFeed } from './snapshot-feed.js';
 
-export interface ViewersOptions {
+export interface SseClientsOptions {
   feed: SnapshotFeed;
   timers: Pick<Timers, 'now'>;
   viewersMax?: number;
@@ -23,12 +23,12 @@ interface Viewer {
   stuckSince: number | null;
 }
 
-export const viewersMaxDefault = 32;
+export const defaultMaxSseClients = 32;
 const stuckMsDefault = 10_000;
 /** Reconnection delay for browsers, sent as the stream's `retry` field. */
 const retryMs = 1_000;
 
-export class Viewers {
+export class SseClients {
   private readonly viewers = new Set<Viewer>();
   private readonly viewersMax: number;
   private readonly stuckMs: number;
@@ -36,8 +36,8 @@ export class Viewers {
   /** Number of viewers that were disconnected because they stopped reading. */
   dropped = 0;
 
-  constructor(private readonly options: ViewersOptions) {
-    this.viewersMax = options.viewersMax ?? viewersMaxDefault;
+  constructor(private readonly options: SseClientsOptions) {
+    this.viewersMax = options.viewersMax ?? defaultMaxSseClients;
     this.stuckMs = options.stuckMs ?? stuckMsDefault;
   }
 

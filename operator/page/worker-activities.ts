@@ -3,16 +3,16 @@
  * frequently while the page has viewers, and rarely otherwise. A worker's data is kept after it exits, until
  * it falls outside the displayed time range.
  */
-import { bucketCount, mergedSlot, slotAt, slotMs, slotsMax } from '../../core/snapshot/latency-history.js';
+import { bucketCount, mergeLatencySlots, timeSlotAt, slotMs, slotsMax } from '../../core/snapshot/latency-history.js';
 import type { SlotCounts } from '../../core/snapshot/latency-history.js';
 import type { LatencySlot } from '../../core/snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
 
 /** Fetches a worker's activity since the time slot `since`. Rejects if there is no readable response. */
-export type AskWorker = (url: string, since: number) => Promise<unknown>;
+export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
 
-export interface Asked {
+export interface PolledWorker {
   id: WorkerId;
   url: string;
 }
@@ -33,19 +33,19 @@ const askingMax = 8;
 const staleMs = 10_000;
 const runsMax = 4_096;
 
-export class WorkerActivities {
+export class ActivityPoller {
   /** Counts by worker and boot. They restart from zero with each boot. */
   private readonly runs = new Map<string, Run>();
   private readonly told = new Map<WorkerId, Told>();
   private asking = false;
 
   constructor(
-    private readonly ask: AskWorker,
+    private readonly ask: ActivityFetcher,
     private readonly clock: Clock,
   ) {}
 
   /** Polls all workers once. Does nothing if a poll is already in progress. */
-  async refresh(workers: readonly Asked[]): Promise<void> {
+  async refresh(workers: readonly PolledWorker[]): Promise<void> {
     if (this.asking) return;
     this.asking = true;
     const queue = workers.filter(({ url }) => url !== '');
@@ -76,7 +76,7 @@ export class WorkerActivities {
     return [...bySlot]
       .filter(([slot]) => slot >= oldest)
       .sort(([a], [b]) => a - b)
-      .map(([slot, parts]) => mergedSlot(slot, parts));
+      .map(([slot, parts]) => mergeLatencySlots(slot, parts));
   }
 
   disk(worker: WorkerId): Told['disk'] {
@@ -87,7 +87,7 @@ export class WorkerActivities {
   writesPerSecond(worker: WorkerId): number | null {
     if (this.fresh(worker) === null) return null;
     const wall = this.clock.wall();
-    const newest = slotAt(wall);
+    const newest = timeSlotAt(wall);
     let writes = 0;
     for (const [key, { slots }] of this.runs) {
       if (!key.startsWith(`${worker} `)) continue;
@@ -99,7 +99,7 @@ export class WorkerActivities {
     return Math.round(writes / seconds);
   }
 
-  private async askOne({ id, url }: Asked): Promise<void> {
+  private async askOne({ id, url }: PolledWorker): Promise<void> {
     const since = Math.max(0, (this.told.get(id)?.newestSlot ?? 0) - 1);
     try {
       const activity = parseActivity(await this.ask(url, since));
@@ -121,7 +121,7 @@ export class WorkerActivities {
   }
 
   private oldestSlot(): number {
-    return slotAt(this.clock.wall()) - slotsMax + 1;
+    return timeSlotAt(this.clock.wall()) - slotsMax + 1;
   }
 
   private prune(): void {

@@ -3,11 +3,11 @@
  * If the user declines to discard unsaved changes, the navigation is reverted.
  */
 import { signal } from '@preact/signals';
-import { placeIn } from './place.js';
-import type { Place } from './place.js';
+import { parseRoute } from './place.js';
+import type { Route } from './place.js';
 
 /** The current route. */
-export const place = signal(placeIn(location.hash));
+export const currentRoute = signal(parseRoute(location.hash));
 
 /** Index of the displayed browser history entry. Entries are numbered consecutively. */
 let shownEntry = numberOfEntry() ?? 0;
@@ -18,10 +18,10 @@ function numberOfEntry(): number | null {
 }
 
 /** Starts tracking URL changes. `mayShow` returns false to cancel a navigation. */
-export function followBrowser(mayShow: (next: Place) => boolean): void {
+export function trackUrlChanges(mayShow: (next: Route) => boolean): void {
   history.replaceState({ entry: shownEntry }, '');
   window.addEventListener('hashchange', () => {
-    const next = placeIn(location.hash);
+    const next = parseRoute(location.hash);
     const entry = numberOfEntry();
     // This event results from reverting a canceled navigation.
     if (entry === shownEntry) return;
@@ -31,12 +31,12 @@ export function followBrowser(mayShow: (next: Place) => boolean): void {
     }
     shownEntry = entry ?? shownEntry + 1;
     if (entry === null) history.replaceState({ entry: shownEntry }, '');
-    place.value = next;
+    currentRoute.value = next;
   });
 }
 
 /** Navigates without adding a history entry. */
-export function replaceAddress(address: string): void {
+export function replaceRoute(address: string): void {
   history.replaceState({ entry: shownEntry }, '', address);
-  place.value = placeIn(address);
+  currentRoute.value = parseRoute(address);
 }

@@ -2,15 +2,15 @@
  * Root component of the data browser: the current identity, the key list on the left, and the selected key on
  * the right.
  */
-import { LiveMark, TopLine } from '../parts/page-frame.js';
-import { isCreating, liveState, openKey } from './browser.js';
+import { LiveIndicator, NavigationBar } from '../parts/page-frame.js';
+import { isCreating, liveState, selectedKey } from './browser.js';
 import { FolderView } from './folder-view.js';
 import { KeyView } from './key-view.js';
 import type { LiveState } from './live-changes.js';
 import { NewKey } from './new-key.js';
-import { enter, enterAgain, failure, hasToken, identity, livePage, tokenWanted } from './session.js';
+import { signIn, retrySignIn, failure, hasToken, identity, statusPageUrl, signInReason } from './session.js';
 import { TokenForm } from './token-form.js';
-import { isWritten, mayDrop } from './written.js';
+import { hasUnsavedChanges, confirmDiscard } from './written.js';
 
 const liveWords: Record<LiveState, string> = {
   connecting: 'connecting',
@@ -22,7 +22,7 @@ const liveWords: Record<LiveState, string> = {
 export function App() {
   return (
     <>
-      {tokenWanted.value === null && identity.value !== null ? (
+      {signInReason.value === null && identity.value !== null ? (
         <a class="skip" href="#keys-title" onClick={skipToKeys}>
           Skip to the keys
         </a>
@@ -30,7 +30,7 @@ export function App() {
       <Header />
       {failure.value === '' ? null : <Unanswered />}
       <main>
-        {tokenWanted.value === null ? null : <TokenForm />}
+        {signInReason.value === null ? null : <TokenForm />}
         <Panes />
       </main>
     </>
@@ -45,7 +45,7 @@ function skipToKeys(event: Event): void {
 
 function Header() {
   return (
-    <TopLine here="data" cluster={livePage.value} data="#">
+    <NavigationBar here="data" cluster={statusPageUrl.value} data="#">
       {hasToken.value && identity.value !== null ? (
         <p class="note who">
           <span>{identity.value.subject}</span>{' '}
@@ -55,21 +55,21 @@ function Header() {
         </p>
       ) : null}
       {identity.value === null ? null : (
-        <LiveMark state={liveState.value}>{liveWords[liveState.value]}</LiveMark>
+        <LiveIndicator state={liveState.value}>{liveWords[liveState.value]}</LiveIndicator>
       )}
-    </TopLine>
+    </NavigationBar>
   );
 }
 
 function forgetToken(): void {
-  if (mayDrop()) void enter('');
+  if (confirmDiscard()) void signIn('');
 }
 
 function Unanswered() {
   return (
     <div class="banner" role="alert">
       {failure.value}{' '}
-      <button type="button" onClick={() => void enterAgain()}>
+      <button type="button" onClick={() => void retrySignIn()}>
         Try again
       </button>
     </div>
@@ -79,8 +79,8 @@ function Unanswered() {
 function Panes() {
   const isKnown = identity.value !== null;
   // If the token expires during an edit, keep the panes mounted so that the draft survives signing in again.
-  if (!isKnown && !isWritten.value) return null;
-  const open = openKey.value;
+  if (!isKnown && !hasUnsavedChanges.value) return null;
+  const open = selectedKey.value;
   const hasKey = isCreating.value || open !== null;
   return (
     <div class="panes" data-open={hasKey ? 'key' : 'list'} hidden={!isKnown}>

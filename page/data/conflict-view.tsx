@@ -1,21 +1,21 @@
 /** Shows a write conflict: the current value next to the user's change. Nothing has been overwritten yet. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { bytes as sizeText } from '../parts/words.js';
-import type { Conflict, OpenKey } from './open-key.js';
-import { hexText, textOf } from './value-text.js';
-import { forgetWritten, noteWritten } from './written.js';
+import { formatBytes as sizeText } from '../parts/words.js';
+import type { Conflict, SelectedKey } from './open-key.js';
+import { formatHexDump, decodeUtf8 } from './value-text.js';
+import { clearUnsaved, markUnsaved } from './written.js';
 
 const textLengthMax = 20_000;
 const hexBytesMax = 1_024;
 
-export function ConflictView({ open, conflict }: { open: OpenKey; conflict: Conflict }) {
+export function ConflictView({ open, conflict }: { open: SelectedKey; conflict: Conflict }) {
   const title = useRef<HTMLHeadingElement>(null);
   const { draft, current } = conflict;
   useEffect(() => {
     title.current?.focus();
-    if (draft !== null) noteWritten();
-    return forgetWritten;
+    if (draft !== null) markUnsaved();
+    return clearUnsaved;
   }, []);
   const keepTheirs = () => {
     open.acceptCurrent();
@@ -80,10 +80,10 @@ function Side({ title, value, children }: SideProps) {
 }
 
 function beginningOf(value: Uint8Array): string {
-  const text = textOf(value);
+  const text = decodeUtf8(value);
   const [shown, isWhole] =
     text === null
-      ? [hexText(value, hexBytesMax), value.length <= hexBytesMax]
+      ? [formatHexDump(value, hexBytesMax), value.length <= hexBytesMax]
       : [text.slice(0, textLengthMax), text.length <= textLengthMax];
   return isWhole ? shown : `${shown}\n… ${sizeText(value.length)} in all`;
 }

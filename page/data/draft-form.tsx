@@ -4,7 +4,7 @@
  */
 import { useEffect, useRef } from 'preact/hooks';
 import type { ComponentChildren } from 'preact';
-import { forgetWritten, mayDrop, noteWritten } from './written.js';
+import { clearUnsaved, confirmDiscard, markUnsaved } from './written.js';
 
 export interface DraftFormProps {
   submit: () => Promise<void>;
@@ -16,19 +16,19 @@ export function DraftForm({ submit, close, children }: DraftFormProps) {
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => {
     form.current?.querySelector<HTMLElement>('input, textarea')?.focus();
-    return forgetWritten;
+    return clearUnsaved;
   }, []);
   return (
     <form
       class="edit"
       ref={form}
-      onInput={noteWritten}
+      onInput={markUnsaved}
       onSubmit={(event) => {
         event.preventDefault();
         void submit();
       }}
       onKeyDown={(event) => {
-        if (event.key === 'Escape' && mayDrop()) close();
+        if (event.key === 'Escape' && confirmDiscard()) close();
       }}
     >
       {children}

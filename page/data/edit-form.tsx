@@ -3,18 +3,18 @@
  */
 import { useSignal } from '@preact/signals';
 import { DraftForm } from './draft-form.js';
-import type { OpenKey, Stored } from './open-key.js';
-import { lineEndOf, textOf } from './value-text.js';
+import type { SelectedKey, StoredValue } from './open-key.js';
+import { detectLineEnding, decodeUtf8 } from './value-text.js';
 import { ValueFields } from './value-fields.js';
 import type { FieldValues } from './value-fields.js';
-import { forgetWritten } from './written.js';
+import { clearUnsaved } from './written.js';
 
-export function EditForm({ open }: { open: OpenKey }) {
+export function EditForm({ open }: { open: SelectedKey }) {
   const given = useSignal<FieldValues | null>(null);
   const stored = open.stored.value;
   const text = editableText(stored);
   const close = () => {
-    forgetWritten();
+    clearUnsaved();
     open.isEditing.value = false;
     open.isOutdated.value = false;
     // Reload, because updates were not displayed during the edit.
@@ -33,7 +33,7 @@ export function EditForm({ open }: { open: OpenKey }) {
       ) : null}
       <ValueFields
         text={text}
-        lineEnd={lineEndOf(text ?? '') ?? '\n'}
+        lineEnd={detectLineEnding(text ?? '') ?? '\n'}
         type={stored?.type ?? 'text/plain'}
         changed={(values) => (given.value = values)}
       />
@@ -52,8 +52,8 @@ export function EditForm({ open }: { open: OpenKey }) {
 /**
  * Returns the value as editable text, or null if a textarea would alter it and only a file can replace it.
  */
-function editableText(stored: Stored | null): string | null {
+function editableText(stored: StoredValue | null): string | null {
   if (stored === null) return '';
-  const text = textOf(stored.bytes);
-  return text === null || text.includes('\0') || lineEndOf(text) === null ? null : text;
+  const text = decodeUtf8(stored.bytes);
+  return text === null || text.includes('\0') || detectLineEnding(text) === null ? null : text;
 }

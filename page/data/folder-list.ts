@@ -1,10 +1,10 @@
 /** Loads the displayed page of keys and folders, and tracks which keys have changed since it was opened. */
 import { signal } from '@preact/signals';
 import { listKeys } from '../../client/index.js';
-import { mayList, readableBelow } from './rights.js';
+import { canList, readablePatternsUnder } from './rights.js';
 import type { Rule } from './rights.js';
 import { delimiter } from './place.js';
-import type { Place } from './place.js';
+import type { Route } from './place.js';
 import { client, handleError } from './session.js';
 
 /** A list entry: either a key with its version, or a common `prefix` shown as a folder. */
@@ -38,9 +38,9 @@ export class FolderList {
   private abort = new AbortController();
   private timer = 0;
   private tookMs = 0;
-  private shown: { place: Place; rules: readonly Rule[] } | null = null;
+  private shown: { place: Route; rules: readonly Rule[] } | null = null;
 
-  async show(place: Place, rules: readonly Rule[]): Promise<void> {
+  async show(place: Route, rules: readonly Rule[]): Promise<void> {
     this.shown = { place, rules };
     clearTimeout(this.timer);
     this.timer = 0;
@@ -78,12 +78,12 @@ export class FolderList {
   }
 
   private async read(
-    { prefix, after }: Place,
+    { prefix, after }: Route,
     rules: readonly Rule[],
     ended: AbortSignal,
   ): Promise<Pick<Folder, 'rows' | 'next' | 'isPartial'>> {
-    if (!mayList(rules, prefix)) {
-      const rows = readableBelow(rules, prefix).map((one) =>
+    if (!canList(rules, prefix)) {
+      const rows = readablePatternsUnder(rules, prefix).map((one) =>
         one.endsWith('*') ? { prefix: one.slice(0, -1) } : { key: one },
       );
       return { rows, next: undefined, isPartial: true };

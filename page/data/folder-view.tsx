@@ -1,21 +1,21 @@
 /** Paginated list of the keys in a folder. Rows are links, so opening in a new tab and Back both work. */
 import { useEffect, useRef } from 'preact/hooks';
-import { Glyph } from '../parts/page-frame.js';
-import { place } from './address.js';
-import { beginNewKey, folders, narrowTo } from './browser.js';
+import { Icon } from '../parts/page-frame.js';
+import { currentRoute } from './address.js';
+import { startNewKey, folders, filterByPrefix } from './browser.js';
 import { rowsMax } from './folder-list.js';
 import type { Folder, Row } from './folder-list.js';
 import { KeyText } from './key-text.js';
-import { addressOf, crumbsOf, folderOf } from './place.js';
+import { formatRoute, buildBreadcrumbs, folderOf } from './place.js';
 import { identity, rules } from './session.js';
-import { shortened } from './value-text.js';
+import { elideMiddle } from './value-text.js';
 
 const typingMs = 200;
 /** Maximum displayed name length, about three lines in the list. */
 const nameLengthMax = 96;
 
 export function FolderView() {
-  const { prefix } = place.value;
+  const { prefix } = currentRoute.value;
   const folder = folders.folder.value;
   const isStale = folder !== null && folder.prefix !== prefix;
   return (
@@ -23,7 +23,7 @@ export function FolderView() {
       <div class="head">
         <h2 id="keys-title">Keys</h2>
         {mayCreate() ? (
-          <button type="button" onClick={beginNewKey}>
+          <button type="button" onClick={startNewKey}>
             New key
           </button>
         ) : null}
@@ -52,13 +52,13 @@ function mayCreate(): boolean {
 }
 
 function Crumbs({ prefix }: { prefix: string }) {
-  const crumbs = crumbsOf(prefix);
+  const crumbs = buildBreadcrumbs(prefix);
   return (
     <nav class="crumbs" aria-label="Folders">
       {crumbs.map((crumb) => (
         <a
           key={crumb.prefix}
-          href={addressOf({ prefix: crumb.prefix })}
+          href={formatRoute({ prefix: crumb.prefix })}
           aria-current={crumb.prefix === prefix ? 'location' : undefined}
         >
           <KeyText text={crumb.name} />
@@ -79,14 +79,14 @@ function PrefixField({ prefix }: { prefix: string }) {
   const typed = () => {
     clearTimeout(timer.current);
     timer.current = window.setTimeout(() => {
-      narrowTo(field.current?.value ?? '');
+      filterByPrefix(field.current?.value ?? '');
     }, typingMs);
   };
   const submit = (event: Event) => {
     event.preventDefault();
     clearTimeout(timer.current);
     const key = field.current?.value ?? '';
-    location.hash = key === '' ? addressOf({ prefix: '' }) : addressOf({ prefix: folderOf(key), key });
+    location.hash = key === '' ? formatRoute({ prefix: '' }) : formatRoute({ prefix: folderOf(key), key });
   };
   return (
     <form class="prefix" role="search" onSubmit={submit}>
@@ -138,7 +138,7 @@ function Rows({ folder }: { folder: Folder }) {
 }
 
 function isOpen({ key }: Row): boolean {
-  return key !== undefined && key === place.value.key;
+  return key !== undefined && key === currentRoute.value.key;
 }
 
 interface RowLinkProps {
@@ -155,10 +155,10 @@ function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
   if (row.key === undefined) {
     const { prefix: folder = '' } = row;
     return (
-      <a class="row folder" href={addressOf({ prefix: folder })} tabindex={tabindex}>
-        <Glyph path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
+      <a class="row folder" href={formatRoute({ prefix: folder })} tabindex={tabindex}>
+        <Icon path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
         <span class="key">
-          <KeyText text={shortened(folder.slice(inside), nameLengthMax)} />
+          <KeyText text={elideMiddle(folder.slice(inside), nameLengthMax)} />
         </span>
       </a>
     );
@@ -167,13 +167,13 @@ function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
   return (
     <a
       class="row"
-      href={addressOf({ prefix, after, key })}
+      href={formatRoute({ prefix, after, key })}
       tabindex={tabindex}
       aria-current={isOpen(row) ? 'true' : undefined}
     >
-      <Glyph path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
+      <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
       <span class="key">
-        <KeyText text={shortened(key.length > inside ? key.slice(inside) : key, nameLengthMax)} />
+        <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, nameLengthMax)} />
       </span>
       {isChanged ? <span key={version} class="changed" title="changed while you look" /> : null}
     </a>
@@ -200,12 +200,12 @@ function Pages({ folder: { rows, prefix, after, next, isPartial } }: { folder: F
         {note}
       </p>
       {after === '' ? null : (
-        <a href={addressOf({ prefix })} onClick={toTop}>
+        <a href={formatRoute({ prefix })} onClick={toTop}>
           First page
         </a>
       )}
       {next === undefined ? null : (
-        <a href={addressOf({ prefix, after: next })} onClick={toTop}>
+        <a href={formatRoute({ prefix, after: next })} onClick={toTop}>
           Next {rowsMax}
         </a>
       )}

@@ -1,15 +1,15 @@
 /** Shows the retained version history of a key and lets the user restore an earlier version. */
 import { useSignal } from '@preact/signals';
 import type { HistoryEntry } from '../../client/index.js';
-import { bytes } from '../parts/words.js';
-import type { OpenKey, Stored } from './open-key.js';
-import { mayChange } from './rights.js';
+import { formatBytes } from '../parts/words.js';
+import type { SelectedKey, StoredValue } from './open-key.js';
+import { canWrite } from './rights.js';
 import { rules } from './session.js';
 import { ValueView } from './value-view.js';
 
-export function HistoryView({ open }: { open: OpenKey }) {
+export function HistoryView({ open }: { open: SelectedKey }) {
   const versions = open.versions.value;
-  const past = useSignal<Stored | null>(null);
+  const past = useSignal<StoredValue | null>(null);
   if (versions === null) {
     return (
       <p class="history">
@@ -48,7 +48,7 @@ interface VersionProps {
 }
 
 function Version({ one: { version, deleted, created, bytes: size }, now, show }: VersionProps) {
-  const what = deleted ? 'deleted' : `${bytes(size)}${created === true ? ', created' : ''}`;
+  const what = deleted ? 'deleted' : `${formatBytes(size)}${created === true ? ', created' : ''}`;
   return (
     <>
       <code>{version}</code>
@@ -63,7 +63,7 @@ function Version({ one: { version, deleted, created, bytes: size }, now, show }:
   );
 }
 
-function Past({ open, stored, over }: { open: OpenKey; stored: Stored; over: () => void }) {
+function Past({ open, stored, over }: { open: SelectedKey; stored: StoredValue; over: () => void }) {
   const putBack = async () => {
     const isDone = await open.put(stored);
     if (isDone || open.conflict.value !== null) over();
@@ -72,7 +72,7 @@ function Past({ open, stored, over }: { open: OpenKey; stored: Stored; over: () 
     <div class="past">
       <h3>Version {stored.version}</h3>
       <p class="actions">
-        {mayChange(rules.value, 'write', open.key) ? (
+        {canWrite(rules.value, 'write', open.key) ? (
           <button type="button" onClick={() => void putBack()} disabled={open.isWriting.value}>
             Restore this version
           </button>

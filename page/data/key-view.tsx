@@ -1,28 +1,28 @@
 /** Detail pane for one key: its value, placement and history, and the actions that the user is permitted. */
 import { useEffect, useRef } from 'preact/hooks';
-import { Fact } from '../parts/page-frame.js';
-import { bytes, duration, listed } from '../parts/words.js';
-import { place } from './address.js';
+import { DetailItem } from '../parts/page-frame.js';
+import { formatBytes, formatDuration, formatList } from '../parts/words.js';
+import { currentRoute } from './address.js';
 import { ConflictView } from './conflict-view.js';
 import { EditForm } from './edit-form.js';
 import { HistoryView } from './history-view.js';
 import { KeyText } from './key-text.js';
-import type { Draft, OpenKey, Stored } from './open-key.js';
-import { addressOf } from './place.js';
-import { mayChange } from './rights.js';
-import { livePage, rules } from './session.js';
+import type { Draft, SelectedKey, StoredValue } from './open-key.js';
+import { formatRoute } from './place.js';
+import { canWrite } from './rights.js';
+import { statusPageUrl, rules } from './session.js';
 import { ValueView } from './value-view.js';
 
-export function KeyView({ open }: { open: OpenKey }) {
+export function KeyView({ open }: { open: SelectedKey }) {
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     // In the single-pane layout the list is hidden and has lost focus, so move focus here.
     if (document.querySelector('.keys')?.getClientRects().length === 0) title.current?.focus();
   }, []);
-  const { prefix, after } = place.value;
+  const { prefix, after } = currentRoute.value;
   return (
     <section class="card value" aria-labelledby="key-title">
-      <a class="back" href={addressOf({ prefix, after })}>
+      <a class="back" href={formatRoute({ prefix, after })}>
         All keys here
       </a>
       <h2 id="key-title" class="key-title" ref={title} tabindex={-1}>
@@ -38,7 +38,7 @@ export function KeyView({ open }: { open: OpenKey }) {
   );
 }
 
-function Content({ open }: { open: OpenKey }) {
+function Content({ open }: { open: SelectedKey }) {
   const conflict = open.conflict.value;
   if (conflict !== null) return <ConflictView open={open} conflict={conflict} />;
   if (open.isEditing.value) return <EditForm open={open} />;
@@ -60,7 +60,7 @@ function Content({ open }: { open: OpenKey }) {
 }
 
 /** Offers to undo the last write by restoring the value that it replaced. */
-function Taken({ open }: { open: OpenKey }) {
+function Taken({ open }: { open: SelectedKey }) {
   const taken = open.taken.value;
   if (taken === null) return null;
   return (
@@ -73,9 +73,9 @@ function Taken({ open }: { open: OpenKey }) {
   );
 }
 
-function Absent({ open }: { open: OpenKey }) {
+function Absent({ open }: { open: SelectedKey }) {
   const taken = open.taken.value;
-  const mayPut = mayChange(rules.value, 'write', open.key);
+  const mayPut = canWrite(rules.value, 'write', open.key);
   return (
     <div class="absent">
       <p role="status">{taken === null ? 'There is no such key.' : 'The key is deleted.'}</p>
@@ -96,12 +96,12 @@ function Absent({ open }: { open: OpenKey }) {
 }
 
 /** Converts a deleted value to a draft that recreates it with the TTL remaining when it was last read. */
-function asNew(stored: Stored): Draft {
+function asNew(stored: StoredValue): Draft {
   const { bytes: value, type, endsIn } = stored;
   return { bytes: value, type, ttl: endsIn === null ? undefined : Math.ceil(endsIn) };
 }
 
-function Facts({ open }: { open: OpenKey }) {
+function Facts({ open }: { open: SelectedKey }) {
   const stored = open.stored.value;
   const home = open.home.value;
   if (stored === null) return null;
@@ -109,31 +109,31 @@ function Facts({ open }: { open: OpenKey }) {
   const others = home?.voters.filter(({ id }) => id !== home.primary).map(({ id }) => id) ?? [];
   return (
     <dl class="facts">
-      <Fact name="type">{type}</Fact>
-      <Fact name="size">{bytes(stored.bytes.length)}</Fact>
-      <Fact name="version">{version}</Fact>
-      {endsIn === null ? null : <Fact name="expires in">{duration(1_000 * endsIn)}</Fact>}
+      <DetailItem name="type">{type}</DetailItem>
+      <DetailItem name="size">{formatBytes(stored.bytes.length)}</DetailItem>
+      <DetailItem name="version">{version}</DetailItem>
+      {endsIn === null ? null : <DetailItem name="expires in">{formatDuration(1_000 * endsIn)}</DetailItem>}
       {home === null ? null : (
-        <Fact name="lives">
+        <DetailItem name="lives">
           partition {home.partition}, {home.primary}
-          {others.length === 0 ? '' : `, copies on ${listed(others)}`}
-          {livePage.value === null ? null : (
+          {others.length === 0 ? '' : `, copies on ${formatList(others)}`}
+          {statusPageUrl.value === null ? null : (
             <>
               {' '}
-              <a href={`${livePage.value}#${new URLSearchParams({ key: open.key }).toString()}`}>
+              <a href={`${statusPageUrl.value}#${new URLSearchParams({ key: open.key }).toString()}`}>
                 on the ring
               </a>
             </>
           )}
-        </Fact>
+        </DetailItem>
       )}
     </dl>
   );
 }
 
-function Actions({ open }: { open: OpenKey }) {
-  const mayPut = mayChange(rules.value, 'write', open.key);
-  const mayDelete = mayChange(rules.value, 'delete', open.key);
+function Actions({ open }: { open: SelectedKey }) {
+  const mayPut = canWrite(rules.value, 'write', open.key);
+  const mayDelete = canWrite(rules.value, 'delete', open.key);
   if (open.isAsking.value) return <Question open={open} />;
   return (
     <p class="actions">
@@ -151,7 +151,7 @@ function Actions({ open }: { open: OpenKey }) {
   );
 }
 
-function Question({ open }: { open: OpenKey }) {
+function Question({ open }: { open: SelectedKey }) {
   const answer = useRef<HTMLButtonElement>(null);
   useEffect(() => answer.current?.focus(), []);
   const remove = async () => {

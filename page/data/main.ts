@@ -1,10 +1,10 @@
 /** Entry point of the data browser, a web UI that reads and edits keys through the public client API. */
-import { showPage } from '../parts/page-frame.js';
+import { mountPage } from '../parts/page-frame.js';
 import { App } from './app.js';
-import { followAddress } from './browser.js';
-import { enter, findLivePage } from './session.js';
+import { syncWithUrl } from './browser.js';
+import { signIn, discoverStatusPageUrl } from './session.js';
 
-showPage(App);
-followAddress();
-void findLivePage();
-void enter('');
+mountPage(App);
+syncWithUrl();
+void discoverStatusPageUrl();
+void signIn('');

@@ -1,16 +1,16 @@
 /** Form for creating a key. Never overwrites an existing key. */
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
-import { place } from './address.js';
+import { currentRoute } from './address.js';
 import { isCreating } from './browser.js';
 import { DraftForm } from './draft-form.js';
-import { OpenKey } from './open-key.js';
-import { addressOf, folderOf } from './place.js';
-import { mayChange } from './rights.js';
+import { SelectedKey } from './open-key.js';
+import { formatRoute, folderOf } from './place.js';
+import { canWrite } from './rights.js';
 import { rules } from './session.js';
 import { ValueFields } from './value-fields.js';
 import type { FieldValues } from './value-fields.js';
-import { forgetWritten } from './written.js';
+import { clearUnsaved } from './written.js';
 
 export function NewKey() {
   const name = useRef<HTMLInputElement>(null);
@@ -19,24 +19,24 @@ export function NewKey() {
   const problem = useSignal('');
   const isWriting = useSignal(false);
   const close = () => {
-    forgetWritten();
+    clearUnsaved();
     isCreating.value = false;
   };
   const submit = async () => {
     const key = name.current?.value ?? '';
     if (given.value === null || key === '') return;
-    if (!mayChange(rules.value, 'write', key)) {
+    if (!canWrite(rules.value, 'write', key)) {
       problem.value = 'You may not write this key.';
       return;
     }
     isWriting.value = true;
-    const open = new OpenKey(key);
+    const open = new SelectedKey(key);
     const seconds = ttl.current?.value ?? '';
     const isDone = await open.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
     isWriting.value = false;
     if (isDone) {
       close();
-      location.hash = addressOf({ prefix: folderOf(key), key });
+      location.hash = formatRoute({ prefix: folderOf(key), key });
     } else {
       problem.value = open.conflict.value === null ? open.failure.value : 'This key exists already.';
     }
@@ -49,7 +49,7 @@ export function NewKey() {
       <DraftForm submit={submit} close={close}>
         <label class="field">
           <span>Key</span>
-          <input type="text" ref={name} spellcheck={false} required defaultValue={place.value.prefix} />
+          <input type="text" ref={name} spellcheck={false} required defaultValue={currentRoute.value.prefix} />
         </label>
         <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (given.value = values)} />
         <label class="field short">

@@ -9,7 +9,7 @@ import { bytes, ConflictError, explain, history, inspect, KvorumError } from '..
 import type { HistoryEntry, Placement } from '../../client/index.js';
 import { client, handleError } from './session.js';
 
-export interface Stored {
+export interface StoredValue {
   version: string;
   type: string;
   bytes: Uint8Array<ArrayBuffer>;
@@ -29,7 +29,7 @@ export interface Conflict {
   /** The user's rejected write, or null for a deletion. */
   draft: Draft | null;
   /** The current value, or null if the key does not exist. */
-  current: Stored | null;
+  current: StoredValue | null;
 }
 
 export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
@@ -39,13 +39,13 @@ const pauseMs = 250;
 /** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
 const pauseShare = 10;
 
-export class OpenKey {
+export class SelectedKey {
   readonly state = signal<KeyState>('loading');
-  readonly stored = signal<Stored | null>(null);
+  readonly stored = signal<StoredValue | null>(null);
   readonly failure = signal('');
   readonly conflict = signal<Conflict | null>(null);
   /** The value that the user's last write or delete replaced, kept for undo. */
-  readonly taken = signal<Stored | null>(null);
+  readonly taken = signal<StoredValue | null>(null);
   /** Version history, or null until the user requests it. */
   readonly versions = signal<readonly HistoryEntry[] | null>(null);
   readonly home = signal<Placement | null>(null);
@@ -118,7 +118,7 @@ export class OpenKey {
   }
 
   /** Returns the value of an earlier version, or null if it is no longer available. */
-  async past(version: string): Promise<Stored | null> {
+  async past(version: string): Promise<StoredValue | null> {
     const found = await this.tryTo(async () => this.valueOf(version));
     return found ?? null;
   }
@@ -154,7 +154,7 @@ export class OpenKey {
   }
 
   /** Returns the stored value that the user saw last. During a conflict, that is `conflict.current`. */
-  private seen(): Stored | null {
+  private seen(): StoredValue | null {
     const conflict = this.conflict.peek();
     return conflict === null ? this.stored.peek() : conflict.current;
   }
@@ -179,7 +179,7 @@ export class OpenKey {
     return isDone === true;
   }
 
-  private adopt(current: Stored | null): void {
+  private adopt(current: StoredValue | null): void {
     if (current?.version !== this.stored.peek()?.version) this.taken.value = null;
     this.conflict.value = null;
     this.isOutdated.value = false;
@@ -187,11 +187,11 @@ export class OpenKey {
     this.state.value = current === null ? 'absent' : 'shown';
   }
 
-  private current(): Promise<Stored | null> {
+  private current(): Promise<StoredValue | null> {
     return this.valueOf(undefined);
   }
 
-  private async valueOf(version: string | undefined): Promise<Stored | null> {
+  private async valueOf(version: string | undefined): Promise<StoredValue | null> {
     const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
     if (entry === undefined) return null;
     const { value, contentType: type, expiresIn: endsIn = null } = entry;

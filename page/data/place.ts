@@ -1,6 +1,6 @@
 /** Encodes the data browser's route in the URL fragment, so that deep links, Back and reload work. */
 
-export interface Place {
+export interface Route {
   /** Prefix of the listed keys. */
   prefix: string;
   /** Pagination cursor: the list starts after this row. Empty for the first page. */
@@ -9,7 +9,7 @@ export interface Place {
   key: string | null;
 }
 
-export interface Crumb {
+export interface Breadcrumb {
   name: string;
   prefix: string;
 }
@@ -17,7 +17,7 @@ export interface Crumb {
 export const delimiter = '/';
 
 /** Parses a URL fragment into a route. */
-export function placeIn(hash: string): Place {
+export function parseRoute(hash: string): Route {
   const fields = new URLSearchParams(hash.replace(/^#/, ''));
   const key = fields.get('key');
   const known = key === null || key === '' ? null : key;
@@ -25,7 +25,7 @@ export function placeIn(hash: string): Place {
 }
 
 /** Formats a route as a URL fragment. */
-export function addressOf({ prefix, after = '', key = null }: Partial<Place> & { prefix: string }): string {
+export function formatRoute({ prefix, after = '', key = null }: Partial<Route> & { prefix: string }): string {
   const fields = new URLSearchParams();
   if (key !== null) fields.set('key', key);
   if (key === null || prefix !== folderOf(key)) fields.set('in', prefix);
@@ -39,8 +39,8 @@ export function folderOf(text: string): string {
 }
 
 /** Returns the breadcrumbs from the root to the folder that contains `prefix`. */
-export function crumbsOf(prefix: string): Crumb[] {
-  const crumbs: Crumb[] = [{ name: 'All keys', prefix: '' }];
+export function buildBreadcrumbs(prefix: string): Breadcrumb[] {
+  const crumbs: Breadcrumb[] = [{ name: 'All keys', prefix: '' }];
   for (let end = prefix.indexOf(delimiter); end >= 0; end = prefix.indexOf(delimiter, end + 1)) {
     const folder = prefix.slice(0, end + 1);
     crumbs.push({ name: folder.slice(crumbs.at(-1)?.prefix.length ?? 0), prefix: folder });

@@ -12,24 +12,24 @@ function isCovered(pattern: string, key: string): boolean {
   return pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : key === pattern;
 }
 
-export function mayDo(rules: readonly Rule[], verb: Verb, key: string): boolean {
+export function isPermitted(rules: readonly Rule[], verb: Verb, key: string): boolean {
   return rules.some(({ keys, verbs }) => verbs.includes(verb) && keys.some((one) => isCovered(one, key)));
 }
 
 /**
  * Returns whether a conditional write is permitted. It also requires `read`, as it reveals version changes.
  */
-export function mayChange(rules: readonly Rule[], verb: 'write' | 'delete', key: string): boolean {
-  return mayDo(rules, verb, key) && mayDo(rules, 'read', key);
+export function canWrite(rules: readonly Rule[], verb: 'write' | 'delete', key: string): boolean {
+  return isPermitted(rules, verb, key) && isPermitted(rules, 'read', key);
 }
 
 /** Returns whether the user may read all keys with `prefix`. */
-export function mayList(rules: readonly Rule[], prefix: string): boolean {
+export function canList(rules: readonly Rule[], prefix: string): boolean {
   return readable(rules).some((one) => one.endsWith('*') && prefix.startsWith(one.slice(0, -1)));
 }
 
 /** Returns the sorted readable key patterns under a prefix that the user may not list. */
-export function readableBelow(rules: readonly Rule[], prefix: string): string[] {
+export function readablePatternsUnder(rules: readonly Rule[], prefix: string): string[] {
   return [...new Set(readable(rules).filter((one) => one.startsWith(prefix)))].sort();
 }
 

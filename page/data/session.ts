@@ -8,11 +8,11 @@ const token = signal('');
 /** Null until the cluster has accepted the token. */
 export const identity = signal<Identity | null>(null);
 /** The reason for showing the token form; null if it is hidden. */
-export const tokenWanted = signal<string | null>(null);
+export const signInReason = signal<string | null>(null);
 /** The error that prevents showing any data; '' if there is none. */
 export const failure = signal('');
 /** The URL of the status page; null if it is unknown. */
-export const livePage = signal<string | null>(null);
+export const statusPageUrl = signal<string | null>(null);
 
 export const rules = computed(() => identity.value?.rules ?? []);
 export const hasToken = computed(() => token.value !== '');
@@ -36,7 +36,7 @@ export function handleError(error: unknown): string {
   if (!(error instanceof KvorumError)) throw error;
   if (error.code === 'unauthenticated') {
     identity.value = null;
-    tokenWanted.value = hasToken.peek()
+    signInReason.value = hasToken.peek()
       ? 'The store does not know this token, or does not know it any more.'
       : 'Authentication required.';
   }
@@ -44,12 +44,12 @@ export function handleError(error: unknown): string {
 }
 
 /** Signs in with a token, or anonymously with ''. */
-export async function enter(given: string): Promise<void> {
+export async function signIn(given: string): Promise<void> {
   token.value = given;
   failure.value = '';
   try {
     identity.value = await whoami(client());
-    tokenWanted.value = null;
+    signInReason.value = null;
   } catch (error) {
     const message = handleError(error);
     if ((error as KvorumError).code !== 'unauthenticated') failure.value = message;
@@ -57,15 +57,15 @@ export async function enter(given: string): Promise<void> {
 }
 
 /** Repeats the sign-in after a failure. */
-export function enterAgain(): Promise<void> {
-  return enter(token.peek());
+export function retrySignIn(): Promise<void> {
+  return signIn(token.peek());
 }
 
-export async function findLivePage(): Promise<void> {
+export async function discoverStatusPageUrl(): Promise<void> {
   try {
     const reply = await fetch('links.json');
-    if (reply.ok) livePage.value = ((await reply.json()) as { livePage: string | null }).livePage;
+    if (reply.ok) statusPageUrl.value = ((await reply.json()) as { livePage: string | null }).livePage;
   } catch {
-    setTimeout(() => void findLivePage(), linksRetryMs);
+    setTimeout(() => void discoverStatusPageUrl(), linksRetryMs);
   }
 }

@@ -1,18 +1,18 @@
 /** Sign-in form for clusters with access control. The token is kept only in the page's memory. */
 import { useRef } from 'preact/hooks';
-import { enter, tokenWanted } from './session.js';
+import { signIn, signInReason } from './session.js';
 
 export function TokenForm() {
   const field = useRef<HTMLInputElement>(null);
   const submit = (event: Event) => {
     event.preventDefault();
-    void enter(field.current?.value.trim() ?? '');
+    void signIn(field.current?.value.trim() ?? '');
   };
   return (
     <form class="card token" onSubmit={submit}>
       <h2>Sign in</h2>
       <p id="token-why" role="status">
-        {tokenWanted.value}
+        {signInReason.value}
       </p>
       <label for="token">Token</label>
       <input

@@ -1,8 +1,8 @@
 /** Form fields for a value: text or an uploaded file, and its media type. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { bytes as sizeText } from '../parts/words.js';
-import { jsonText } from './value-text.js';
+import { formatBytes as sizeText } from '../parts/words.js';
+import { prettyPrintJson } from './value-text.js';
 
 export interface FieldValues {
   bytes: Uint8Array<ArrayBuffer>;
@@ -38,7 +38,7 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
     if (picked.type !== '') type.value = picked.type;
   };
   const isWrong = file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
-  const broken = jsonText(text.value ?? '');
+  const broken = prettyPrintJson(text.value ?? '');
   const lines = (text.value ?? '').split('\n').length;
   return (
     <>

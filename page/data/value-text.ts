@@ -1,6 +1,6 @@
 /** Formats values for display as text, pretty-printed JSON or a hex dump. Never produces markup. */
 
-export type Form = 'text' | 'json' | 'hex';
+export type DisplayFormat = 'text' | 'json' | 'hex';
 
 const hexColumns = 16;
 /** Matches characters in a key that are invisible or affect how the rest is rendered. */
@@ -11,7 +11,7 @@ const jsonParts = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]
 const jsonLengthMax = 2 ** 20;
 
 /** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
-export function textOf(bytes: Uint8Array): string | null {
+export function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
@@ -20,10 +20,10 @@ export function textOf(bytes: Uint8Array): string | null {
 }
 
 /** Returns the display formats available for a value, the most informative first. */
-export function formsOf(text: string | null): Form[] {
+export function availableFormats(text: string | null): DisplayFormat[] {
   if (text === null) return ['hex'];
   if (isControl(text)) return ['hex', 'text'];
-  return jsonText(text) === null ? ['text', 'hex'] : ['json', 'text', 'hex'];
+  return prettyPrintJson(text) === null ? ['text', 'hex'] : ['json', 'text', 'hex'];
 }
 
 /** Returns true if the text looks binary: it has a NUL, or over 10 control characters in the first 1,000. */
@@ -36,7 +36,7 @@ function isControl(text: string): boolean {
  * Pretty-prints a JSON object or array. Changes only whitespace, which preserves number precision and
  * property order. Returns null for any other or oversized input.
  */
-export function jsonText(text: string): string | null {
+export function prettyPrintJson(text: string): string | null {
   if (!/^\s*[{[]/.test(text) || text.length > jsonLengthMax) return null;
   try {
     JSON.parse(text);
@@ -63,13 +63,13 @@ export function jsonText(text: string): string | null {
 }
 
 /** Detects the line ending. Returns null for mixed line endings, which a textarea would alter. */
-export function lineEndOf(text: string): '\n' | '\r\n' | null {
+export function detectLineEnding(text: string): '\n' | '\r\n' | null {
   if (!text.includes('\r')) return '\n';
   return /\r(?!\n)|(?<!\r)\n/.test(text) ? null : '\r\n';
 }
 
 /** Formats a hex dump with 16 bytes per line: offset, hex bytes and printable characters. */
-export function hexText(bytes: Uint8Array, limit = bytes.length): string {
+export function formatHexDump(bytes: Uint8Array, limit = bytes.length): string {
   const lines: string[] = [];
   for (let at = 0; at < Math.min(bytes.length, limit); at += hexColumns) {
     const row = [...bytes.subarray(at, at + hexColumns)];
@@ -82,7 +82,7 @@ export function hexText(bytes: Uint8Array, limit = bytes.length): string {
 }
 
 /** Elides the middle of a long name. The end is kept because it often distinguishes similar keys. */
-export function shortened(name: string, lengthMax: number): string {
+export function elideMiddle(name: string, lengthMax: number): string {
   const letters = Array.from(name);
   const half = Math.floor(lengthMax / 2);
   if (letters.length <= lengthMax) return name;

@@ -3,25 +3,25 @@
  */
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
-import { bytes } from '../parts/words.js';
-import type { Stored } from './open-key.js';
-import { formsOf, hexText, jsonText, textOf } from './value-text.js';
-import type { Form } from './value-text.js';
+import { formatBytes } from '../parts/words.js';
+import type { StoredValue } from './open-key.js';
+import { availableFormats, formatHexDump, prettyPrintJson, decodeUtf8 } from './value-text.js';
+import type { DisplayFormat } from './value-text.js';
 
-const formWords: Record<Form, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
+const formWords: Record<DisplayFormat, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
 const textLengthMax = 50_000;
 const hexBytesMax = 4_096;
 
 interface ValueViewProps {
-  stored: Stored;
+  stored: StoredValue;
   /** Basis of the file name for downloads. */
   name: string;
 }
 
 export function ValueView({ stored, name }: ValueViewProps) {
-  const text = useMemo(() => textOf(stored.bytes), [stored]);
-  const forms = useMemo(() => formsOf(text), [text]);
-  const chosen = useSignal<Form | null>(null);
+  const text = useMemo(() => decodeUtf8(stored.bytes), [stored]);
+  const forms = useMemo(() => availableFormats(text), [text]);
+  const chosen = useSignal<DisplayFormat | null>(null);
   const isWhole = useSignal(false);
   const form = chosen.value !== null && forms.includes(chosen.value) ? chosen.value : (forms[0] ?? 'hex');
   const shown = useMemo(
@@ -60,7 +60,7 @@ export function ValueView({ stored, name }: ValueViewProps) {
         <p class="note">
           This is the beginning.{' '}
           <button type="button" onClick={() => (isWhole.value = true)}>
-            Show all {bytes(stored.bytes.length)}
+            Show all {formatBytes(stored.bytes.length)}
           </button>
         </p>
       )}
@@ -68,18 +68,18 @@ export function ValueView({ stored, name }: ValueViewProps) {
   );
 }
 
-function shownText(value: Uint8Array, text: string | null, form: Form, all: boolean) {
+function shownText(value: Uint8Array, text: string | null, form: DisplayFormat, all: boolean) {
   if (form === 'hex' || text === null) {
     const limit = all ? value.length : hexBytesMax;
-    return { text: hexText(value, limit), isWhole: value.length <= limit };
+    return { text: formatHexDump(value, limit), isWhole: value.length <= limit };
   }
-  const whole = form === 'json' ? (jsonText(text) ?? text) : text;
+  const whole = form === 'json' ? (prettyPrintJson(text) ?? text) : text;
   const limit = all ? whole.length : textLengthMax;
   return { text: whole.slice(0, limit), isWhole: whole.length <= limit };
 }
 
 /** Downloads the value through a blob URL, because a direct link could not carry the bearer token. */
-function save({ bytes: value }: Stored, name: string): void {
+function save({ bytes: value }: StoredValue, name: string): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
   link.download = name.replace(/[^\w.-]+/g, '-').slice(-100);

@@ -5,24 +5,24 @@
 import { signal } from '@preact/signals';
 
 /** Whether there are unsaved changes. One flag suffices because only one form is open at a time. */
-export const isWritten = signal(false);
+export const hasUnsavedChanges = signal(false);
 
-export function noteWritten(): void {
-  if (isWritten.peek()) return;
-  isWritten.value = true;
+export function markUnsaved(): void {
+  if (hasUnsavedChanges.peek()) return;
+  hasUnsavedChanges.value = true;
   window.addEventListener('beforeunload', askBrowser);
 }
 
 /** Clears the flag after the changes are saved or discarded. */
-export function forgetWritten(): void {
-  isWritten.value = false;
+export function clearUnsaved(): void {
+  hasUnsavedChanges.value = false;
   window.removeEventListener('beforeunload', askBrowser);
 }
 
 /** Returns whether unsaved changes may be discarded, prompting if there are any. Consent clears the flag. */
-export function mayDrop(): boolean {
-  if (isWritten.peek() && !window.confirm('Give up what you have written?')) return false;
-  forgetWritten();
+export function confirmDiscard(): boolean {
+  if (hasUnsavedChanges.peek() && !window.confirm('Give up what you have written?')) return false;
+  clearUnsaved();
   return true;
 }
 

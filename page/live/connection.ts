@@ -7,10 +7,10 @@
  */
 import { signal } from '@preact/signals';
 import type { ClusterSnapshot } from '../../core/snapshot/cluster-snapshot.js';
-import { applied } from '../../core/snapshot/snapshot-delta.js';
+import { applySnapshotDelta } from '../../core/snapshot/snapshot-delta.js';
 import type { SnapshotDelta } from '../../core/snapshot/snapshot-delta.js';
 
-export type LinkState = 'connecting' | 'live' | 'lost' | 'paused';
+export type ConnectionState = 'connecting' | 'live' | 'lost' | 'paused';
 
 const streamUrl = 'page/stream';
 const retryFirstMs = 1_000;
@@ -22,7 +22,7 @@ const silenceMs = 12_000;
 const clockMs = 1_000;
 
 export class Connection {
-  readonly state = signal<LinkState>('connecting');
+  readonly state = signal<ConnectionState>('connecting');
   /** Latest snapshot, or null until the first arrives. */
   readonly snapshot = signal<ClusterSnapshot | null>(null);
   /** Time since the last event. Null unless the connection is lost and an event was ever received. */
@@ -56,7 +56,7 @@ export class Connection {
     });
     source.addEventListener('change', (event) => {
       const { value: before } = this.snapshot;
-      if (before !== null) this.take(event, applied(before, JSON.parse(String(event.data)) as SnapshotDelta));
+      if (before !== null) this.take(event, applySnapshotDelta(before, JSON.parse(String(event.data)) as SnapshotDelta));
     });
     source.addEventListener('error', () => this.retry());
   }
@@ -81,7 +81,7 @@ export class Connection {
     this.timer = window.setTimeout(() => this.retry(), silenceMs);
   }
 
-  private close(state: LinkState): void {
+  private close(state: ConnectionState): void {
     window.clearTimeout(this.timer);
     this.source?.close();
     this.source = null;

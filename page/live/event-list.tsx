@@ -1,7 +1,7 @@
 /** Cluster event log, latest first. */
 import type { EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
-import { Glyph } from '../parts/page-frame.js';
-import { count, moment } from '../parts/words.js';
+import { Icon } from '../parts/page-frame.js';
+import { formatCount, formatTime } from '../parts/words.js';
 import { Card } from './card.js';
 import { events } from './cluster.js';
 
@@ -11,7 +11,7 @@ const infoGlyph = 'M8 5.5a2.5 2.5 0 1 1 0 5a2.5 2.5 0 1 1 0-5Z';
 export function EventList() {
   const all = events.value;
   const warnings = all.filter(({ severity }) => severity === 'warning').length;
-  const note = warnings === 0 ? '' : `${count(warnings)} of ${count(all.length)} are warnings`;
+  const note = warnings === 0 ? '' : `${formatCount(warnings)} of ${formatCount(all.length)} are warnings`;
   return (
     <Card name="events" title="Events" note={note}>
       <div class="scroll" tabindex={0} role="region" aria-label="Events, newest first">
@@ -30,8 +30,8 @@ function Event({ at, severity, text }: EventSnapshot) {
   const isWarning = severity === 'warning';
   return (
     <li class={`event ${severity}`}>
-      <time datetime={new Date(at).toISOString()}>{moment(at, Date.now())}</time>
-      <Glyph path={isWarning ? warningGlyph : infoGlyph} />
+      <time datetime={new Date(at).toISOString()}>{formatTime(at, Date.now())}</time>
+      <Icon path={isWarning ? warningGlyph : infoGlyph} />
       <span>
         {isWarning ? <span class="unseen">Warning: </span> : null}
         {text}

@@ -1,12 +1,12 @@
 /** Status page header with the cluster summary, and a banner for conditions that need attention. */
 import { computed } from '@preact/signals';
-import type { ClusterHead, Condition } from '../../core/snapshot/cluster-snapshot.js';
-import { Fact, Glyph, LiveMark, TopLine } from '../parts/page-frame.js';
-import { count, duration, minus } from '../parts/words.js';
-import { connection, head, isKnown } from './cluster.js';
-import { conditionWords } from './state-words.js';
+import type { ClusterSummary, ClusterHealth } from '../../core/snapshot/cluster-snapshot.js';
+import { DetailItem, Icon, LiveIndicator, NavigationBar } from '../parts/page-frame.js';
+import { formatCount, formatDuration, minus } from '../parts/words.js';
+import { connection, clusterSummary, hasSnapshot } from './cluster.js';
+import { healthLabels } from './state-words.js';
 
-const glyphs: Record<Condition, string> = {
+const glyphs: Record<ClusterHealth, string> = {
   healthy: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM6.9 11.2L12 6.1L10.9 5L6.9 9L5.1 7.2L4 8.3Z',
   lowReplicationFactor: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
   repairing: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
@@ -20,30 +20,30 @@ const glyphs: Record<Condition, string> = {
 const isLost = computed(() => connection.state.value === 'lost');
 /** Label of the cluster condition. In the past tense while disconnected, because it may be stale. */
 const conditionText = computed(() => {
-  if (!isKnown.value) return 'Connecting';
-  const words = conditionWords[head.value.condition];
+  if (!hasSnapshot.value) return 'Connecting';
+  const words = healthLabels[clusterSummary.value.condition];
   return isLost.value ? `Was ${words.toLowerCase()}` : words;
 });
-export const titleText = computed(() => (isLost.value ? 'No connection' : conditionText.value));
+export const documentTitle = computed(() => (isLost.value ? 'No connection' : conditionText.value));
 
 /** Separate signal so that screen readers announce condition changes, not every numeric update. */
-const condition = computed(() => (isKnown.value ? head.value.condition : null));
+const condition = computed(() => (hasSnapshot.value ? clusterSummary.value.condition : null));
 const announcement = computed(() =>
-  condition.value === null ? '' : `${conditionWords[condition.value]}: ${head.peek().message}`,
+  condition.value === null ? '' : `${healthLabels[condition.value]}: ${clusterSummary.peek().message}`,
 );
 
-export function Head() {
+export function Header() {
   return (
     <>
-      <TopLine here="cluster" cluster="./" data="ui/">
+      <NavigationBar here="cluster" cluster="./" data="ui/">
         <p class="condition">
-          {isKnown.value ? <Glyph path={glyphs[head.value.condition]} /> : null}
+          {hasSnapshot.value ? <Icon path={glyphs[clusterSummary.value.condition]} /> : null}
           <strong>{conditionText.value}</strong>
-          <span id="message">{isKnown.value ? phaseText(head.value) : 'to the controller'}</span>
+          <span id="message">{hasSnapshot.value ? phaseText(clusterSummary.value) : 'to the controller'}</span>
         </p>
-        {isKnown.value ? <Facts /> : null}
+        {hasSnapshot.value ? <Facts /> : null}
         <Link />
-      </TopLine>
+      </NavigationBar>
       <p class="unseen" role="status">
         {announcement.value}
       </p>
@@ -52,7 +52,7 @@ export function Head() {
   );
 }
 
-function phaseText({ condition: name, message, waitingFor }: ClusterHead): string {
+function phaseText({ condition: name, message, waitingFor }: ClusterSummary): string {
   // The banner shows the reason.
   if (name === 'stopped') return '';
   if (waitingFor === null) return message;
@@ -60,26 +60,26 @@ function phaseText({ condition: name, message, waitingFor }: ClusterHead): strin
 }
 
 function Facts() {
-  const { ringVersion, epochCounter, replicationFactor, controller } = head.value;
+  const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
   return (
     <dl class="facts">
-      <Fact name="ring">{ringVersion === 0 ? minus : count(ringVersion)}</Fact>
-      <Fact name="epoch">{epochCounter === 0 ? minus : count(epochCounter)}</Fact>
-      <Fact name="copies">{replicationFactor === 0 ? minus : replicationFactor}</Fact>
-      <Fact name="controller">
+      <DetailItem name="ring">{ringVersion === 0 ? minus : formatCount(ringVersion)}</DetailItem>
+      <DetailItem name="epoch">{epochCounter === 0 ? minus : formatCount(epochCounter)}</DetailItem>
+      <DetailItem name="copies">{replicationFactor === 0 ? minus : replicationFactor}</DetailItem>
+      <DetailItem name="controller">
         <span class="ending" title={controller}>
           <bdi>{controller}</bdi>
         </span>
-      </Fact>
+      </DetailItem>
     </dl>
   );
 }
 
 function Link() {
   const { state, silentMs } = connection;
-  const since = silentMs.value === null ? '' : `, ${duration(silentMs.value)}`;
+  const since = silentMs.value === null ? '' : `, ${formatDuration(silentMs.value)}`;
   const words = isLost.value ? `connection lost${since}` : state.value;
-  return <LiveMark state={state.value}>{words}</LiveMark>;
+  return <LiveIndicator state={state.value}>{words}</LiveIndicator>;
 }
 
 function Banner() {
@@ -93,10 +93,10 @@ function Banner() {
 
 function bannerText(): string {
   if (isLost.value) {
-    return isKnown.value
+    return hasSnapshot.value
       ? 'No connection to the controller: this is the last that it said. The workers serve on without it.'
       : 'The controller does not answer. Trying again …';
   }
-  const isStopped = isKnown.value && head.value.condition === 'stopped';
-  return isStopped ? `Controller halted: ${head.value.waitingFor ?? ''}` : '';
+  const isStopped = hasSnapshot.value && clusterSummary.value.condition === 'stopped';
+  return isStopped ? `Controller halted: ${clusterSummary.value.waitingFor ?? ''}` : '';
 }

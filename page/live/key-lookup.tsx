@@ -1,13 +1,13 @@
 /**
  * Key lookup form. Describes a key's placement, highlights its partition on the ring, and links to its value.
  */
-import { keyPlace, partitions, pickedPartition, pickKey, typedKey, workers } from './cluster.js';
+import { keyLocation, partitions, selectedPartition, selectKey, enteredKey, workers } from './cluster.js';
 import { describePartition } from './state-words.js';
 
 const hint = 'Type a key, or pick a partition on the ring. Keys with the same {tag} in braces live together.';
 
 export function KeyLookup() {
-  const key = typedKey.value;
+  const key = enteredKey.value;
   return (
     <form class="lookup" autocomplete="off" onSubmit={(event) => event.preventDefault()}>
       <label for="key">Where does this key live?</label>
@@ -20,19 +20,19 @@ export function KeyLookup() {
         placeholder="greeting"
         aria-describedby="key-answer"
         value={key}
-        onInput={(event) => pickKey(event.currentTarget.value)}
+        onInput={(event) => selectKey(event.currentTarget.value)}
       />
       <output id="key-answer" for="key">
         {answer()}
       </output>
-      {keyPlace.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>Show its value</a> : null}
+      {keyLocation.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>Show its value</a> : null}
     </form>
   );
 }
 
 function answer(): string {
-  const place = keyPlace.value;
-  const picked = pickedPartition.value;
+  const place = keyLocation.value;
+  const picked = selectedPartition.value;
   if (place.type === 'refused') return place.why;
   if (picked === null) return hint;
   const tag = place.type === 'found' && place.tag !== null ? ` Only its tag “${place.tag}” counts.` : '';
@@ -44,10 +44,10 @@ function hashOf(key: string): string {
 }
 
 /** Selects the key in the URL fragment, which links from the data browser provide. */
-export function followAddress(): void {
+export function syncWithUrl(): void {
   const follow = () => {
     const key = new URLSearchParams(location.hash.slice(1)).get('key');
-    if (key !== null) pickKey(key);
+    if (key !== null) selectKey(key);
   };
   window.addEventListener('hashchange', follow);
   follow();

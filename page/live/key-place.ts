@@ -3,13 +3,13 @@ import { partitionOf } from '../../core/ring/hash.js';
 
 export const keyBytesMax = 1_024;
 
-export type KeyPlace =
+export type KeyLocation =
   | { type: 'none' }
   | { type: 'refused'; why: string }
   /** `tag` is the hash tag that determines the partition, or null if the entire key is hashed. */
   | { type: 'found'; partition: number; tag: string | null };
 
-export function placeOf(key: string, partitionCount: number): KeyPlace {
+export function locateKey(key: string, partitionCount: number): KeyLocation {
   if (key === '') return { type: 'none' };
   if (partitionCount === 0) return { type: 'refused', why: 'There is no ring yet.' };
   if (key.includes('\0')) return { type: 'refused', why: 'A key has no zero byte in it.' };

@@ -5,10 +5,10 @@
  */
 import { computed } from '@preact/signals';
 import type { LatencySlot } from '../../core/snapshot/cluster-snapshot.js';
-import { count, latency as latencyText } from '../parts/words.js';
+import { formatCount, formatLatency as latencyText } from '../parts/words.js';
 import { Card } from './card.js';
-import { at, events, latency } from './cluster.js';
-import { heightOf, latencyScale, stretches, tickLabel } from './latency-scale.js';
+import { snapshotTime, events, latency } from './cluster.js';
+import { latencyToY, latencyScale, contiguousRanges, tickLabel } from './latency-scale.js';
 
 const height = 190;
 const top = 16;
@@ -20,7 +20,7 @@ const marked = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
 const figureSlots = 3;
 
 /** Index of the current time slot, at the right edge. */
-const current = computed(() => Math.floor(at.value / latency.value.slotMs));
+const current = computed(() => Math.floor(snapshotTime.value / latency.value.slotMs));
 const first = computed(() => current.value + 1 - latency.value.slotsMax);
 const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.slotsMax) / 60_000));
 const scale = computed(() => latencyScale(latency.value.slots));
@@ -46,7 +46,7 @@ export function LatencyChart() {
 }
 
 function levelOf(ms: number): number {
-  return Number((bottom - heightOf(ms, scale.value) * (bottom - top)).toFixed(1));
+  return Number((bottom - latencyToY(ms, scale.value) * (bottom - top)).toFixed(1));
 }
 
 function Levels() {
@@ -112,7 +112,7 @@ const all: ValueOf = ({ writes, failed }) => writes + failed;
 
 function Curves() {
   const { slots, slotMs, slotsMax } = latency.value;
-  const runs = stretches(slots);
+  const runs = contiguousRanges(slots);
   const most = Math.max(1, ...slots.map(all));
   const line = (points: readonly string[]) => `M${points.join('L')}`;
   const spread = runs.map((run) => line([...pointsOf(run, slowest), ...pointsOf(run, median).reverse()]));
@@ -129,7 +129,7 @@ function Curves() {
         {runs.length === 0 ? 'No writes in this time' : ''}
       </text>
       <text class="end" x={-6} y={strip.top + 10}>
-        {slots.length === 0 ? '' : `${count(Math.ceil((most * 1_000) / slotMs))}/s`}
+        {slots.length === 0 ? '' : `${formatCount(Math.ceil((most * 1_000) / slotMs))}/s`}
       </text>
     </>
   );
@@ -187,7 +187,7 @@ function figuresOf(): Figure[] {
   return [
     { name: 'p50', value: worst(median), stroke: 'solid' },
     { name: 'p99', value: worst(slowest), stroke: 'dashed' },
-    { name: 'writes/s', value: count(Math.round(writes / ((figureSlots * slotMs) / 1_000))) },
-    { name: `requests failed in ${minutes.value} min`, value: count(failed) },
+    { name: 'writes/s', value: formatCount(Math.round(writes / ((figureSlots * slotMs) / 1_000))) },
+    { name: `requests failed in ${minutes.value} min`, value: formatCount(failed) },
   ];
 }

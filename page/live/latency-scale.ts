@@ -21,7 +21,7 @@ export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
 }
 
 /** Maps a latency to a vertical position from 0 (bottom) to 1 (top). */
-export function heightOf(ms: number, { low, high }: LatencyScale): number {
+export function latencyToY(ms: number, { low, high }: LatencyScale): number {
   return Math.min(1, Math.max(0, (Math.log10(Math.max(ms, 1e-9)) - low) / (high - low)));
 }
 
@@ -31,7 +31,7 @@ export function tickLabel(power: number): string {
 }
 
 /** Groups slots with latency data into consecutive runs. */
-export function stretches(slots: readonly LatencySlot[]): LatencySlot[][] {
+export function contiguousRanges(slots: readonly LatencySlot[]): LatencySlot[][] {
   const found: LatencySlot[][] = [];
   let last: LatencySlot[] = [];
   for (const slot of slots) {

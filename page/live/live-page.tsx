@@ -1,18 +1,18 @@
 /** Root component of the status page. On a standby operator, shows how to reach the active one instead. */
-import { head, isKnown } from './cluster.js';
+import { clusterSummary, hasSnapshot } from './cluster.js';
 import { EventList } from './event-list.js';
-import { Head } from './head.js';
+import { Header } from './head.js';
 import { LatencyChart } from './latency-chart.js';
 import { Ring } from './ring.js';
-import { WorkList } from './work-list.js';
+import { OperationList } from './work-list.js';
 import { WorkerTable } from './worker-table.js';
 
-export function LivePage() {
-  if (!isKnown.value) return <Head />;
-  if (head.value.condition === 'standby') {
+export function StatusPage() {
+  if (!hasSnapshot.value) return <Header />;
+  if (clusterSummary.value.condition === 'standby') {
     return (
       <>
-        <Head />
+        <Header />
         <main>
           <Standby />
         </main>
@@ -24,12 +24,12 @@ export function LivePage() {
       <a class="skip" href="#workers">
         Skip to the workers
       </a>
-      <Head />
+      <Header />
       <main class="parts">
         <Ring />
         <WorkerTable />
         <LatencyChart />
-        <WorkList />
+        <OperationList />
         <EventList />
       </main>
     </>
@@ -37,7 +37,7 @@ export function LivePage() {
 }
 
 function Standby() {
-  const { active, controller } = head.value;
+  const { active, controller } = clusterSummary.value;
   return (
     <section class="card standby" aria-labelledby="standby-title">
       <h2 id="standby-title">This operator stands by</h2>

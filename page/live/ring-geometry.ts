@@ -10,7 +10,7 @@ export const gap = 0.03;
 export const segmentsMax = 512;
 
 /** Groups consecutive partitions into at most `segmentsMax` segments. */
-export function segmentsOf<Partition>(partitions: readonly Partition[]): Partition[][] {
+export function groupIntoSegments<Partition>(partitions: readonly Partition[]): Partition[][] {
   const each = Math.max(1, Math.ceil(partitions.length / segmentsMax));
   return Array.from({ length: Math.ceil(partitions.length / each) }, (_, index) =>
     partitions.slice(index * each, (index + 1) * each),
@@ -18,7 +18,7 @@ export function segmentsOf<Partition>(partitions: readonly Partition[]): Partiti
 }
 
 /** Returns the start angle of segment `index`. An index of `count` gives the end of the last segment. */
-export function turnOf(index: number, count: number): number {
+export function segmentStartAngle(index: number, count: number): number {
   return gap / 2 + (1 - gap) * (count === 0 ? 0 : index / count);
 }
 
@@ -65,7 +65,7 @@ export interface Run {
 }
 
 /** Returns the runs of consecutive indexes for which `holds` is true. */
-export function runsOf(length: number, holds: (index: number) => boolean): Run[] {
+export function consecutiveRuns(length: number, holds: (index: number) => boolean): Run[] {
   const runs: Run[] = [];
   let from = -1;
   for (let index = 0; index <= length; index += 1) {

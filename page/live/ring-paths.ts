@@ -1,6 +1,6 @@
 /** Builds the SVG paths of the ring diagram: the outer band of partition states, and the worker lanes. */
 import type { PartitionSnapshot, PartitionState } from '../../core/snapshot/cluster-snapshot.js';
-import { arc, band, runsOf, turnOf } from './ring-geometry.js';
+import { arc, band, consecutiveRuns, segmentStartAngle } from './ring-geometry.js';
 import { partitionStates } from './state-words.js';
 
 const bandInner = 174;
@@ -22,10 +22,10 @@ const shapes: Record<PartitionState, [inner: number, outer: number]> = {
 
 type Segments = readonly (readonly PartitionSnapshot[])[];
 
-export const ground = band(turnOf(0, 1), turnOf(1, 1), bandInner, bandOuter);
+export const backgroundPath = band(segmentStartAngle(0, 1), segmentStartAngle(1, 1), bandInner, bandOuter);
 
 /** Returns the most severe state among the partitions in a segment. */
-export function gravestState(segment: readonly PartitionSnapshot[]): PartitionState {
+export function mostSevereState(segment: readonly PartitionSnapshot[]): PartitionState {
   const ranks = segment.map(({ state }) => partitionStates.indexOf(state));
   return partitionStates[Math.max(0, ...ranks)] ?? 'full';
 }
@@ -39,26 +39,26 @@ export function bandPath(states: readonly PartitionState[], wanted: PartitionSta
   return states
     .map((state, index) =>
       state === wanted
-        ? band(turnOf(index + space, length), turnOf(index + 1 - space, length), inner, outer)
+        ? band(segmentStartAngle(index + space, length), segmentStartAngle(index + 1 - space, length), inner, outer)
         : '',
     )
     .join('');
 }
 
 export function movingPath(segments: Segments): string {
-  return arcsOf(segments, ({ moving }) => moving, movingRadius, 0.15);
+  return segmentArcs(segments, ({ moving }) => moving, movingRadius, 0.15);
 }
 
 /** Returns arcs over the segments that contain a matching partition, inset by `space` at both ends. */
-export function arcsOf(
+export function segmentArcs(
   segments: Segments,
   isSuch: (partition: PartitionSnapshot) => boolean,
   radius: number,
   space = 0.08,
 ): string {
   const { length } = segments;
-  return runsOf(length, (index) => segments[index]?.some(isSuch) === true)
-    .map(({ from, to }) => arc(turnOf(from + space, length), turnOf(to - space, length), radius))
+  return consecutiveRuns(length, (index) => segments[index]?.some(isSuch) === true)
+    .map(({ from, to }) => arc(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius))
     .join('');
 }
 

@@ -5,27 +5,27 @@
  */
 import { computed } from '@preact/signals';
 import type { PartitionSnapshot, WorkerState } from '../../core/snapshot/cluster-snapshot.js';
-import { count } from '../parts/words.js';
+import { formatCount } from '../parts/words.js';
 import { Card } from './card.js';
-import { partitions, pickedPartition, pickedWorker, pickPartition, workers } from './cluster.js';
+import { partitions, selectedPartition, selectedWorker, selectPartition, workers } from './cluster.js';
 import { KeyLookup } from './key-lookup.js';
-import { arc, center, nextPartition, pointAt, segmentAt, segmentsOf, turnOf } from './ring-geometry.js';
+import { arc, center, nextPartition, pointAt, segmentAt, groupIntoSegments, segmentStartAngle } from './ring-geometry.js';
 import {
-  arcsOf,
+  segmentArcs,
   bandOuter,
   bandPath,
-  gravestState,
-  ground,
+  mostSevereState,
+  backgroundPath,
   laneAt,
   lanesInner,
   movingPath,
 } from './ring-paths.js';
-import { describePartition, partitionStates, partitionWords, shortName } from './state-words.js';
+import { describePartition, partitionStates, partitionLabels, shortName } from './state-words.js';
 
 /** Maximum number of distinguishable lanes. With more workers, only the selected worker gets a lane. */
 const lanesMax = 12;
-const segments = computed(() => segmentsOf(partitions.value));
-const states = computed(() => segments.value.map(gravestState));
+const segments = computed(() => groupIntoSegments(partitions.value));
+const states = computed(() => segments.value.map(mostSevereState));
 /** Number of partitions per segment. */
 const each = computed(() => segments.value[0]?.length ?? 1);
 
@@ -50,7 +50,7 @@ function noteText(): string {
 
 function Dial() {
   const last = partitions.value.length - 1;
-  const picked = pickedPartition.value;
+  const picked = selectedPartition.value;
   return (
     <svg
       viewBox="0 0 400 400"
@@ -71,7 +71,7 @@ function Dial() {
       onKeyDown={keyPressed}
       onClick={clicked}
     >
-      <path class="ground" d={ground} />
+      <path class="ground" d={backgroundPath} />
       <Lanes />
       <Band />
       {picked === null ? null : <path class="needle" d={needlePath(picked)} />}
@@ -93,7 +93,7 @@ function Band() {
 
 function Lanes() {
   const all = workers.value.map(({ id, state }, worker) => ({ id, state, worker }));
-  const shown = all.length <= lanesMax ? all : all.filter(({ id }) => id === pickedWorker.value);
+  const shown = all.length <= lanesMax ? all : all.filter(({ id }) => id === selectedWorker.value);
   return (
     <g>
       {shown.map((lane, place) => (
@@ -115,11 +115,11 @@ interface LaneProps {
 function Lane({ id, state, worker, place, lanes }: LaneProps) {
   const { radius, pitch } = laneAt(place, lanes);
   const [x, y] = pointAt(0, radius);
-  const isDim = pickedWorker.value !== null && pickedWorker.value !== id;
-  const where = (isSuch: (partition: PartitionSnapshot) => boolean) => arcsOf(segments.value, isSuch, radius);
+  const isDim = selectedWorker.value !== null && selectedWorker.value !== id;
+  const where = (isSuch: (partition: PartitionSnapshot) => boolean) => segmentArcs(segments.value, isSuch, radius);
   return (
     <g class={`lane ${state} ${isDim ? 'dim' : ''}`}>
-      <path class="rail" d={arc(turnOf(0, 1), turnOf(1, 1), radius)} />
+      <path class="rail" d={arc(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
       <path
         class="backup"
         d={where(({ voters }) => voters.includes(worker))}
@@ -152,13 +152,13 @@ function Middle() {
   return (
     <>
       <text class={`big ${worst}`} x={center} y={center}>
-        {count(all.filter(({ state }) => state === worst).length)}
+        {formatCount(all.filter(({ state }) => state === worst).length)}
       </text>
       <text x={center} y={center + 20}>
-        of {count(all.length)} partitions
+        of {formatCount(all.length)} partitions
       </text>
       <text x={center} y={center + 36}>
-        {partitionWords[worst]}
+        {partitionLabels[worst]}
       </text>
     </>
   );
@@ -168,7 +168,7 @@ function Legend() {
   const all = partitions.value;
   const items = [
     ...partitionStates.map((name) => ({
-      ...{ name, words: partitionWords[name] },
+      ...{ name, words: partitionLabels[name] },
       many: all.filter(({ state }) => state === name).length,
     })),
     { name: 'moving', words: 'moving', many: all.filter(({ moving }) => moving).length },
@@ -180,7 +180,7 @@ function Legend() {
         .map(({ name, words, many }) => (
           <li key={name}>
             <span class={`swatch ${name}`} aria-hidden="true" />
-            <b>{count(many)}</b> {words}
+            <b>{formatCount(many)}</b> {words}
           </li>
         ))}
     </ul>
@@ -188,17 +188,17 @@ function Legend() {
 }
 
 function needlePath(partition: number): string {
-  const turn = turnOf(Math.floor(partition / each.value) + 0.5, segments.value.length);
+  const turn = segmentStartAngle(Math.floor(partition / each.value) + 0.5, segments.value.length);
   return `M${pointAt(turn, lanesInner - 6).join(' ')}L${pointAt(turn, bandOuter + 8).join(' ')}`;
 }
 
 function keyPressed(event: KeyboardEvent): void {
-  if (event.key === 'Escape') pickPartition(null);
+  if (event.key === 'Escape') selectPartition(null);
   const last = partitions.value.length - 1;
-  const next = last < 0 ? null : nextPartition(event.key, pickedPartition.value ?? -1, last);
+  const next = last < 0 ? null : nextPartition(event.key, selectedPartition.value ?? -1, last);
   if (next === null) return;
   event.preventDefault();
-  pickPartition(next);
+  selectPartition(next);
 }
 
 function clicked(event: MouseEvent): void {
@@ -207,8 +207,8 @@ function clicked(event: MouseEvent): void {
   const y = ((event.clientY - top) / height) * 2 * center;
   const segment = segmentAt(x, y, segments.value.length);
   const isMiddle = Math.hypot(x - center, y - center) < lanesInner - 10;
-  if (segment === null || isMiddle) return pickPartition(null);
+  if (segment === null || isMiddle) return selectPartition(null);
   // Among the segment's partitions, select the one that determines its color.
   const gravest = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
-  pickPartition(segment * each.value + gravest);
+  selectPartition(segment * each.value + gravest);
 }

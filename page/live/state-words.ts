@@ -1,16 +1,16 @@
 /** Display text for the states of the cluster, partitions, workers and operations in progress. */
 import type {
   BackupSnapshot,
-  Condition,
+  ClusterHealth,
   PartitionSnapshot,
   PartitionState,
   WorkerSnapshot,
   WorkerState,
-  WorkSnapshot,
+  OperationSnapshot,
 } from '../../core/snapshot/cluster-snapshot.js';
-import { count, duration, listed } from '../parts/words.js';
+import { formatCount, formatDuration, formatList } from '../parts/words.js';
 
-export const conditionWords: Record<Condition, string> = {
+export const healthLabels: Record<ClusterHealth, string> = {
   starting: 'Starting',
   healthy: 'Healthy',
   lowReplicationFactor: 'Low replication factor',
@@ -20,7 +20,7 @@ export const conditionWords: Record<Condition, string> = {
   standby: 'Standing by',
 };
 
-export const partitionWords: Record<PartitionState, string> = {
+export const partitionLabels: Record<PartitionState, string> = {
   full: 'fully replicated',
   few: 'fewer than three copies',
   under: 'under-replicated',
@@ -41,7 +41,7 @@ export const partitionStates: readonly PartitionState[] = [
   'noQuorum',
 ];
 
-export const workerWords: Record<WorkerState, string> = {
+export const workerLabels: Record<WorkerState, string> = {
   starting: 'starting',
   ready: 'ready',
   suspected: 'suspected',
@@ -50,8 +50,8 @@ export const workerWords: Record<WorkerState, string> = {
   draining: 'draining',
 };
 
-export function partitions(value: number): string {
-  return value === 1 ? '1 partition' : `${count(value)} partitions`;
+export function formatPartitionCount(value: number): string {
+  return value === 1 ? '1 partition' : `${formatCount(value)} partitions`;
 }
 
 /**
@@ -72,61 +72,61 @@ export function describePartition(
   if (found === undefined) return `Partition ${partition} is not known`;
   const nameOf = (index: number) => workers[index]?.id ?? 'a worker that is gone';
   const backups = found.voters.filter((index) => index !== found.primary).map(nameOf);
-  const state = `${partitionWords[found.state]}${found.moving ? ', moving' : ''}`;
+  const state = `${partitionLabels[found.state]}${found.moving ? ', moving' : ''}`;
   if (found.epoch === 0) return `Partition ${partition}: ${state}`;
-  const learners = found.learners.length === 0 ? '' : `; being filled: ${listed(found.learners.map(nameOf))}`;
-  const others = backups.length === 0 ? 'no backup' : `backups ${listed(backups)}`;
+  const learners = found.learners.length === 0 ? '' : `; being filled: ${formatList(found.learners.map(nameOf))}`;
+  const others = backups.length === 0 ? 'no backup' : `backups ${formatList(backups)}`;
   const primary = nameOf(found.primary);
   return `Partition ${partition}: ${state}. Primary ${primary}, ${others}${learners}. Epoch ${found.epoch}.`;
 }
 
-export function titleOf({ kind, worker, partitions: many }: WorkSnapshot): string {
+export function operationTitle({ kind, worker, partitions: many }: OperationSnapshot): string {
   switch (kind) {
     case 'first':
-      return `First configuration of ${partitions(many)}`;
+      return `First configuration of ${formatPartitionCount(many)}`;
     case 'failover':
-      return `Failover of ${partitions(many)}`;
+      return `Failover of ${formatPartitionCount(many)}`;
     case 'move':
-      return `Handing over ${partitions(many)}`;
+      return `Handing over ${formatPartitionCount(many)}`;
     case 'replace':
-      return `Replacing a voter of ${partitions(many)}`;
+      return `Replacing a voter of ${formatPartitionCount(many)}`;
     case 'copy':
-      return `Copying ${partitions(many)} to ${worker}`;
+      return `Copying ${formatPartitionCount(many)} to ${worker}`;
     case 'absence':
       return `${worker} is away`;
   }
 }
 
-export function textOf({
+export function operationDescription({
   kind,
   partitions: many,
   done,
   elapsedMs,
   remainingMs,
   lagEntries,
-}: WorkSnapshot): string {
+}: OperationSnapshot): string {
   if (kind === 'absence') {
-    const away = elapsedMs === null ? '' : `for ${duration(elapsedMs)}`;
-    if (remainingMs === null) return `${away}; no other worker could take its ${count(many)} replicas`;
-    if (remainingMs === 0) return `${away}; its ${count(many)} replicas are rebuilt elsewhere`;
-    return `${away}; ${count(many)} replicas are rebuilt elsewhere in ${duration(remainingMs)}`;
+    const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
+    if (remainingMs === null) return `${away}; no other worker could take its ${formatCount(many)} replicas`;
+    if (remainingMs === 0) return `${away}; its ${formatCount(many)} replicas are rebuilt elsewhere`;
+    return `${away}; ${formatCount(many)} replicas are rebuilt elsewhere in ${formatDuration(remainingMs)}`;
   }
   if (kind === 'copy') {
-    const lag = lagEntries === 0 ? '' : `, up to ${count(lagEntries)} entries to go`;
-    return `${count(done)} of ${count(many)} level${lag}`;
+    const lag = lagEntries === 0 ? '' : `, up to ${formatCount(lagEntries)} entries to go`;
+    return `${formatCount(done)} of ${formatCount(many)} level${lag}`;
   }
-  const since = elapsedMs === null ? '' : `, ${duration(elapsedMs)}`;
-  return `${count(done)} of ${count(many)} done${since}`;
+  const since = elapsedMs === null ? '' : `, ${formatDuration(elapsedMs)}`;
+  return `${formatCount(done)} of ${formatCount(many)} done${since}`;
 }
 
 /** Returns the progress of an operation, from 0 to 1. */
-export function shareOf({ kind, partitions: many, done, elapsedMs, remainingMs }: WorkSnapshot): number {
+export function operationProgress({ kind, partitions: many, done, elapsedMs, remainingMs }: OperationSnapshot): number {
   if (kind !== 'absence') return many === 0 ? 0 : done / many;
   if (elapsedMs === null || remainingMs === null) return 0;
   return elapsedMs / Math.max(1, elapsedMs + remainingMs);
 }
 
 /** Describes the backup status and the age of the last successful backup. `now` is the controller's time. */
-export function backupText({ lastSuccessAtMs, message }: BackupSnapshot, now: number): string {
-  return lastSuccessAtMs === 0 ? `${message}.` : `${duration(now - lastSuccessAtMs)} old. ${message}.`;
+export function formatBackupStatus({ lastSuccessAtMs, message }: BackupSnapshot, now: number): string {
+  return lastSuccessAtMs === 0 ? `${message}.` : `${formatDuration(now - lastSuccessAtMs)} old. ${message}.`;
 }

@@ -1,20 +1,20 @@
 /** Lists operations in progress, such as failovers and replica moves, with progress and remaining time. */
-import type { ClusterHead } from '../../core/snapshot/cluster-snapshot.js';
-import { duration } from '../parts/words.js';
+import type { ClusterSummary } from '../../core/snapshot/cluster-snapshot.js';
+import { formatDuration } from '../parts/words.js';
 import { Card } from './card.js';
-import { head, works } from './cluster.js';
-import { partitions, shareOf, textOf, titleOf } from './state-words.js';
+import { clusterSummary, activeOperations } from './cluster.js';
+import { formatPartitionCount, operationProgress, operationDescription, operationTitle } from './state-words.js';
 
-export function WorkList() {
+export function OperationList() {
   return (
-    <Card name="works" title="In progress" note={leftText(head.value)}>
+    <Card name="works" title="In progress" note={leftText(clusterSummary.value)}>
       <ul>
-        {works.value.length === 0 ? <li class="quiet">{restingText(head.value)}</li> : null}
-        {works.value.map((work) => (
+        {activeOperations.value.length === 0 ? <li class="quiet">{restingText(clusterSummary.value)}</li> : null}
+        {activeOperations.value.map((work) => (
           <li key={`${work.kind} ${work.worker}`} class="work" data-kind={work.kind}>
-            <strong>{titleOf(work)}</strong>
-            <span class="text">{textOf(work)}</span>
-            <span class="track" style={{ '--share': `${Math.round(100 * shareOf(work))}%` }} />
+            <strong>{operationTitle(work)}</strong>
+            <span class="text">{operationDescription(work)}</span>
+            <span class="track" style={{ '--share': `${Math.round(100 * operationProgress(work))}%` }} />
           </li>
         ))}
       </ul>
@@ -22,13 +22,13 @@ export function WorkList() {
   );
 }
 
-function leftText({ counts, remainingMs }: ClusterHead): string {
+function leftText({ counts, remainingMs }: ClusterSummary): string {
   const left = Math.max(counts.total - counts.fullyReplicated, counts.moving);
-  const rest = remainingMs === null ? '' : `, about ${duration(remainingMs)}`;
-  return left === 0 ? '' : `${partitions(left)} to go${rest}`;
+  const rest = remainingMs === null ? '' : `, about ${formatDuration(remainingMs)}`;
+  return left === 0 ? '' : `${formatPartitionCount(left)} to go${rest}`;
 }
 
-function restingText({ condition, waitingFor }: ClusterHead): string {
+function restingText({ condition, waitingFor }: ClusterSummary): string {
   if (condition === 'stopped') return 'Nothing';
   return waitingFor === null ? 'Nothing: every replica is where it should be.' : `Waiting for ${waitingFor}`;
 }

@@ -1,12 +1,12 @@
 /** Table of workers with their replica counts, lag, free disk space and restart safety. */
 import type { ComponentChildren } from 'preact';
 import type { WorkerSnapshot, WorkerState } from '../../core/snapshot/cluster-snapshot.js';
-import { restartText } from '../../core/snapshot/restart-text.js';
-import { Fact, Glyph } from '../parts/page-frame.js';
-import { bytes, count, duration, listed, minus } from '../parts/words.js';
+import { formatRestartSafety } from '../../core/snapshot/restart-text.js';
+import { DetailItem, Icon } from '../parts/page-frame.js';
+import { formatBytes, formatCount, formatDuration, formatList, minus } from '../parts/words.js';
 import { Card } from './card.js';
-import { ages, at, head, pickedWorker, pickWorker, workers } from './cluster.js';
-import { backupText, workerWords } from './state-words.js';
+import { heartbeatAges, snapshotTime, clusterSummary, selectedWorker, selectWorker, workers } from './cluster.js';
+import { formatBackupStatus, workerLabels } from './state-words.js';
 
 /** Icon path for each worker state. */
 const glyphs: Record<WorkerState, string> = {
@@ -69,17 +69,17 @@ function inOrder(all: readonly WorkerSnapshot[]): WorkerSnapshot[] {
 
 /** Summarizes restart safety and backup status, which administrators check before maintenance. */
 function Answers() {
-  const { backup } = head.value;
-  const restart = restartText(workers.value.map(({ id, restart: found }) => ({ id, ...found })));
+  const { backup } = clusterSummary.value;
+  const restart = formatRestartSafety(workers.value.map(({ id, restart: found }) => ({ id, ...found })));
   return (
     <dl class="facts answers">
-      {restart === '' ? null : <Fact name="Restart">{restart}</Fact>}
+      {restart === '' ? null : <DetailItem name="Restart">{restart}</DetailItem>}
       {backup === undefined ? null : (
-        <Fact name="Backup">
+        <DetailItem name="Backup">
           <span class={backup.state === 'late' || backup.state === 'failed' ? 'late' : ''}>
-            {backupText(backup, at.value)}
+            {formatBackupStatus(backup, snapshotTime.value)}
           </span>
-        </Fact>
+        </DetailItem>
       )}
     </dl>
   );
@@ -95,15 +95,15 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
           type="button"
           class="pick ending"
           title={[url, zone].filter((text) => text !== '').join(', zone ')}
-          aria-pressed={pickedWorker.value === id}
-          onClick={() => pickWorker(id)}
+          aria-pressed={selectedWorker.value === id}
+          onClick={() => selectWorker(id)}
         >
           <bdi>{id}</bdi>
         </button>
       </Cell>
       <Cell name="state">
-        <Glyph path={glyphs[state]} />
-        {diskFull ? 'disk full' : workerWords[state]}
+        <Icon path={glyphs[state]} />
+        {diskFull ? 'disk full' : workerLabels[state]}
       </Cell>
       <Cell name="primaries">
         <Bar value={worker.primaries} most={most('primaries')} />
@@ -114,9 +114,9 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <Cell name="lag" mark={worker.behind > 0 && state !== 'unreachable' ? 'kept' : ''}>
         {lagOf(worker)}
       </Cell>
-      <Cell name="writes">{writesPerSecond === null ? minus : count(writesPerSecond)}</Cell>
+      <Cell name="writes">{writesPerSecond === null ? minus : formatCount(writesPerSecond)}</Cell>
       <Cell name="disk" mark={diskFull ? 'late' : ''}>
-        {disk === null ? minus : <span title={`${bytes(disk.used)} used`}>{bytes(disk.free)} free</span>}
+        {disk === null ? minus : <span title={`${formatBytes(disk.used)} used`}>{formatBytes(disk.free)} free</span>}
       </Cell>
       <Heard index={index} />
       <Cell name="restart" mark={restart.safe ? '' : 'kept'}>
@@ -143,10 +143,10 @@ function Cell({ name, mark = '', children }: CellProps) {
 
 /** Heartbeat age cell. A separate component because it updates more often than the rest of the row. */
 function Heard({ index }: { index: number }) {
-  const age = ages.value[index] ?? null;
+  const age = heartbeatAges.value[index] ?? null;
   return (
-    <Cell name="heard" mark={age !== null && age > head.value.heartbeatTimeoutMs ? 'late' : ''}>
-      {age === null ? minus : age < 1_000 ? 'now' : `${duration(age)} ago`}
+    <Cell name="heard" mark={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}>
+      {age === null ? minus : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
     </Cell>
   );
 }
@@ -155,21 +155,21 @@ function Heard({ index }: { index: number }) {
 function Bar({ value, most }: { value: number; most: number }) {
   return (
     <span class="bar" style={{ '--share': `${Math.round((100 * value) / most)}%` }}>
-      {count(value)}
+      {formatCount(value)}
     </span>
   );
 }
 
 function lagOf({ state, behind, lagEntries }: WorkerSnapshot): string {
   if (state === 'unreachable' || state === 'starting') return minus;
-  if (behind === 0) return lagEntries === 0 ? 'level' : count(lagEntries);
-  return `${count(behind)} behind`;
+  if (behind === 0) return lagEntries === 0 ? 'level' : formatCount(lagEntries);
+  return `${formatCount(behind)} behind`;
 }
 
 function summaryOf(all: readonly WorkerSnapshot[]): string {
   if (all.length === 0) return 'none known yet';
   const ready = all.filter(({ state }) => state === 'ready').length;
   const missing = all.filter(({ state }) => state === 'unreachable').map(({ id }) => id);
-  const lost = missing.length === 0 ? '' : `; ${listed(missing.slice(0, 3))} lost`;
+  const lost = missing.length === 0 ? '' : `; ${formatList(missing.slice(0, 3))} lost`;
   return `${ready} of ${all.length} ready${lost}`;
 }

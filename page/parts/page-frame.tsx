@@ -3,14 +3,14 @@ import { render } from 'preact';
 import type { ComponentChildren, ComponentType } from 'preact';
 
 /** Renders `Page` into the `#page` element of the shared HTML document. */
-export function showPage(Page: ComponentType): void {
+export function mountPage(Page: ComponentType): void {
   const root = document.getElementById('page');
   if (root === null) throw new Error('the document has no #page');
   root.replaceChildren();
   render(<Page />, root);
 }
 
-export interface TopLineProps {
+export interface NavigationBarProps {
   here: 'cluster' | 'data';
   /** URL of the status page, or null if it is unknown. */
   cluster: string | null;
@@ -18,7 +18,7 @@ export interface TopLineProps {
   children?: ComponentChildren;
 }
 
-export function TopLine({ here, cluster, data, children }: TopLineProps) {
+export function NavigationBar({ here, cluster, data, children }: NavigationBarProps) {
   return (
     <header class="top">
       <h1 class="name">Kvorum</h1>
@@ -37,14 +37,14 @@ export function TopLine({ here, cluster, data, children }: TopLineProps) {
   );
 }
 
-export interface LiveMarkProps {
+export interface LiveIndicatorProps {
   /** Connection state. `busy` means periodic polling instead of live updates. */
   state: 'connecting' | 'live' | 'busy' | 'lost' | 'paused';
   children: string;
 }
 
 /** Indicates whether the displayed data is up to date. */
-export function LiveMark({ state, children }: LiveMarkProps) {
+export function LiveIndicator({ state, children }: LiveIndicatorProps) {
   return (
     <p class="live" data-live={state}>
       {children}
@@ -53,7 +53,7 @@ export function LiveMark({ state, children }: LiveMarkProps) {
 }
 
 /** A name and value pair in a `<dl class="facts">` list. */
-export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
+export function DetailItem({ name, children }: { name: string; children: ComponentChildren }) {
   return (
     <div>
       <dt>{name}</dt>
@@ -63,7 +63,7 @@ export function Fact({ name, children }: { name: string; children: ComponentChil
 }
 
 /** Decorative 16×16 icon at text size. Hidden from screen readers because adjacent text conveys the same. */
-export function Glyph({ path }: { path: string }) {
+export function Icon({ path }: { path: string }) {
   return (
     <svg class="glyph" viewBox="0 0 16 16" aria-hidden="true">
       <path d={path} />

@@ -2,19 +2,19 @@
 
 export const minus = '–';
 
-export function count(value: number): string {
+export function formatCount(value: number): string {
   return value.toLocaleString('en-US');
 }
 
 /** Formats a latency with two or three digits: `0.85 ms`, `12 ms`, `1.2 s`. Null gives a dash. */
-export function latency(ms: number | null): string {
+export function formatLatency(ms: number | null): string {
   if (ms === null) return minus;
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`;
   return `${ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : Math.round(ms)} ms`;
 }
 
 /** Formats a duration: `0.4 s`, `12 s`, `3 min`, `2 h`. */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = ms / 1_000;
   if (seconds < 10) return `${seconds.toFixed(1)} s`;
   if (seconds < 90) return `${Math.round(seconds)} s`;
@@ -26,7 +26,7 @@ export function duration(ms: number): string {
 const halfDayMs = 12 * 3_600_000;
 
 /** Formats a timestamp in the browser's time zone: `14:03:07`, or `Dec 17 14:03:07` if over 12 hours old. */
-export function moment(atMs: number, nowMs: number): string {
+export function formatTime(atMs: number, nowMs: number): string {
   const date = new Date(atMs);
   const time = date.toLocaleTimeString('en-US', { hourCycle: 'h23' });
   const day = date.toLocaleDateString('en-US', { month: 'short', day: 'numeric' });
@@ -36,7 +36,7 @@ export function moment(atMs: number, nowMs: number): string {
 const byteUnits = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const;
 
 /** Formats a size in decimal (SI) units: `734 MB`, `1.2 TB`. */
-export function bytes(value: number): string {
+export function formatBytes(value: number): string {
   let scaled = value;
   let unit = 0;
   while (scaled >= 999.5 && unit < byteUnits.length - 1) {
@@ -48,7 +48,7 @@ export function bytes(value: number): string {
 }
 
 /** Formats a list as `a, b and c`. */
-export function listed(words: readonly string[]): string {
+export function formatList(words: readonly string[]): string {
   if (words.length < 2) return words[0] ?? '';
   return `${words.slice(0, -1).join(', ')} and ${words.at(-1) ?? ''}`;
 }

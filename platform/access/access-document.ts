@@ -2,28 +2,28 @@
 import { parseAllDocuments } from 'yaml';
 import type { Document } from 'yaml';
 import { z } from 'zod';
-import type { Rule, Verb } from '../../core/access/rights.js';
+import type { PermissionRule, AccessVerb } from '../../core/access/rights.js';
 import { accessSpec } from './access-schema.js';
 import type { Subject } from './access-schema.js';
 import { AccessDocumentError, isFields, parseWith } from './document-fields.js';
-import { patternRange } from './key-pattern.js';
-import type { SubjectLimits } from './subject-limits.js';
+import { keyPatternRange } from './key-pattern.js';
+import type { RateLimits } from './subject-limits.js';
 
 export { AccessDocumentError };
 
 export interface AccessRule {
   /** Key patterns, as written in the document. */
   keys: readonly string[];
-  verbs: readonly Verb[];
+  verbs: readonly AccessVerb[];
 }
 
 /** The permissions that one document grants to each of its subjects. */
-export interface Grant {
+export interface AccessGrant {
   name: string;
   subjects: readonly Subject[];
   rules: readonly AccessRule[];
   /** Limits that apply to each subject separately; null for no limits. */
-  limits: SubjectLimits | null;
+  limits: RateLimits | null;
 }
 
 export const documentBytesMax = 1024 * 1024;
@@ -39,7 +39,7 @@ const accessDocument = z.strictObject({
 });
 
 export interface ParsedDocuments {
-  grants: Grant[];
+  grants: AccessGrant[];
   /** `name` is the name of the document; null if it cannot be determined, and '' if there is no document. */
   rejected: { name: string | null; reason: string }[];
 }
@@ -72,7 +72,7 @@ export function parseDocuments(text: string): ParsedDocuments {
  *
  * @throws {@link AccessDocumentError} for the first invalid document.
  */
-export function parseAccess(text: string): Grant[] {
+export function parseAccessPolicy(text: string): AccessGrant[] {
   const { grants, rejected } = parseDocuments(text);
   if (rejected[0] !== undefined) throw new AccessDocumentError(rejected[0].reason);
   return grants;
@@ -94,7 +94,7 @@ function nameOf(document: unknown): string | null {
   return documentName.safeParse(name).data ?? null;
 }
 
-function withTokensAlone(grant: Grant, where: string): Grant {
+function withTokensAlone(grant: AccessGrant, where: string): AccessGrant {
   const other = grant.subjects.find((subject) => !('tokenSha256' in subject));
   if (other === undefined) return grant;
   throw new AccessDocumentError(
@@ -103,8 +103,8 @@ function withTokensAlone(grant: Grant, where: string): Grant {
 }
 
 /** Converts a rule's key patterns into key ranges. */
-export function ruleOf({ keys, verbs: allowed }: AccessRule): Rule {
-  return { verbs: allowed, keys: keys.map(patternRange) };
+export function compileRule({ keys, verbs: allowed }: AccessRule): PermissionRule {
+  return { verbs: allowed, keys: keys.map(keyPatternRange) };
 }
 
 /**
@@ -113,9 +113,9 @@ export function ruleOf({ keys, verbs: allowed }: AccessRule): Rule {
  * @param where - Prefix for error messages.
  * @throws {@link AccessDocumentError} if it is invalid.
  */
-export function parseGrant(value: unknown, where = ''): Grant {
+export function parseGrant(value: unknown, where = ''): AccessGrant {
   const { metadata, spec } = parseWith(accessDocument, value, where);
-  return grantOf(metadata.name, spec, `${where}${metadata.name}: `);
+  return parseGrantSpec(metadata.name, spec, `${where}${metadata.name}: `);
 }
 
 /**
@@ -123,7 +123,7 @@ export function parseGrant(value: unknown, where = ''): Grant {
  *
  * @throws {@link AccessDocumentError} if it is invalid.
  */
-export function grantOf(name: string, value: unknown, where = ''): Grant {
+export function parseGrantSpec(name: string, value: unknown, where = ''): AccessGrant {
   const { subjects, rules, limits } = parseWith(accessSpec, value, where, ['spec']);
   const { requestsPerSecond = Infinity, bytesPerSecond = Infinity } = limits ?? {};
   return {

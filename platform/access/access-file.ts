@@ -10,34 +10,34 @@
  *   file unreadable or too large        nothing changes
  */
 import { readFileSync, statSync } from 'node:fs';
-import { AccessDocumentError, parseAccess, parseDocuments } from './access-document.js';
-import type { Grant, ParsedDocuments } from './access-document.js';
+import { AccessDocumentError, parseAccessPolicy, parseDocuments } from './access-document.js';
+import type { AccessGrant, ParsedDocuments } from './access-document.js';
 
 const pollMs = 500;
 
-export interface AccessFileState {
+export interface PolicyFileState {
   /** The grants that are in effect. */
-  grants: readonly Grant[];
+  grants: readonly AccessGrant[];
   /** Why the file, or a part of it, was rejected; '' if all of it is in effect. */
   problem: string;
 }
 
-interface Load extends AccessFileState {
+interface Load extends PolicyFileState {
   /** The read failed for a reason that can disappear without a change to the file. */
   shouldRetry: boolean;
 }
 
 /** Returns why the file is invalid, or '' if all of it is valid. Used before a cluster is started. */
-export function accessFileProblem(file: string): string {
+export function validatePolicyFile(file: string): string {
   try {
-    parseAccess(readFileSync(file, 'utf8'));
+    parseAccessPolicy(readFileSync(file, 'utf8'));
     return '';
   } catch (error) {
     return `${file} cannot be ${error instanceof AccessDocumentError ? 'used' : 'read'}: ${(error as Error).message}`;
   }
 }
 
-function load(file: string, previous: readonly Grant[]): Load {
+function load(file: string, previous: readonly AccessGrant[]): Load {
   let text: string;
   try {
     text = readFileSync(file, 'utf8');
@@ -54,7 +54,7 @@ function load(file: string, previous: readonly Grant[]): Load {
 }
 
 /** Returns the previous grants that a rejected document may have been meant to replace. */
-function retained(previous: readonly Grant[], { grants, rejected }: ParsedDocuments): Grant[] {
+function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedDocuments): AccessGrant[] {
   const valid = new Set(grants.map(({ name }) => name));
   const invalid = new Set(rejected.map(({ name }) => name));
   return previous.filter(({ name }) => !valid.has(name) && (invalid.has(name) || invalid.has(null)));
@@ -66,9 +66,9 @@ function retained(previous: readonly Grant[], { grants, rejected }: ParsedDocume
  * @param intervalMs - Time between two checks. A change is loaded once two checks have seen the same file.
  * @returns A function that stops following the file.
  */
-export function followAccessFile(
+export function watchPolicyFile(
   file: string,
-  changed: (state: AccessFileState) => void,
+  changed: (state: PolicyFileState) => void,
   intervalMs = pollMs,
 ): () => void {
   let current: Load = { grants: [], problem: '', shouldRetry: false };

@@ -6,8 +6,8 @@
  * A worker may be older than the operator. It ignores a grant that it cannot parse and enforces the others.
  */
 import { z } from 'zod';
-import { AccessDocumentError, grantOf } from './access-document.js';
-import type { Grant } from './access-document.js';
+import { AccessDocumentError, parseGrantSpec } from './access-document.js';
+import type { AccessGrant } from './access-document.js';
 import { auditLevels } from './audit-level.js';
 import type { AuditLevel } from './audit-level.js';
 import { authModes } from './auth-mode.js';
@@ -15,14 +15,14 @@ import type { AuthMode } from './auth-mode.js';
 import { tlsModes } from '../configuration/tls-settings.js';
 import type { TlsMode } from '../configuration/tls-settings.js';
 import { isFields, parseWith } from './document-fields.js';
-import { publicKeysIn } from './public-keys.js';
+import { parsePublicKeys } from './public-keys.js';
 import type { TokenIssuer } from './signed-tokens.js';
 
-export interface AccessRules {
+export interface CompiledPolicy {
   mode: AuthMode;
   /** The audit level. If omitted, a worker uses the level that it was started with. */
   audit?: AuditLevel | undefined;
-  grants: readonly Grant[];
+  grants: readonly AccessGrant[];
   issuers: readonly TokenIssuer[];
   /** The TLS mode of the client port. Omitted if it is configured elsewhere. */
   tls?: TlsMode | undefined;
@@ -45,12 +45,12 @@ function storedName(name: AuthMode | AuditLevel): string {
 }
 
 /** Returns the policy of a cluster that is configured with an access file. */
-export function rulesOfFile(grants: readonly Grant[]): AccessRules {
+export function compileFilePolicy(grants: readonly AccessGrant[]): CompiledPolicy {
   return { mode: 'enforce', grants, issuers: [] };
 }
 
 /** Serializes a policy as JSON. Grants and issuers are sorted, so equal policies yield identical bytes. */
-export function formatRules({ mode, audit, grants, issuers, tls, rejected }: AccessRules): string {
+export function serializePolicy({ mode, audit, grants, issuers, tls, rejected }: CompiledPolicy): string {
   const byName = <T>(items: readonly T[], name: (item: T) => string) =>
     [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
   return JSON.stringify({
@@ -68,7 +68,7 @@ export function formatRules({ mode, audit, grants, issuers, tls, rejected }: Acc
   });
 }
 
-function formatted({ name, subjects, rules, limits }: Grant): object {
+function formatted({ name, subjects, rules, limits }: AccessGrant): object {
   // JSON cannot represent Infinity, so unlimited values are omitted.
   const given = Object.entries(limits ?? {}).filter(([, amount]) => Number.isFinite(amount));
   const limited = given.length === 0 ? {} : { limits: Object.fromEntries(given) };
@@ -77,8 +77,8 @@ function formatted({ name, subjects, rules, limits }: Grant): object {
 
 const serializedGrant = z.object({ name: z.string(), spec: z.unknown() });
 
-export interface ReadRules {
-  rules: AccessRules;
+export interface ParsedPolicy {
+  rules: CompiledPolicy;
   /** An error message for each grant that could not be parsed. */
   leftOut: string[];
 }
@@ -88,7 +88,7 @@ export interface ReadRules {
  *
  * @throws {@link AccessDocumentError} if `text` is not a JSON object.
  */
-export function readRules(text: string): ReadRules {
+export function parsePolicy(text: string): ParsedPolicy {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -100,7 +100,7 @@ export function readRules(text: string): ReadRules {
   const grants = listOf(document.grants).flatMap((item) => {
     try {
       const { name, spec } = parseWith(serializedGrant, item, '', ['grants']);
-      return grantOf(name, spec, `${name}: `);
+      return parseGrantSpec(name, spec, `${name}: `);
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
       leftOut.push(error.message);
@@ -112,13 +112,13 @@ export function readRules(text: string): ReadRules {
   const audit = auditLevels.find((known) => storedName(known) === document.audit);
   const tls =
     document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
-  const issuers = issuersIn(document.issuers);
+  const issuers = parseIssuers(document.issuers);
   const rejected = typeof document.rejected === 'string' ? document.rejected : undefined;
   return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
 }
 
 /** Returns the well-formed issuers of a list. Tokens of the others are rejected. */
-export function issuersIn(value: unknown): TokenIssuer[] {
+export function parseIssuers(value: unknown): TokenIssuer[] {
   return listOf(value)
     .filter(isFields)
     .flatMap(({ issuer, audiences, isKubernetes, keys }) => {
@@ -127,7 +127,7 @@ export function issuersIn(value: unknown): TokenIssuer[] {
         issuer,
         audiences: listOf(audiences).filter((audience) => typeof audience === 'string'),
         isKubernetes: isKubernetes === true,
-        keys: publicKeysIn(keys),
+        keys: parsePublicKeys(keys),
       };
     });
 }

@@ -4,12 +4,12 @@
  * false sense of security. Keywords passed to `meta()` are enforced only by the Kubernetes API server.
  */
 import { z } from 'zod';
-import { verbs } from '../../core/access/rights.js';
-import { keyBytesMost } from '../../core/limits.js';
-import { ownNamespace, patternProblem } from './key-pattern.js';
+import { accessVerbs } from '../../core/access/rights.js';
+import { keyBytesUpperBound } from '../../core/limits.js';
+import { namespacePlaceholder, validateKeyPattern } from './key-pattern.js';
 
 /** The default token audience. */
-export const usualAudience = 'kvorum';
+export const defaultAudience = 'kvorum';
 
 /** A list in which `null` counts as empty, which is what remains of a YAML sequence without its last line. */
 const list = <Item extends z.ZodType>(item: Item, maxItems: number) =>
@@ -26,7 +26,7 @@ const serviceAccount = z.strictObject({
 
 const oidc = z.strictObject({
   issuer: matching(/^https:\/\/[!-~]{1,500}$/, 'a URL that starts with https://'),
-  audience: shortText.optional().describe(`The required token audience. Defaults to ${usualAudience}.`),
+  audience: shortText.optional().describe(`The required token audience. Defaults to ${defaultAudience}.`),
   claim: shortText.describe('Name of the claim to match.'),
   value: shortText.describe('The value that the claim must equal or, if it is a list, contain.'),
 });
@@ -45,7 +45,7 @@ const subject = z
       "64 hexadecimal digits in quotes, as printed by 'kvorum token new'",
     ).describe('SHA-256 hash of a static token. `kvorum token new` generates a token and its hash.'),
     serviceAccount: serviceAccount.describe(
-      `A ServiceAccount token with the audience ${usualAudience}. '*' matches any namespace or name.`,
+      `A ServiceAccount token with the audience ${defaultAudience}. '*' matches any namespace or name.`,
     ),
     oidc: oidc.describe('A token of an OpenID Connect issuer.'),
   })
@@ -55,7 +55,7 @@ const subject = z
     const [only, other]: Subject[] = [
       ...(tokenSha256 === undefined ? [] : [{ tokenSha256: tokenSha256.toLowerCase() }]),
       ...(serviceAccount === undefined ? [] : [{ serviceAccount }]),
-      ...(oidc === undefined ? [] : [{ oidc: { ...oidc, audience: oidc.audience ?? usualAudience } }]),
+      ...(oidc === undefined ? [] : [{ oidc: { ...oidc, audience: oidc.audience ?? defaultAudience } }]),
     ];
     if (only !== undefined && other === undefined) return only;
     context.addIssue('expected exactly one of tokenSha256, serviceAccount and oidc');
@@ -65,14 +65,14 @@ const subject = z
 const keyPattern = z
   .string('expected a string; put the key in quotes')
   .superRefine((pattern, context) => {
-    const problem = patternProblem(pattern);
+    const problem = validateKeyPattern(pattern);
     if (problem !== '') context.addIssue(`${JSON.stringify(pattern).slice(0, 100)} ${problem}`);
   })
-  .meta({ maxLength: keyBytesMost, pattern: String.raw`^([^*]+\*?|\*)$` });
+  .meta({ maxLength: keyBytesUpperBound, pattern: String.raw`^([^*]+\*?|\*)$` });
 
-const verb = z.enum(verbs, {
+const verb = z.enum(accessVerbs, {
   error: ({ input }) =>
-    `expected one of ${verbs.join(', ')}${typeof input === 'string' ? `, not ${JSON.stringify(input)}` : ''}`,
+    `expected one of ${accessVerbs.join(', ')}${typeof input === 'string' ? `, not ${JSON.stringify(input)}` : ''}`,
 });
 
 const keysRequired = "keys is required unless the only verb is view; ['*'] selects all keys";
@@ -82,10 +82,10 @@ const rule = z
     keys: list(keyPattern, 256)
       .optional()
       .describe(
-        `Exact keys, or prefixes followed by '*'. ${ownNamespace} is replaced by the namespace of the calling ` +
+        `Exact keys, or prefixes followed by '*'. ${namespacePlaceholder} is replaced by the namespace of the calling ` +
           "ServiceAccount, and must not be followed by a lowercase letter, a digit, '-' or '*'.",
       ),
-    verbs: list(verb, verbs.length).describe(
+    verbs: list(verb, accessVerbs.length).describe(
       'read, write and delete apply to keys. view grants access to the cluster status, not to keys.',
     ),
   })
@@ -130,9 +130,9 @@ export const accessSpec = z
   .refine(
     ({ subjects, rules }) =>
       subjects.every((one) => 'serviceAccount' in one) ||
-      rules.every(({ keys = [] }) => keys.every((key) => !key.includes(ownNamespace))),
+      rules.every(({ keys = [] }) => keys.every((key) => !key.includes(namespacePlaceholder))),
     {
-      error: `${ownNamespace} requires every subject to be a ServiceAccount`,
+      error: `${namespacePlaceholder} requires every subject to be a ServiceAccount`,
       when: ({ issues }) => issues.length === 0,
     },
   );

@@ -12,7 +12,7 @@ import type { AuditLevel } from './audit-level.js';
 export { auditLevels };
 export type { AuditLevel };
 
-export interface AuditLine {
+export interface AuditRecord {
   /** `would-deny`: the request was allowed, but would be rejected if the policy were enforced. */
   audit: 'denied' | 'would-deny' | 'allowed';
   /** The caller's subject. It never contains a token. */
@@ -65,7 +65,7 @@ export class AuditLog {
   }
 
   /** Appends a record. The first record after a gap has the number of dropped records in `droppedLines`. */
-  tell(line: AuditLine): void {
+  tell(line: AuditRecord): void {
     const isWrite = line.audit === 'allowed' && (line.verb === 'write' || line.verb === 'delete');
     if (!isWrite && this.output.backlogBytes > dropAboveBytes) {
       this.lost += 1;

@@ -11,13 +11,13 @@ import { randomId } from '../random.js';
 const prefix = '.kvorum-asked-';
 const proofPattern = /^[0-9a-f]{32}$/;
 
-export interface FolderProof {
+export interface WriteAccessProof {
   text: string;
   remove(): Promise<void>;
 }
 
 /** Creates a proof file. A missing directory is created with access for its owner only. */
-export async function proveFolder(folder: string): Promise<FolderProof> {
+export async function createWriteAccessProof(folder: string): Promise<WriteAccessProof> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const text = randomId();
   const file = path.join(folder, prefix + text);
@@ -26,6 +26,6 @@ export async function proveFolder(folder: string): Promise<FolderProof> {
 }
 
 /** Whether the proof file that `text` identifies exists in the directory. */
-export function isFolderProven(folder: string, text: unknown): boolean {
+export function verifyWriteAccessProof(folder: string, text: unknown): boolean {
   return typeof text === 'string' && proofPattern.test(text) && existsSync(path.join(folder, prefix + text));
 }

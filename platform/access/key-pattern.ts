@@ -1,12 +1,12 @@
 /** Key patterns in access rules: either an exact key, or a prefix followed by `*`. */
 import { Buffer } from 'node:buffer';
-import { keyBytesMost } from '../../core/limits.js';
+import { keyBytesUpperBound } from '../../core/limits.js';
 import { rangeOfKey } from '../../core/access/rights.js';
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
 import type { KeyRange } from '../../core/protocol/key-range.js';
 
 /** Placeholder in a pattern for the namespace of the calling ServiceAccount. */
-export const ownNamespace = '{namespace}';
+export const namespacePlaceholder = '{namespace}';
 /**
  * Matches a placeholder whose end cannot be recognized in a key, because the text after it could continue a
  * namespace name. With `{namespace}-*`, for example, `shop` would match the keys of `shop-prod`.
@@ -14,21 +14,21 @@ export const ownNamespace = '{namespace}';
 const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 
 /** Validates a pattern. Returns the problem as a message fragment, or '' if it is valid. */
-export function patternProblem(pattern: string): string {
+export function validateKeyPattern(pattern: string): string {
   const star = pattern.indexOf('*');
   if (pattern === '') return `is empty: '*' stands for all keys`;
   if (star >= 0 && star < pattern.length - 1) return `has a * that is not at its end`;
   if (pattern.includes('\0')) return 'has a zero byte in it, as no key has';
   if (ambiguousPlaceholder.test(pattern))
-    return `would let one namespace match the keys of another: follow ${ownNamespace} with a delimiter such as /`;
+    return `would let one namespace match the keys of another: follow ${namespacePlaceholder} with a delimiter such as /`;
   if (Buffer.from(pattern).toString() !== pattern) return 'is no Unicode text, as all keys are';
-  return Buffer.byteLength(pattern) > keyBytesMost ? `is longer than ${keyBytesMost} bytes` : '';
+  return Buffer.byteLength(pattern) > keyBytesUpperBound ? `is longer than ${keyBytesUpperBound} bytes` : '';
 }
 
 /**
  * Returns the key range of a pattern. Matching is bytewise and case-sensitive: `shop/*` excludes `shopping`.
  */
-export function patternRange(pattern: string): KeyRange {
+export function keyPatternRange(pattern: string): KeyRange {
   const isPrefix = pattern.endsWith('*');
   const bytes = Buffer.from(isPrefix ? pattern.slice(0, -1) : pattern);
   return isPrefix ? rangeOfPrefix(bytes) : rangeOfKey(bytes);

@@ -12,13 +12,13 @@ function tokenOf(secret: Buffer): string {
 }
 
 /** Returns the `Authorization` header for the internal token, or no header before a key is loaded. */
-export function ownAuthorization(keys: Pick<ClusterKeys, 'all'>): Record<string, string> {
+export function internalAuthorizationHeader(keys: Pick<ClusterKeys, 'all'>): Record<string, string> {
   const [key] = keys.all;
   return key === undefined ? {} : { Authorization: tokenOf(key.secret) };
 }
 
 /** Whether `authorization` is the internal token of any current cluster key. Compares in constant time. */
-export function isOwnAuthorization(keys: Pick<ClusterKeys, 'all'> | null, authorization: string): boolean {
+export function isInternalAuthorization(keys: Pick<ClusterKeys, 'all'> | null, authorization: string): boolean {
   const given = Buffer.from(authorization);
   return (keys?.all ?? []).some(({ secret }) => {
     const expected = Buffer.from(tokenOf(secret));

@@ -10,7 +10,7 @@ const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
  * Returns the public keys among the `keys` member of a key set, with their members in a fixed order.
  * Symmetric keys, keys without an ID and malformed entries are skipped (RFC 7517, section 5).
  */
-export function publicKeysIn(keys: unknown): PublicKey[] {
+export function parsePublicKeys(keys: unknown): PublicKey[] {
   if (!Array.isArray(keys)) return [];
   return keys
     .slice(0, keysMax)

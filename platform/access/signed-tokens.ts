@@ -19,7 +19,7 @@ export interface TokenIssuer {
 }
 
 /** The contents of a verified token. */
-export interface SignedClaims {
+export interface VerifiedClaims {
   issuer: string;
   /** The issuer's accepted audiences that the token lists. */
   audiences: readonly string[];
@@ -58,11 +58,11 @@ interface KnownIssuer extends TokenIssuer {
 }
 
 /** A token was rejected. The message is meant for the client. */
-export class TokenRefused extends Error {
-  override readonly name = 'TokenRefused';
+export class TokenRejectedError extends Error {
+  override readonly name = 'TokenRejectedError';
 }
 
-export class SignedTokens {
+export class JwtVerifier {
   private readonly issuers = new Map<string, KnownIssuer>();
   private readonly keys = new Set<string>();
 
@@ -75,40 +75,40 @@ export class SignedTokens {
   }
 
   /** Whether the key that signed a previously verified token is still one of its issuer's keys. */
-  isValid({ key }: SignedClaims): boolean {
+  isValid({ key }: VerifiedClaims): boolean {
     return this.keys.has(key);
   }
 
   /**
    * Rejects a token whose header or claims rule it out. This is cheap, and does not check the signature.
    *
-   * @throws {@link TokenRefused}
+   * @throws {@link TokenRejectedError}
    */
   expect(token: string, wallMs: number): void {
     const { header, payload } = read(token);
     const issuer = this.issuers.get(payload.iss ?? '');
-    if (issuer === undefined) throw new TokenRefused('Nobody here knows who issued the token.');
-    if (!algorithms.includes(header.alg ?? '')) throw new TokenRefused('Its algorithm is not taken.');
+    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
+    if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('Its algorithm is not taken.');
     if (audiencesOf(payload, issuer).length === 0)
-      throw new TokenRefused(`The token is not made for the audience '${issuer.audiences.join("' or '")}'.`);
+      throw new TokenRejectedError(`The token is not made for the audience '${issuer.audiences.join("' or '")}'.`);
     const isOver = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
-    if (isOver) throw new TokenRefused('The token has expired.');
+    if (isOver) throw new TokenRejectedError('The token has expired.');
     // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
     if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
-      throw new TokenRefused('The token counts from later on (nbf), by the clock of this worker.');
+      throw new TokenRejectedError('The token counts from later on (nbf), by the clock of this worker.');
     if (keyOf(issuer, header.kid) === undefined)
-      throw new TokenRefused('The token is signed with a key that its issuer does not name.');
+      throw new TokenRejectedError('The token is signed with a key that its issuer does not name.');
   }
 
   /**
    * Verifies a token's signature and claims.
    *
-   * @throws {@link TokenRefused} if the token is invalid.
+   * @throws {@link TokenRejectedError} if the token is invalid.
    */
-  async verify(token: string, wallMs: number): Promise<SignedClaims> {
+  async verify(token: string, wallMs: number): Promise<VerifiedClaims> {
     this.expect(token, wallMs);
     const issuer = this.issuers.get(read(token).payload.iss ?? '');
-    if (issuer === undefined) throw new TokenRefused('Nobody here knows who issued the token.');
+    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
     try {
       const { payload, protectedHeader } = await jwtVerify(token, issuer.keySet, {
         issuer: issuer.issuer,
@@ -127,10 +127,10 @@ export class SignedTokens {
         key: nameOf(issuer, keyOf(issuer, protectedHeader.kid) ?? {}),
       };
     } catch (error) {
-      if (error instanceof TokenRefused) throw error;
+      if (error instanceof TokenRejectedError) throw error;
       // jose reports a malformed or too short public key with a TypeError or a DOMException.
       const reason = error instanceof errors.JOSEError ? error.message : 'its signing key is unusable';
-      throw new TokenRefused(`The token is invalid: ${reason}.`, { cause: error });
+      throw new TokenRejectedError(`The token is invalid: ${reason}.`, { cause: error });
     }
   }
 }
@@ -140,7 +140,7 @@ function read(token: string) {
   const { header, payload } = decode(token);
   for (const [name, isValid, expected] of claimTypes)
     if (payload[name] !== undefined && !isValid(payload[name]))
-      throw new TokenRefused(`The '${name}' claim of the token must be ${expected}.`);
+      throw new TokenRejectedError(`The '${name}' claim of the token must be ${expected}.`);
   return { header, payload };
 }
 
@@ -148,7 +148,7 @@ function decode(token: string) {
   try {
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {
-    throw new TokenRefused('That is no token of a kind that is known here.', { cause: error });
+    throw new TokenRejectedError('That is no token of a kind that is known here.', { cause: error });
   }
 }
 
@@ -171,5 +171,5 @@ function nameOf({ issuer }: TokenIssuer, key: PublicKey): string {
 function accountOf({ sub = '' }: JWTPayload): ServiceAccount {
   const [, namespace, name] = accountSubject.exec(sub) ?? [];
   if (namespace !== undefined && name !== undefined) return { namespace, name };
-  throw new TokenRefused('The token stands for no ServiceAccount.');
+  throw new TokenRejectedError('The token stands for no ServiceAccount.');
 }

@@ -6,16 +6,16 @@ import { createHash, randomBytes } from 'node:crypto';
 const tokenPattern = /^kv_[\w-]{43}$/;
 
 /** Generates a token from 32 random bytes. It cannot be guessed, so an unsalted hash is sufficient. */
-export function newToken(): string {
+export function generateToken(): string {
   return `kv_${randomBytes(32).toString('base64url')}`;
 }
 
 /** Whether `text` has the format of a static token. */
-export function isToken(text: string): boolean {
+export function isStaticToken(text: string): boolean {
   return tokenPattern.test(text);
 }
 
 /** Returns the token's SHA-256 hash in hexadecimal, as used in `tokenSha256`. */
-export function hashOfToken(token: string): string {
+export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

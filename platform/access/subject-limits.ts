@@ -1,13 +1,13 @@
 /** Per-subject rate limits, which apply to the total across all workers. */
 
-export interface SubjectLimits {
+export interface RateLimits {
   /** For both limits, Infinity means unlimited. */
   requestsPerSecond: number;
   bytesPerSecond: number;
 }
 
 /** Combines limits by taking the minimum of each. Returns null if all are null. */
-export function strictest(all: readonly (SubjectLimits | null)[]): SubjectLimits | null {
+export function strictestRateLimits(all: readonly (RateLimits | null)[]): RateLimits | null {
   const given = all.filter((limits) => limits !== null);
   if (given.length === 0) return null;
   return {

@@ -1,6 +1,6 @@
 /** Matches the subjects of an access policy against authenticated identities. */
 import type { Subject } from './access-schema.js';
-import type { SignedClaims } from './signed-tokens.js';
+import type { VerifiedClaims } from './signed-tokens.js';
 
 /** A Kubernetes ServiceAccount. In a subject, `*` matches any namespace or name. */
 export type ServiceAccount = Extract<Subject, { serviceAccount: object }>['serviceAccount'];
@@ -9,10 +9,10 @@ export type ServiceAccount = Extract<Subject, { serviceAccount: object }>['servi
 export type OidcClaim = Extract<Subject, { oidc: object }>['oidc'];
 
 /** A client's authenticated identity: the hash of its static token, or the claims of its verified JWT. */
-export type Proof = { tokenSha256: string } | { signed: SignedClaims };
+export type Credential = { tokenSha256: string } | { signed: VerifiedClaims };
 
 /** Whether `subject` matches the authenticated identity. */
-export function isMeant(subject: Subject, proof: Proof): boolean {
+export function matchesSubject(subject: Subject, proof: Credential): boolean {
   if ('tokenSha256' in proof) return 'tokenSha256' in subject && subject.tokenSha256 === proof.tokenSha256;
   const { serviceAccount, issuer, audiences, claims } = proof.signed;
   if ('serviceAccount' in subject) {
@@ -33,7 +33,7 @@ export function isMeant(subject: Subject, proof: Proof): boolean {
  * Whether the `email` claim can be trusted. Some issuers allow unverified addresses and flag them in
  * `email_verified`.
  */
-function isVerified({ email_verified: verified = true }: SignedClaims['claims']): boolean {
+function isVerified({ email_verified: verified = true }: VerifiedClaims['claims']): boolean {
   return verified === true || verified === 'true';
 }
 

@@ -1,7 +1,7 @@
 /** The setting with which an administrator confirms data loss, using a token from the controller's status. */
-import { text } from './setting.js';
+import { stringSetting } from './setting.js';
 
-export const acceptLossSetting = text({
+export const acceptDataLossSetting = stringSetting({
   description: 'confirm the data loss that the controller status reports with this token',
   default: '',
   placeholder: 'TOKEN',

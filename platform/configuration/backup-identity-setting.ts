@@ -3,16 +3,16 @@
  * line, which is visible to all users of the host, it must be a file name.
  */
 import path from 'node:path';
-import { text } from './setting.js';
+import { stringSetting } from './setting.js';
 
 /** Environment variable with the decryption key or its location. Child processes inherit it. */
-export const identityVariable = 'KVORUM_BACKUP_IDENTITY';
+export const decryptionKeyVariable = 'KVORUM_BACKUP_IDENTITY';
 
 /** Environment variable with the directory of the bucket credentials. See `backup/targets/s3-target.ts`. */
 export const credentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
 export const backupIdentitySetting = {
-  backupIdentity: text({
+  backupIdentity: stringSetting({
     description: 'file with the age private key that decrypts backups',
     default: '',
     placeholder: 'FILE',
@@ -23,12 +23,12 @@ export const backupIdentitySetting = {
 const isKey = (value: string) => /^AGE-SECRET-KEY-/i.test(value);
 
 /** Returns an error message if a command-line argument contains a private key; otherwise ''. */
-export function identityProblem(words: readonly string[] = process.argv): string {
+export function checkNoInlinePrivateKey(words: readonly string[] = process.argv): string {
   if (!words.some((word) => /AGE-SECRET-KEY-/i.test(word))) return '';
-  return `a private key on the command line can be read by everybody on this machine: name its file, or set ${identityVariable}`;
+  return `a private key on the command line can be read by everybody on this machine: name its file, or set ${decryptionKeyVariable}`;
 }
 
 /** Exports the key or its absolute path in the environment, so that child processes inherit it. */
-export function passIdentityOn(value: string): void {
-  if (value !== '') process.env[identityVariable] = isKey(value) ? value : path.resolve(value);
+export function exportDecryptionKey(value: string): void {
+  if (value !== '') process.env[decryptionKeyVariable] = isKey(value) ? value : path.resolve(value);
 }

@@ -8,10 +8,10 @@
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine } from './command-line.js';
 import { acceptedNames, currentValue } from './deprecated-settings.js';
-import { environmentName, environmentPrefix, fileNames, flagName } from './setting-name.js';
+import { environmentName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
 import { SettingError } from './setting.js';
 import type { ProgramDescription } from './command-line.js';
-import type { Settings, Values } from './setting.js';
+import type { Settings, SettingValues } from './setting.js';
 
 /** Exit code for an invalid configuration. */
 export const configurationExitCode = 2;
@@ -26,7 +26,7 @@ export interface ConfigurationInput {
 export type Configuration<S extends Settings> =
   | {
       type: 'values';
-      values: Values<S>;
+      values: SettingValues<S>;
       /** The unparsed text of each explicitly given setting, by key. */
       given: ReadonlyMap<string, string>;
       warnings: string[];
@@ -80,7 +80,7 @@ function merge(
   originOf: (name: string) => string,
 ): void {
   for (const key of Object.keys(settings)) {
-    const current = fileNames(key);
+    const current = configFileKeys(key);
     const [first, ...others] = acceptedNames(key).flatMap((name) => {
       const text = lookUp(name);
       if (text === undefined) return [];
@@ -113,7 +113,7 @@ function judge<S extends Settings>(settings: S, sources: Sources): Configuration
   }
   if (problems.length > 0) return { type: 'wrong', problems };
   const texts = new Map([...given].map(([key, { text }]) => [key, text]));
-  return { type: 'values', values: values as Values<S>, given: texts, warnings, deprecations };
+  return { type: 'values', values: values as SettingValues<S>, given: texts, warnings, deprecations };
 }
 
 function readFileInto(

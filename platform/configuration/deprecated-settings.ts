@@ -2,7 +2,7 @@
  * The names that settings had in release 0.2.0. They are still accepted as flags, environment variables and
  * configuration file keys, with a deprecation warning.
  */
-import { environmentNames, fileNames } from './setting-name.js';
+import { environmentNames, configFileKeys } from './setting-name.js';
 
 interface DeprecatedSetting {
   /** The key in release 0.2.0, from which the old flag, variable and file key are derived. */
@@ -70,7 +70,7 @@ export const deprecatedSettings: Readonly<Record<string, DeprecatedSetting>> = {
 /** Returns all file keys that are accepted for a setting: the preferred one first, deprecated ones last. */
 export function acceptedNames(key: string): string[] {
   const deprecated = deprecatedSettings[key];
-  return [...fileNames(key), ...(deprecated === undefined ? [] : fileNames(deprecated.key))];
+  return [...configFileKeys(key), ...(deprecated === undefined ? [] : configFileKeys(deprecated.key))];
 }
 
 /** Converts a value that was given under a deprecated name to its current spelling. */

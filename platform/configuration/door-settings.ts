@@ -1,11 +1,11 @@
 /** Settings for the allowed hosts and origins of the HTTP servers. See `platform/http/browser-guard.ts`. */
-import { listOf, SettingError } from './setting.js';
+import { listSetting, SettingError } from './setting.js';
 
 const origin = /^(?:\*|[a-z][a-z\d+.-]*:\/\/[^\s/?#,@]{1,253})$/i;
 const hostName = /^(?:\*|[\w.-]{1,253}|\[[\da-fA-F:.]+\])$/;
 
-export const doorSettings = {
-  allowedHosts: listOf({
+export const originSettings = {
+  allowedHosts: listSetting({
     description:
       'comma-separated host names, in addition to localhost, that local clients may send in the Host header; * allows all',
     placeholder: 'NAMES',
@@ -14,7 +14,7 @@ export const doorSettings = {
       throw new SettingError(`must hold names without ports, not '${text}'`);
     },
   }),
-  allowedOrigins: listOf({
+  allowedOrigins: listSetting({
     description:
       'comma-separated origins that may send cross-origin requests (CORS), such as https://app.example; * allows all',
     placeholder: 'ORIGINS',

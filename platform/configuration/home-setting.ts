@@ -2,9 +2,9 @@
  * The setting for the deployment ID, which identifies a cluster's ring store and is supplied by the launcher
  * or operator. It isolates a clone from the original cluster, so it must never be derived from cloned data.
  */
-import { text } from './setting.js';
+import { stringSetting } from './setting.js';
 
-export const homeSetting = text({
+export const deploymentIdSetting = stringSetting({
   description: 'ID of this deployment; connections from peers with another ID, such as a clone, are rejected',
   default: '',
   placeholder: 'ID',

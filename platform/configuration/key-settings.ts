@@ -1,8 +1,8 @@
 /** The setting for the cluster key, which authenticates and encrypts all peer connections. */
-import { text } from './setting.js';
+import { stringSetting } from './setting.js';
 
-export const keySettings = {
-  clusterKeyFile: text({
+export const clusterKeySettings = {
+  clusterKeyFile: stringSetting({
     description: 'file with the cluster key, which authenticates and encrypts peer connections (required)',
     default: '',
     placeholder: 'FILE',
@@ -10,7 +10,7 @@ export const keySettings = {
 };
 
 /** Returns an error message if no key file is configured. */
-export function keyProblems({ clusterKeyFile }: { clusterKeyFile: string }): string[] {
+export function validateClusterKeySettings({ clusterKeyFile }: { clusterKeyFile: string }): string[] {
   if (clusterKeyFile !== '') return [];
   return ['--cluster-key-file must be given (generate a key with: openssl rand -hex 32)'];
 }

@@ -1,7 +1,7 @@
 /** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
-import { defaultLimits, limitProblems, valueBytesMost } from '../../core/limits.js';
+import { defaultLimits, validateLimits, valueBytesUpperBound } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
-import { byteSize, duration, integer } from './setting.js';
+import { byteSizeSetting, durationSetting, integerSetting } from './setting.js';
 import type { Range, Setting } from './setting.js';
 
 export type LimitSettings = { [K in keyof Limits]: Setting<number> };
@@ -77,9 +77,9 @@ const group = 'Timeouts and limits:';
 function limitSetting(key: keyof Limits): Setting<number> {
   const range: Range = { min: least[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
   const shared = { description: descriptions[key], group, range };
-  if (key.endsWith('Ms')) return duration({ ...shared, defaultMs: defaultLimits[key] });
-  if (/Bytes|Size|Rate/.test(key)) return byteSize({ ...shared, default: defaultLimits[key] });
-  return integer({ ...shared, default: defaultLimits[key] });
+  if (key.endsWith('Ms')) return durationSetting({ ...shared, defaultMs: defaultLimits[key] });
+  if (/Bytes|Size|Rate/.test(key)) return byteSizeSetting({ ...shared, default: defaultLimits[key] });
+  return integerSetting({ ...shared, default: defaultLimits[key] });
 }
 
 const limitKeys = Object.keys(defaultLimits) as (keyof Limits)[];
@@ -93,21 +93,21 @@ export const limitSettings = Object.fromEntries(
  * because such values may have been stored before the limits were lowered. Otherwise a peer connection would
  * close on every attempt to send one, and a replica that cannot accept it would never catch up.
  */
-const valuesBytesLeast = 2 * valueBytesMost;
+const valuesBytesLeast = 2 * valueBytesUpperBound;
 
 /** Command-line options with which a cluster accepts every value that a backup can contain. */
 export const largestValueOptions: readonly string[] = [
-  ...['--max-value-bytes', String(valueBytesMost)],
+  ...['--max-value-bytes', String(valueBytesUpperBound)],
   ...['--max-uncommitted-bytes', '--max-sync-bytes', '--max-peer-queue-bytes'].flatMap((option) => [
     option,
-    String(3 * valueBytesMost),
+    String(3 * valueBytesUpperBound),
   ]),
 ];
 
 /** Extracts and validates the limits, and raises the two buffer limits to at least `valuesBytesLeast`. */
-export function limitsOf(values: Limits): { limits: Limits; problems: string[] } {
+export function limitsFromSettings(values: Limits): { limits: Limits; problems: string[] } {
   const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
-  const problems = limitProblems(limits);
+  const problems = validateLimits(limits);
   for (const key of ['maxPeerQueueBytes', 'maxApplyLagBytes'] as const)
     limits[key] = Math.max(limits[key], valuesBytesLeast);
   return { limits, problems };

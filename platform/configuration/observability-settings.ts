@@ -1,18 +1,18 @@
 /** Settings for logs, metrics and traces, common to all processes. The launcher forwards them. */
 import { logFormats, logLevels } from '../logger.js';
-import { choice, flag, ratio, text } from './setting.js';
+import { enumSetting, booleanSetting, ratioSetting, stringSetting } from './setting.js';
 
 const group = 'Logs, metrics and traces:';
 
 /** Log settings. They are separate because the launcher manages its processes' logs itself. */
 export const logSettings = {
-  logLevel: choice({
+  logLevel: enumSetting({
     description: 'minimum level of log messages',
     default: 'info',
     choices: logLevels,
     group,
   }),
-  logFormat: choice({
+  logFormat: enumSetting({
     description: 'log format; auto selects pretty on a terminal and json otherwise',
     default: 'auto',
     choices: logFormats,
@@ -21,9 +21,9 @@ export const logSettings = {
 };
 
 export const observabilitySettings = {
-  metrics: flag({ description: 'disable the collection of metrics', default: true, group }),
-  metricsPerPartition: flag({ description: 'also export metrics for each partition', default: false, group }),
-  tracesEndpoint: text({
+  metrics: booleanSetting({ description: 'disable the collection of metrics', default: true, group }),
+  metricsPerPartition: booleanSetting({ description: 'also export metrics for each partition', default: false, group }),
+  tracesEndpoint: stringSetting({
     description:
       'OTLP/HTTP endpoint for traces of writes, such as http://collector:4318/v1/traces; without one, tracing is disabled',
     default: null,
@@ -32,7 +32,7 @@ export const observabilitySettings = {
     expected: 'an http or https address',
     group,
   }),
-  traceSampleRatio: ratio({
+  traceSampleRatio: ratioSetting({
     description:
       'fraction of new traces to sample, from 0 to 1; the sampling decision of a client takes precedence',
     default: 1,

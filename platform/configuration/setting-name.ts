@@ -12,7 +12,7 @@
 export const environmentPrefix = 'KVORUM_';
 
 /** Returns the setting's keys in a configuration file, with the preferred one first. */
-export function fileNames(key: string): string[] {
+export function configFileKeys(key: string): string[] {
   return key.endsWith('Ms') ? [key.slice(0, -2), key] : [key];
 }
 
@@ -31,9 +31,9 @@ export function environmentName(name: string): string {
 }
 
 export function flagNames(key: string): string[] {
-  return fileNames(key).map(flagName);
+  return configFileKeys(key).map(flagName);
 }
 
 export function environmentNames(key: string): string[] {
-  return fileNames(key).map(environmentName);
+  return configFileKeys(key).map(environmentName);
 }

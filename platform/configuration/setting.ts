@@ -28,12 +28,12 @@ export interface Setting<T> {
 }
 
 export type Settings = Record<string, Setting<unknown>>;
-export type Values<S extends Settings> = { [K in keyof S]: S[K] extends Setting<infer T> ? T : never };
+export type SettingValues<S extends Settings> = { [K in keyof S]: S[K] extends Setting<infer T> ? T : never };
 
 /** Returns the default value of every setting. */
-export function defaultsOf<S extends Settings>(settings: S): Values<S> {
+export function defaultValues<S extends Settings>(settings: S): SettingValues<S> {
   const values = Object.entries(settings).map(([key, { defaultValue }]) => [key, defaultValue]);
-  return Object.fromEntries(values) as Values<S>;
+  return Object.fromEntries(values) as SettingValues<S>;
 }
 
 export interface Range {
@@ -70,7 +70,7 @@ export function parseDurationMs(text: string, range: Range = unbounded): number 
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
   if (parts === null)
     throw new SettingError(`must be a time such as 500ms, 10s, 2m or a number of ms, not '${text}'`);
-  return within(Math.round(Number(parts[1]) * durationUnits[unit]), range, text, durationText);
+  return within(Math.round(Number(parts[1]) * durationUnits[unit]), range, text, formatDuration);
 }
 
 const byteUnits = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 } as const;
@@ -93,7 +93,7 @@ function basics({ description, group }: Basics) {
   return { description, group: group ?? 'Options:' };
 }
 
-export function integer(options: Basics & { default: number; range?: Range }): Setting<number> {
+export function integerSetting(options: Basics & { default: number; range?: Range }): Setting<number> {
   return {
     ...basics(options),
     placeholder: 'N',
@@ -104,7 +104,7 @@ export function integer(options: Basics & { default: number; range?: Range }): S
 }
 
 /** Defines a setting for a number from 0 to 1. */
-export function ratio(options: Basics & { default: number }): Setting<number> {
+export function ratioSetting(options: Basics & { default: number }): Setting<number> {
   return {
     ...basics(options),
     placeholder: 'RATIO',
@@ -118,17 +118,17 @@ export function ratio(options: Basics & { default: number }): Setting<number> {
 }
 
 /** Defines a duration setting, in milliseconds. Its key must end in `Ms`. */
-export function duration(options: Basics & { defaultMs: number; range?: Range }): Setting<number> {
+export function durationSetting(options: Basics & { defaultMs: number; range?: Range }): Setting<number> {
   return {
     ...basics(options),
     placeholder: 'TIME',
-    defaultText: durationText(options.defaultMs),
+    defaultText: formatDuration(options.defaultMs),
     defaultValue: options.defaultMs,
     parse: (text) => parseDurationMs(text, options.range),
   };
 }
 
-export function durationText(valueMs: number): string {
+export function formatDuration(valueMs: number): string {
   if (valueMs >= dayMs && valueMs % dayMs === 0) return `${valueMs / dayMs}d`;
   return valueMs >= 1_000 && valueMs % 1_000 === 0 ? `${valueMs / 1_000}s` : `${valueMs}ms`;
 }
@@ -139,7 +139,7 @@ function byteText(value: number): string {
 }
 
 /** Defines a size setting, in bytes. */
-export function byteSize(options: Basics & { default: number; range?: Range }): Setting<number> {
+export function byteSizeSetting(options: Basics & { default: number; range?: Range }): Setting<number> {
   const { default: value } = options;
   return {
     ...basics(options),
@@ -151,7 +151,7 @@ export function byteSize(options: Basics & { default: number; range?: Range }): 
 }
 
 /** Defines a string setting. With `default: null`, its value is null unless it is given. */
-export function text<D extends string | null>(
+export function stringSetting<D extends string | null>(
   options: Basics & { default: D; placeholder: string; pattern?: RegExp; expected?: string },
 ): Setting<D | string> {
   return {
@@ -167,7 +167,7 @@ export function text<D extends string | null>(
   };
 }
 
-export function choice<const C extends string>(
+export function enumSetting<const C extends string>(
   options: Basics & { default: C; choices: readonly C[] },
 ): Setting<C> {
   return {
@@ -186,7 +186,7 @@ export function choice<const C extends string>(
 /**
  * Defines a boolean setting: `--name` or `--no-name` on the command line, and `true` or `false` elsewhere.
  */
-export function flag(options: Basics & { default: boolean }): Setting<boolean> {
+export function booleanSetting(options: Basics & { default: boolean }): Setting<boolean> {
   return {
     ...basics(options),
     placeholder: '',
@@ -201,7 +201,7 @@ export function flag(options: Basics & { default: boolean }): Setting<boolean> {
 }
 
 /** Defines a list setting. Items are separated by commas; the configuration file also accepts a list. */
-export function listOf<T>(
+export function listSetting<T>(
   options: Basics & { placeholder: string; parseItem: (text: string) => T },
 ): Setting<T[]> {
   return {

@@ -1,6 +1,6 @@
 /** TLS settings of a worker's client port. The launcher forwards them. */
 import type { CertificateFiles } from '../tls/server-certificate.js';
-import { choice, text } from './setting.js';
+import { enumSetting, stringSetting } from './setting.js';
 import type { Setting } from './setting.js';
 
 /** The client TLS modes. `optional` accepts both TLS and plaintext on the same port. */
@@ -8,7 +8,7 @@ export const tlsModes = ['none', 'optional', 'required'] as const;
 export type TlsMode = (typeof tlsModes)[number];
 
 const mode: Setting<TlsMode | null> = {
-  ...choice({
+  ...enumSetting({
     description:
       'TLS mode of the client port; optional also accepts plaintext (default: required if --tls has no value or --tls-cert is set, otherwise none)',
     default: 'required',
@@ -21,12 +21,12 @@ const mode: Setting<TlsMode | null> = {
 
 export const tlsSettings = {
   tls: mode,
-  tlsCert: text({
+  tlsCert: stringSetting({
     description: 'PEM file with the serving certificate and its intermediates; reloaded when it changes',
     default: '',
     placeholder: 'FILE',
   }),
-  tlsKey: text({
+  tlsKey: stringSetting({
     description: 'PEM file with the private key of the serving certificate',
     default: '',
     placeholder: 'FILE',
@@ -36,7 +36,7 @@ export const tlsSettings = {
 export type TlsValues = CertificateFiles & { tls: TlsMode | null };
 
 /** Returns the effective TLS mode, which defaults to `required` if a certificate is configured. */
-export function tlsModeOf({ tls, tlsCert }: TlsValues): TlsMode {
+export function effectiveTlsMode({ tls, tlsCert }: TlsValues): TlsMode {
   return tls ?? (tlsCert === '' ? 'none' : 'required');
 }
 
@@ -45,7 +45,7 @@ export function tlsModeOf({ tls, tlsCert }: TlsValues): TlsMode {
  *
  * @param hasOwn - Whether the caller generates a certificate if none is configured.
  */
-export function tlsProblems({ tls, tlsCert, tlsKey }: TlsValues, hasOwn = false): string[] {
+export function validateTlsSettings({ tls, tlsCert, tlsKey }: TlsValues, hasOwn = false): string[] {
   if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key go together'];
   const isMissing = tlsCert === '' && tls !== null && tls !== 'none' && !hasOwn;
   return isMissing ? [`--tls ${tls} needs --tls-cert and --tls-key`] : [];

@@ -5,11 +5,11 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
-import { ownAuthorization } from '../access/own-token.js';
+import { internalAuthorizationHeader } from '../access/own-token.js';
 import { dial } from '../stream/carrier.js';
 import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
 
-export interface Question {
+export interface InternalRequest {
   url: string;
   headers?: Record<string, string>;
   /** A client's `Authorization` header to send instead of the cluster's own; null to send none. */
@@ -27,11 +27,11 @@ export class StatusError extends Error {
 }
 
 /** Sends a GET request and returns its JSON response. Rejects with {@link StatusError} unless it is a 200. */
-export async function askProcess(keys: ClusterKeys, question: Question): Promise<unknown> {
+export async function fetchFromProcess(keys: ClusterKeys, question: InternalRequest): Promise<unknown> {
   const signal = AbortSignal.timeout(question.timeoutMs);
   const { onBehalfOf } = question;
   const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
-  const credentials = onBehalfOf === undefined ? ownAuthorization(keys) : client;
+  const credentials = onBehalfOf === undefined ? internalAuthorizationHeader(keys) : client;
   const headers = { ...credentials, ...question.headers };
   let cause: unknown;
   for (const key of keys.all) {

@@ -12,7 +12,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
 /** The request properties that the guard checks. A missing header is null. */
-export interface Visit {
+export interface RequestOrigin {
   method: string;
   host: string | null;
   origin: string | null;
@@ -22,7 +22,7 @@ export interface Visit {
 }
 
 /** The hosts and origins that a server accepts in addition to its own. */
-export interface Doors {
+export interface AllowedOrigins {
   /** Additional host names of this machine; `*` allows any. */
   allowedHosts?: readonly string[];
   /** Origins that may make cross-origin requests, such as `https://app.example`; `*` allows any. */
@@ -38,14 +38,14 @@ export function isLoopback(socket: Socket): boolean {
   return localAddress.test(socket.localAddress ?? '');
 }
 
-export function visitOf({ method = '', headers }: IncomingMessage): Visit {
+export function getRequestOrigin({ method = '', headers }: IncomingMessage): RequestOrigin {
   const { host = null, origin = null } = headers;
   const field = (name: string) => headers[name]?.toString() ?? null;
   return { method, host, origin, fetchSite: field('sec-fetch-site'), fetchMode: field('sec-fetch-mode') };
 }
 
 /** Whether the request is cross-origin, regardless of whether that origin is allowed. */
-export function isOtherPage({ host, origin }: Pick<Visit, 'host' | 'origin'>): boolean {
+export function isCrossOrigin({ host, origin }: Pick<RequestOrigin, 'host' | 'origin'>): boolean {
   return origin !== null && origin.replace(/^https?:\/\//, '') !== host;
 }
 
@@ -58,7 +58,7 @@ const preflightSeconds = '7200';
  * Returns the headers of a CORS preflight response, in addition to `sharedFields`. `methods` has the format
  * of `Allow`.
  */
-export function preflightFields(methods: string): string[] {
+export function preflightHeaders(methods: string): string[] {
   return [
     ...['Access-Control-Allow-Methods', methods],
     // The wildcard does not cover `Authorization`.
@@ -67,13 +67,13 @@ export function preflightFields(methods: string): string[] {
   ];
 }
 
-export class BrowserGuard {
+export class OriginGuard {
   private readonly allowed: ReadonlySet<string>;
   /** The last accepted `Host`. It is cached because most clients send the same value. */
   private known = '';
   private readonly origins: ReadonlySet<string>;
 
-  constructor({ allowedHosts = [], allowedOrigins = [] }: Doors) {
+  constructor({ allowedHosts = [], allowedOrigins = [] }: AllowedOrigins) {
     this.allowed = new Set(allowedHosts.map((host) => host.toLowerCase()));
     this.origins = new Set(allowedOrigins.map((origin) => origin.toLowerCase()));
   }
@@ -88,7 +88,7 @@ export class BrowserGuard {
   }
 
   /** Whether the request is a CORS preflight from an allowed origin. */
-  isPreflight({ method, origin }: Visit): boolean {
+  isPreflight({ method, origin }: RequestOrigin): boolean {
     return method === 'OPTIONS' && origin !== null && this.isAllowed(origin);
   }
 
@@ -100,7 +100,7 @@ export class BrowserGuard {
    * Returns the reason for rejecting the request, or '' if it is allowed. `isLocal` indicates a loopback
    * connection.
    */
-  refusal(visit: Visit, isLocal: boolean): string {
+  refusal(visit: RequestOrigin, isLocal: boolean): string {
     const { host, origin, fetchSite } = visit;
     if (isLocal && host !== null && host !== this.known) {
       if (!this.isOurs(host)) {
@@ -121,11 +121,11 @@ export class BrowserGuard {
     return localName.test(name) || this.allowed.has(name) || this.allowed.has('*');
   }
 
-  private isCrossSite(visit: Visit): boolean {
+  private isCrossSite(visit: RequestOrigin): boolean {
     const { method, fetchSite, fetchMode } = visit;
     // Allow navigation: following a link changes nothing and shows the response only to the user.
     if (fetchMode === 'navigate' && (method === 'GET' || method === 'HEAD')) return false;
     if (fetchSite === 'cross-site') return true;
-    return isOtherPage(visit);
+    return isCrossOrigin(visit);
   }
 }

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-export interface PageParts {
+export interface StaticAssetSource {
   /** URL path of the document, such as `/`. */
   path: string;
   /** URL prefix of all other files, relative to `path`. */
@@ -18,7 +18,7 @@ export interface PageParts {
   firstModule: string;
 }
 
-export interface PageFile {
+export interface StaticAsset {
   contentType: string;
   entityTag: string;
   content: Buffer;
@@ -45,8 +45,8 @@ const sourceMapLine = /\/\/# sourceMappingURL=\S*\s*$/;
 const modulesMax = 200;
 
 /** Returns the UI's files by absolute URL path. */
-export function readPageFiles({ path: at, folder, style, firstModule }: PageParts) {
-  const files = new Map<string, PageFile>();
+export function loadStaticAssets({ path: at, folder, style, firstModule }: StaticAssetSource) {
+  const files = new Map<string, StaticAsset>();
   const add = (name: string, type: string, text: string) =>
     files.set(`${at}${folder}${name}`, fileOf(type, text));
   const modules = readModules(firstModule);
@@ -106,7 +106,7 @@ function readStatic(name: string): string {
   return readFileSync(path.join(staticFolder, name), 'utf8');
 }
 
-function fileOf(type: string, text: string): PageFile {
+function fileOf(type: string, text: string): StaticAsset {
   const content = Buffer.from(text);
   const digest = createHash('sha256').update(content).digest('base64url').slice(0, 22);
   return { contentType: `${type}; charset=utf-8`, entityTag: `"${digest}"`, content };

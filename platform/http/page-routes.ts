@@ -3,8 +3,8 @@
  * injected scripts or be framed.
  */
 import type { IRouter, Request, Response } from 'express';
-import { readPageFiles } from './page-files.js';
-import type { PageFile, PageParts } from './page-files.js';
+import { loadStaticAssets } from './page-files.js';
+import type { StaticAsset, StaticAssetSource } from './page-files.js';
 
 const contentSecurityPolicy = [
   "default-src 'none'",
@@ -20,7 +20,7 @@ const contentSecurityPolicy = [
 ].join('; ');
 
 /** Security headers for all responses that belong to a web UI. */
-export const pageFields = {
+export const uiSecurityHeaders = {
   'Content-Security-Policy': contentSecurityPolicy,
   'X-Content-Type-Options': 'nosniff',
   'Referrer-Policy': 'no-referrer',
@@ -29,18 +29,18 @@ export const pageFields = {
 };
 
 /** Registers the route for a UI's static files. `paths` must match all of their URL paths. */
-export function servePage(router: IRouter, paths: RegExp, page: PageParts): void {
-  let files: ReadonlyMap<string, PageFile> | null = null;
+export function serveStaticAssets(router: IRouter, paths: RegExp, page: StaticAssetSource): void {
+  let files: ReadonlyMap<string, StaticAsset> | null = null;
   router.get(paths, (request, response, next) => {
-    files ??= readPageFiles(page);
+    files ??= loadStaticAssets(page);
     const file = files.get(request.path);
     if (file === undefined) next();
     else sendFile(request, response, file);
   });
 }
 
-function sendFile(request: Request, response: Response, file: PageFile): void {
-  response.set({ ...pageFields, ETag: file.entityTag, 'Cache-Control': 'no-cache' });
+function sendFile(request: Request, response: Response, file: StaticAsset): void {
+  response.set({ ...uiSecurityHeaders, ETag: file.entityTag, 'Cache-Control': 'no-cache' });
   const known = request.get('If-None-Match')?.split(',') ?? [];
   if (known.some((tag) => tag.trim().replace(/^W\//, '') === file.entityTag)) {
     response.status(304).end();

@@ -8,21 +8,21 @@
  *
  * The bypass must stay disabled on a shared host, where every user can connect through loopback.
  */
-import { isOtherPage } from './browser-guard.js';
+import { isCrossOrigin } from './browser-guard.js';
 
-export interface LocalVisit {
+export interface LoopbackRequest {
   isForwarded: boolean;
   host: string | null;
   origin: string | null;
 }
 
-export class LocalDoor {
+export class LoopbackBypass {
   constructor(
     /** Whether the bypass is enabled. It can be changed at runtime. */
     public isOpen: boolean,
   ) {}
 
-  admits(isLoopback: boolean, visit: LocalVisit): boolean {
-    return this.isOpen && isLoopback && !visit.isForwarded && !isOtherPage(visit);
+  admits(isLoopback: boolean, visit: LoopbackRequest): boolean {
+    return this.isOpen && isLoopback && !visit.isForwarded && !isCrossOrigin(visit);
   }
 }

@@ -1,14 +1,14 @@
 /** The health probe and metrics endpoints, and helpers shared by all Express routes. */
 import type { ErrorRequestHandler, Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
-import { isLoopback, preflightFields, visitOf } from './browser-guard.js';
-import type { BrowserGuard } from './browser-guard.js';
+import { isLoopback, preflightHeaders, getRequestOrigin } from './browser-guard.js';
+import type { OriginGuard } from './browser-guard.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { randomId } from '../random.js';
-import { readableJson } from './readable-json.js';
-import { errorReply, problemReply, requestIdField } from './reply.js';
-import type { Reply } from './reply.js';
-import type { RequestFaults } from './request-faults.js';
+import { formatReadableJson } from './readable-json.js';
+import { errorResponse, problemResponse, requestIdHeader } from './reply.js';
+import type { HttpResponse } from './reply.js';
+import type { RequestErrorBoundary } from './request-faults.js';
 
 /** Health checks. Each returns null on success, or the reason for the failure. */
 export interface Probes {
@@ -23,24 +23,24 @@ export interface ProbeOptions {
 }
 
 export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions): void {
-  get(app, '/livez', (_request, response) => probe(response, probes.live()));
-  get(app, '/readyz', (_request, response) => probe(response, probes.ready()));
-  get(app, '/startupz', (_request, response) => probe(response, probes.started()));
-  get(app, '/metrics', async (_request, response) => {
-    if (!metrics.enabled) send(response, problemReply('unknown-path', 'Metrics are switched off here.'));
+  addGetRoute(app, '/livez', (_request, response) => probe(response, probes.live()));
+  addGetRoute(app, '/readyz', (_request, response) => probe(response, probes.ready()));
+  addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
+  addGetRoute(app, '/metrics', async (_request, response) => {
+    if (!metrics.enabled) sendResponse(response, problemResponse('unknown-path', 'Metrics are switched off here.'));
     else response.set('Content-Type', metrics.contentType).send(await metrics.text());
   });
 }
 
 /** Installs the host and origin checks and CORS handling. Call it before adding any route. */
-export function answerPages(app: Express, guard: BrowserGuard): void {
+export function installOriginGuard(app: Express, guard: OriginGuard): void {
   app.use((request, response, next) => {
-    const visit = visitOf(request);
+    const visit = getRequestOrigin(request);
     const refusal = guard.refusal(visit, isLoopback(request.socket));
     if (refusal !== '') throw new KvorumError('origin-not-allowed', refusal);
     setFields(response, guard.sharedFields(visit.origin));
     if (guard.isPreflight(visit)) {
-      setFields(response, preflightFields('GET, HEAD'));
+      setFields(response, preflightHeaders('GET, HEAD'));
       response.status(204).end();
     } else next();
   });
@@ -49,16 +49,16 @@ export function answerPages(app: Express, guard: BrowserGuard): void {
 /**
  * Installs the 404 and error handlers. Call it after all routes. The 404 response lists the paths in `links`.
  */
-export function answerUnknown(app: Express, faults: RequestFaults, links: readonly string[] = []): void {
+export function installFallbackHandlers(app: Express, faults: RequestErrorBoundary, links: readonly string[] = []): void {
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` There is: ${links.join(' ')}`;
-    send(response, problemReply('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`));
+    sendResponse(response, problemResponse('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`));
   });
   app.use(failureHandler(faults));
 }
 
 /** Registers an uncached GET and HEAD route. Other methods receive a 405 with an `Allow` header. */
-export function get(
+export function addGetRoute(
   app: Express,
   path: string | RegExp,
   handle: (request: Request, response: Response) => unknown,
@@ -67,27 +67,27 @@ export function get(
     response.set('Cache-Control', 'no-store');
     await handle(request, response);
   });
-  refuseOtherMethods(app, path);
+  rejectOtherMethods(app, path);
 }
 
 /** Responds with 405 to the remaining methods of `path`. Call it after registering the allowed ones. */
-export function refuseOtherMethods(app: Express, path: string | RegExp, methods = 'GET, HEAD'): void {
+export function rejectOtherMethods(app: Express, path: string | RegExp, methods = 'GET, HEAD'): void {
   app.all(path, (request, response) => {
     const detail = `This path takes ${methods.replace(',', ' and')}, not ${request.method}.`;
-    send(response, problemReply('method-not-allowed', detail, ['Allow', methods]));
+    sendResponse(response, problemResponse('method-not-allowed', detail, ['Allow', methods]));
   });
 }
 
-export function json(response: Response, value: object): void {
-  response.type('json').send(readableJson(value));
+export function jsonResponse(response: Response, value: object): void {
+  response.type('json').send(formatReadableJson(value));
 }
 
 function probe(response: Response, missing: string | null): void {
-  if (missing === null) json(response, { status: 'ok' });
-  else send(response, problemReply('unavailable', missing));
+  if (missing === null) jsonResponse(response, { status: 'ok' });
+  else sendResponse(response, problemResponse('unavailable', missing));
 }
 
-export function send(response: Response, reply: Reply): void {
+export function sendResponse(response: Response, reply: HttpResponse): void {
   setFields(response.status(reply.status), reply.headers);
   response.end(reply.body);
 }
@@ -98,21 +98,21 @@ function setFields(response: Response, fields: readonly string[]): void {
     response.setHeader(fields[at] ?? '', fields[at + 1] ?? '');
 }
 
-function failureHandler(faults: RequestFaults): ErrorRequestHandler {
+function failureHandler(faults: RequestErrorBoundary): ErrorRequestHandler {
   // Express recognizes an error handler by its four parameters.
   return (error: unknown, request, response, _next) => {
     if (isRefusal(error)) {
-      send(response, problemReply('malformed-request', 'The request cannot be understood.'));
+      sendResponse(response, problemResponse('malformed-request', 'The request cannot be understood.'));
       return;
     }
-    const requestId = response.get(requestIdField) ?? randomId();
+    const requestId = response.get(requestIdHeader) ?? randomId();
     const failure = faults.contain(error, { requestId, method: request.method });
     if (response.headersSent) {
       response.destroy();
       return;
     }
-    if (failure !== error) response.setHeader(requestIdField, requestId);
-    send(response, errorReply(failure));
+    if (failure !== error) response.setHeader(requestIdHeader, requestId);
+    sendResponse(response, errorResponse(failure));
   };
 }
 

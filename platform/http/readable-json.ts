@@ -8,7 +8,7 @@ type Replace = (name: string, value: unknown) => unknown;
 const lineLengthMax = 100;
 
 /** Formats `value`. `replace` is a replacer function, as for `JSON.stringify`. */
-export function readableJson(value: object, replace: Replace = (_name, member) => member): string {
+export function formatReadableJson(value: object, replace: Replace = (_name, member) => member): string {
   const members = Object.entries(value).flatMap(([name, member]: [string, unknown]) => {
     const text = textOf(name, member, replace);
     return text === undefined ? [] : [`${JSON.stringify(name)}:${text}`];

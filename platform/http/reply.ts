@@ -5,9 +5,9 @@
 import { errorKinds, errorType, KvorumError } from '../../core/errors.js';
 import type { ErrorCode } from '../../core/errors.js';
 
-export const requestIdField = 'X-Request-Id';
+export const requestIdHeader = 'X-Request-Id';
 
-export interface Reply {
+export interface HttpResponse {
   status: number;
   /** Alternating header names and values, excluding connection headers and `Content-Length`. */
   headers: string[];
@@ -18,17 +18,17 @@ export interface Reply {
   /** For a HEAD response, the size of the body that a GET would return. */
   bodyBytes?: number;
   /** Streams the body; replaces `body`. */
-  source?: ReplySource;
+  source?: ResponseBodySource;
   /** The error code, if this is an error response. */
   code?: ErrorCode;
 }
 
 /** Produces a large or unbounded response body, such as an export or a watch stream. */
-export interface ReplySource {
+export interface ResponseBodySource {
   /** True if the body is valid wherever it ends, as for a watch. False if it must be complete. */
   readonly isEndless: boolean;
   /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */
-  begin(output: ReplyOutput): void;
+  begin(output: ResponseBodySink): void;
   /** Called when the output buffer has drained and writing can resume. */
   drained(): void;
   /**
@@ -38,7 +38,7 @@ export interface ReplySource {
   stopped(): void;
 }
 
-export interface ReplyOutput {
+export interface ResponseBodySink {
   /** Writes a chunk. Returns false on backpressure, in which case the source should wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
@@ -52,7 +52,7 @@ const plainText = /^[ !#-[\]-~]*$/;
 const surrogatesAndControls = /[\u007f-\uffff]/g;
 
 /** Serializes a value as JSON with all non-ASCII characters escaped. */
-export function asciiJson(value: unknown): string {
+export function toAsciiJson(value: unknown): string {
   if (typeof value === 'string' && plainText.test(value)) return `"${value}"`;
   return JSON.stringify(value).replace(
     surrogatesAndControls,
@@ -60,7 +60,7 @@ export function asciiJson(value: unknown): string {
   );
 }
 
-export interface Problem {
+export interface ProblemDetails {
   type: string;
   title: string;
   status: number;
@@ -71,25 +71,25 @@ export interface Problem {
   applied: 'nothing' | 'unknown';
 }
 
-export function problem(code: ErrorCode, detail: string): Problem {
+export function problemDetails(code: ErrorCode, detail: string): ProblemDetails {
   const { title, status, retryable, applied } = errorKinds[code];
   return { type: errorType(code), title, status, detail, code, retryable, applied };
 }
 
-export function problemReply(code: ErrorCode, detail: string, headers: readonly string[] = []): Reply {
+export function problemResponse(code: ErrorCode, detail: string, headers: readonly string[] = []): HttpResponse {
   const kind = errorKinds[code];
   const all = ['Content-Type', 'application/problem+json', 'Cache-Control', 'no-store', ...headers];
   // A 401 response must have this header (RFC 9110, section 15.5.2).
   if (kind.status === 401) all.push('WWW-Authenticate', 'Bearer');
   if (kind.fault === 'world' && kind.retryable) all.push('Retry-After', retryAfterSeconds);
-  return { status: kind.status, headers: all, body: `${asciiJson(problem(code, detail))}\n`, code };
+  return { status: kind.status, headers: all, body: `${toAsciiJson(problemDetails(code, detail))}\n`, code };
 }
 
 /**
  * Converts a thrown value into a response. Anything but a `KvorumError` becomes an `internal` error without
  * details.
  */
-export function errorReply(error: unknown): Reply {
-  if (error instanceof KvorumError) return problemReply(error.code, error.detail);
-  return problemReply('internal', 'The failure has been logged.');
+export function errorResponse(error: unknown): HttpResponse {
+  if (error instanceof KvorumError) return problemResponse(error.code, error.detail);
+  return problemResponse('internal', 'The failure has been logged.');
 }

@@ -7,12 +7,12 @@ import { KvorumError } from '../../core/errors.js';
 import type { Logger } from '../logger.js';
 import type { CounterMetric, Metrics } from '../metrics/metrics.js';
 import { processMetrics } from '../metrics/process-metrics.js';
-import { describeFailure, failProcess } from '../program.js';
+import { errorLogFields, exitWithError } from '../program.js';
 
 /** Minimum time between two logged stack traces. A client may be able to repeat the exception at will. */
 const logIntervalMs = 1_000;
 
-export class RequestFaults {
+export class RequestErrorBoundary {
   private readonly exceptions: CounterMetric;
   private loggedAt = -Infinity;
   private suppressed = 0;
@@ -37,13 +37,13 @@ export class RequestFaults {
     if (error instanceof KvorumError) return error;
     if (error instanceof AssertionError) this.fatal(error);
     this.exceptions.add();
-    this.log({ ...fields, ...describeFailure(error) });
+    this.log({ ...fields, ...errorLogFields(error) });
     return new KvorumError('internal', 'The failure has been logged.', { cause: error });
   }
 
   /** Logs the exception and terminates the process immediately, so that no caller can catch it. */
   fatal(error: unknown): never {
-    return failProcess(this.logger, error);
+    return exitWithError(this.logger, error);
   }
 
   private log(fields: Record<string, unknown>): void {

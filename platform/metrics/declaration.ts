@@ -23,7 +23,7 @@ export type CounterDeclaration = Basics & { type: 'counter' };
 export type GaugeDeclaration = Basics & { type: 'gauge' };
 /** `buckets` are the ascending upper bounds, in the unit of the name's suffix. */
 export type HistogramDeclaration = Basics & { type: 'histogram'; buckets: readonly number[] };
-export type Declaration = CounterDeclaration | GaugeDeclaration | HistogramDeclaration;
+export type MetricDeclaration = CounterDeclaration | GaugeDeclaration | HistogramDeclaration;
 
 export function counter(name: string, help: string, labels: LabelValues = {}): CounterDeclaration {
   return { type: 'counter', name, help, labels, perPartition: false };
@@ -43,6 +43,6 @@ export function histogram(
 }
 
 /** Returns a per-partition variant of a declaration, with a `partition` label. */
-export function perPartition<D extends Declaration>(declaration: D): D {
+export function perPartition<D extends MetricDeclaration>(declaration: D): D {
   return { ...declaration, labels: { ...declaration.labels, partition: [] }, perPartition: true };
 }

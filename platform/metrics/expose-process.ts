@@ -3,9 +3,9 @@
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { Distribution, latencyBuckets } from '../../core/distribution.js';
+import { BucketHistogram, latencyBuckets } from '../../core/distribution.js';
 import { msToAlignedTime } from '../time/aligned-timer.js';
-import { turns } from '../time/end-of-tick.js';
+import { flushCount } from '../time/end-of-tick.js';
 import { processMetrics } from './process-metrics.js';
 import type { LogCounts } from '../logger.js';
 import type { Metrics } from './metrics.js';
@@ -16,21 +16,21 @@ import type { Metrics } from './metrics.js';
  */
 const probeMs = 500;
 
-export function exposeProcess(metrics: Metrics, logged: LogCounts): void {
+export function registerProcessMetrics(metrics: Metrics, logged: LogCounts): void {
   metrics.collectRuntime();
   const version = packageVersion();
   metrics.gauge(processMetrics.build, () => [[{ version, node: process.versions.node }, 1]]);
-  const delays = new Distribution(latencyBuckets);
+  const delays = new BucketHistogram(latencyBuckets);
   metrics.histogram(processMetrics.eventLoopDelay, () => delays);
   if (metrics.enabled) probeEventLoop(delays);
   metrics.total(processMetrics.eventLoopActive, () => performance.eventLoopUtilization().active / 1_000);
-  metrics.total(processMetrics.turns, () => turns.count);
+  metrics.total(processMetrics.turns, () => flushCount.count);
   metrics.total(processMetrics.logged, () =>
     Object.entries(logged).map(([level, count]) => [{ level }, count] as const),
   );
 }
 
-function probeEventLoop(delays: Distribution): void {
+function probeEventLoop(delays: BucketHistogram): void {
   const waitMs = msToAlignedTime(probeMs);
   const expected = performance.now() + waitMs;
   const timer = setTimeout(() => {

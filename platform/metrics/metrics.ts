@@ -4,11 +4,11 @@
  * missing. Hot paths update plain numbers and distributions, which are read at scrape time.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { Distribution } from '../../core/distribution.js';
+import { BucketHistogram } from '../../core/distribution.js';
 import { runtimeMetricNames } from './process-metrics.js';
 import type {
   CounterDeclaration,
-  Declaration,
+  MetricDeclaration,
   GaugeDeclaration,
   HistogramDeclaration,
   LabelValues,
@@ -36,7 +36,7 @@ const unusedProbeMs = 60_000;
 
 export class Metrics {
   private readonly registry = new Registry();
-  private readonly declared = new Map<string, Declaration>();
+  private readonly declared = new Map<string, MetricDeclaration>();
   readonly contentType = this.registry.contentType;
   readonly perPartition: boolean;
   readonly enabled: boolean;
@@ -47,7 +47,7 @@ export class Metrics {
   }
 
   /** The declarations registered so far, by name. */
-  get declarations(): ReadonlyMap<string, Declaration> {
+  get declarations(): ReadonlyMap<string, MetricDeclaration> {
     return this.declared;
   }
 
@@ -63,14 +63,14 @@ export class Metrics {
   /** Registers a counter that is incremented directly. Use it for infrequent events. */
   counter(declaration: CounterDeclaration): CounterMetric {
     const metric = new Counter(this.naming(declaration));
-    for (const series of combinations(declaration.labels)) metric.inc(series, 0);
+    for (const series of labelCombinations(declaration.labels)) metric.inc(series, 0);
     return { add: (labels = {}, amount = 1) => metric.inc(labels, amount) };
   }
 
   /** Registers a counter whose value is maintained elsewhere and read at scrape time. */
   total(declaration: CounterDeclaration, read: () => Sample<number>): void {
     if (declaration.perPartition && !this.perPartition) return;
-    const known = combinations(declaration.labels);
+    const known = labelCombinations(declaration.labels);
     const metric: Counter = new Counter({
       ...this.naming(declaration),
       collect: () => {
@@ -83,7 +83,7 @@ export class Metrics {
 
   gauge(declaration: GaugeDeclaration, read: () => Sample<number> | Promise<Sample<number>>): void {
     if (declaration.perPartition && !this.perPartition) return;
-    const known = combinations(declaration.labels);
+    const known = labelCombinations(declaration.labels);
     const metric: Gauge = new Gauge({
       ...this.naming(declaration),
       collect: async () => {
@@ -95,7 +95,7 @@ export class Metrics {
     });
   }
 
-  histogram(declaration: HistogramDeclaration, read: () => Sample<Distribution>): void {
+  histogram(declaration: HistogramDeclaration, read: () => Sample<BucketHistogram>): void {
     new ReadHistogram(declaration, this.naming(declaration), read);
   }
 
@@ -104,7 +104,7 @@ export class Metrics {
     return this.registry.metrics();
   }
 
-  private naming(declaration: Declaration) {
+  private naming(declaration: MetricDeclaration) {
     const { name, help, labels } = declaration;
     this.declared.set(name, declaration);
     return { name, help, labelNames: Object.keys(labels), registers: [this.registry] };
@@ -112,14 +112,14 @@ export class Metrics {
 }
 
 /**
- * A histogram that reads its buckets from a `Distribution`. prom-client's `observe` costs more than a small
+ * A histogram that reads its buckets from a `BucketHistogram`. prom-client's `observe` costs more than a small
  * request.
  */
 class ReadHistogram extends Histogram {
   constructor(
     private readonly declaration: HistogramDeclaration,
     naming: { name: string; help: string; labelNames: string[]; registers: Registry[] },
-    private readonly read: () => Sample<Distribution>,
+    private readonly read: () => Sample<BucketHistogram>,
   ) {
     super({ ...naming, buckets: [...declaration.buckets] });
   }
@@ -128,10 +128,10 @@ class ReadHistogram extends Histogram {
   getForPromString() {
     const { name, help, buckets, labels } = this.declaration;
     const found = [...samples(this.read())];
-    for (const series of combinations(labels)) {
-      const same = ([present]: readonly [Labels, Distribution]) =>
+    for (const series of labelCombinations(labels)) {
+      const same = ([present]: readonly [Labels, BucketHistogram]) =>
         Object.entries(series).every(([label, value]) => present[label] === value);
-      if (!found.some(same)) found.push([series, new Distribution(buckets)]);
+      if (!found.some(same)) found.push([series, new BucketHistogram(buckets)]);
     }
     const values = found.flatMap(([series, distribution]) => linesOf(name, series, distribution));
     return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values });
@@ -144,7 +144,7 @@ interface Line {
   value: number;
 }
 
-function linesOf(name: string, labels: Labels, distribution: Distribution): Line[] {
+function linesOf(name: string, labels: Labels, distribution: BucketHistogram): Line[] {
   const counts = distribution.cumulative();
   const lines = counts.map((value, index) => {
     const le = distribution.bounds[index];
@@ -161,12 +161,12 @@ function linesOf(name: string, labels: Labels, distribution: Distribution): Line
   ];
 }
 
-function samples<T extends number | Distribution>(sample: Sample<T>): Iterable<readonly [Labels, T]> {
-  return typeof sample === 'number' || sample instanceof Distribution ? [[{}, sample]] : sample;
+function samples<T extends number | BucketHistogram>(sample: Sample<T>): Iterable<readonly [Labels, T]> {
+  return typeof sample === 'number' || sample instanceof BucketHistogram ? [[{}, sample]] : sample;
 }
 
 /** Returns every combination of label values. The result is empty if any label has no known values. */
-export function combinations(labels: LabelValues): Labels[] {
+export function labelCombinations(labels: LabelValues): Labels[] {
   let series: Labels[] = [{}];
   for (const [name, values] of Object.entries(labels)) {
     series = series.flatMap((chosen) => values.map((value) => ({ ...chosen, [name]: value })));

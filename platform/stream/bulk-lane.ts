@@ -6,7 +6,7 @@
 /** No bulk frame is sent while this many bytes are queued. At 1 Gbit/s, they take about 4 ms to transmit. */
 const shareBytes = 512 * 1024;
 
-export class BulkLane {
+export class BulkSendQueue {
   private readonly waiting: (Uint8Array | (() => void))[] = [];
   /** Total size of the frames that are waiting in this queue. */
   bytes = 0;

@@ -65,7 +65,7 @@ export class ClusterKeys {
 }
 
 /** Generates a random key and returns it as a line of text. */
-export function newKeyLine(): string {
+export function generateClusterKey(): string {
   return `${randomBytes(keyBytes).toString('hex')}\n`;
 }
 

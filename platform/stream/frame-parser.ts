@@ -12,20 +12,20 @@ import { allocate, allocateCopy } from '../../core/protocol/byte-arena.js';
 import { WireError } from '../../core/protocol/wire.js';
 
 export const streamFormatVersion = 1;
-export const purposes = { stream: 1, probe: 2 } as const;
-export type Purpose = keyof typeof purposes;
+export const connectionPurposes = { stream: 1, probe: 2 } as const;
+export type ConnectionPurpose = keyof typeof connectionPurposes;
 
 const magic = [0x4b, 0x56, 0x52, 0x4d] as const;
 const preambleBytes = 8;
 const lengthBytes = 4;
 
-export function preamble(purpose: Purpose): Uint8Array {
-  return Uint8Array.of(...magic, 0, streamFormatVersion, 0, purposes[purpose]);
+export function preamble(purpose: ConnectionPurpose): Uint8Array {
+  return Uint8Array.of(...magic, 0, streamFormatVersion, 0, connectionPurposes[purpose]);
 }
 
 export class FrameParser {
   /** The purpose that the peer declared; null until its preamble is complete. */
-  purpose: Purpose | null = null;
+  purpose: ConnectionPurpose | null = null;
   private readonly chunks: Uint8Array[] = [];
   private buffered = 0;
   /** Consumed bytes of the first chunk. */
@@ -97,15 +97,15 @@ export class FrameParser {
     if (last === 0) this.consumed = 0;
   }
 
-  private readPreamble(): Purpose {
+  private readPreamble(): ConnectionPurpose {
     this.consumeInto(this.head, preambleBytes);
     const view = new DataView(this.head.buffer);
     if (magic.some((byte, index) => this.head[index] !== byte)) throw new WireError('not a kvorum stream');
     const version = view.getUint16(4);
     if (version !== streamFormatVersion) throw new WireError(`stream format ${version} is not known`);
     const code = view.getUint16(6);
-    if (code === purposes.stream) return 'stream';
-    if (code === purposes.probe) return 'probe';
+    if (code === connectionPurposes.stream) return 'stream';
+    if (code === connectionPurposes.probe) return 'probe';
     throw new WireError(`stream purpose ${code} is not known`);
   }
 

@@ -10,15 +10,15 @@
 import { messageBytesMax } from '../../core/protocol/peer-message.js';
 import { WireError } from '../../core/protocol/wire.js';
 import { receiveBytes } from '../socket-bytes.js';
-import { BulkLane } from './bulk-lane.js';
+import { BulkSendQueue } from './bulk-lane.js';
 import { FrameParser, preamble } from './frame-parser.js';
 import { OutgoingFrames } from './outgoing-frames.js';
-import { StreamChecks } from './stream-checks.js';
+import { KeepaliveTimer } from './stream-checks.js';
 import type { Socket } from 'node:net';
 import type { Limits } from '../../core/limits.js';
 import type { Codec } from '../../core/protocol/wire.js';
 import type { EndOfTick } from '../time/end-of-tick.js';
-import type { Purpose } from './frame-parser.js';
+import type { ConnectionPurpose } from './frame-parser.js';
 
 /**
  * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `silent`: timeout.
@@ -55,12 +55,12 @@ export interface StreamSettings {
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
   endOfTick: EndOfTick;
-  checks: StreamChecks;
+  checks: KeepaliveTimer;
   /** Byte counters, shared by all connections with these settings. */
-  traffic: Traffic;
+  traffic: TrafficCounters;
 }
 
-export interface Traffic {
+export interface TrafficCounters {
   sent: number;
   received: number;
 }
@@ -70,14 +70,14 @@ export function streamSettings(
   limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
   endOfTick: EndOfTick,
-  traffic: Traffic = { sent: 0, received: 0 },
+  traffic: TrafficCounters = { sent: 0, received: 0 },
 ): StreamSettings {
   const { maxPeerQueueBytes: queueBytesMax, peerIdleTimeoutMs: silentMs } = limits;
   const now = () => clock.now();
-  return { queueBytesMax, silentMs, now, endOfTick, checks: new StreamChecks(silentMs, now), traffic };
+  return { queueBytesMax, silentMs, now, endOfTick, checks: new KeepaliveTimer(silentMs, now), traffic };
 }
 
-export interface StreamEnd {
+export interface StreamClosure {
   reason: CloseReason;
   /** Additional information for the log. */
   detail: string;
@@ -87,7 +87,7 @@ export interface StreamHandler {
   /** Handles a received frame. Throws WireError if it is malformed, which closes the connection. */
   frame(payload: Uint8Array): void;
   /** Called once when the connection closes, and never from within a send call. */
-  closed(end: StreamEnd): void;
+  closed(end: StreamClosure): void;
 }
 
 export class FramedStream {
@@ -99,7 +99,7 @@ export class FramedStream {
   silentMsMax: number;
   private readonly parser = new FrameParser(helloBytesMax);
   private readonly outgoing = new OutgoingFrames();
-  private readonly bulk = new BulkLane(
+  private readonly bulk = new BulkSendQueue(
     (frame) => this.sendFrame(frame),
     () => this.queuedBytes,
   );
@@ -111,7 +111,7 @@ export class FramedStream {
   constructor(
     private readonly socket: Socket,
     private readonly settings: StreamSettings,
-    purpose: Purpose,
+    purpose: ConnectionPurpose,
     handler: StreamHandler,
   ) {
     this.handler = handler;
@@ -135,7 +135,7 @@ export class FramedStream {
   }
 
   /** The purpose that the peer declared; null until its preamble has arrived. */
-  get purpose(): Purpose | null {
+  get purpose(): ConnectionPurpose | null {
     return this.parser.purpose;
   }
 

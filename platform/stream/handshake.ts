@@ -3,15 +3,15 @@
  * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
  */
 import { helloCodec, protocolVersion } from '../../core/protocol/peer-message.js';
-import { homeOfRun, isSameHome } from '../../core/protocol/run-id.js';
+import { parseDeploymentId, isSameDeployment } from '../../core/protocol/run-id.js';
 import { decode, encode, Reader, u16 } from '../../core/protocol/wire.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
 
 /** The identity that this process sends in its `Hello`. */
-export type Self = Omit<Hello, 'protocolVersion' | 'seen'>;
+export type HandshakeIdentity = Omit<Hello, 'protocolVersion' | 'seen'>;
 
 /** Reasons for rejecting a peer connection. */
-export const refusals = [
+export const handshakeRejections = [
   /** The peer did not use the cluster key. */
   'no_cluster_key',
   /** The peer uses a different protocol version. */
@@ -30,19 +30,19 @@ export const refusals = [
   'stale_boot',
   'too_many_connections',
 ] as const;
-export type Refusal = (typeof refusals)[number];
+export type HandshakeRejection = (typeof handshakeRejections)[number];
 
 /** The peer's `Hello` cannot be parsed because it uses a different protocol version. */
-export class OtherVersionError extends Error {
-  override readonly name = 'OtherVersionError';
+export class ProtocolVersionError extends Error {
+  override readonly name = 'ProtocolVersionError';
 }
 
-export function encodeHello(self: Self, seen: Hello['seen']): Uint8Array {
+export function encodeHello(self: HandshakeIdentity, seen: Hello['seen']): Uint8Array {
   return encode(helloCodec, { protocolVersion, ...self, seen });
 }
 
 /** Encodes a `Hello` for a non-member. It discloses only the protocol version and the role. */
-export function encodeBlankHello({ role }: Self): Uint8Array {
+export function encodeBlankHello({ role }: HandshakeIdentity): Uint8Array {
   const nobody = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
   return encode(helloCodec, { protocolVersion, role, ...nobody, seen: null });
 }
@@ -50,20 +50,20 @@ export function encodeBlankHello({ role }: Self): Uint8Array {
 /**
  * Parses a `Hello`.
  *
- * @throws OtherVersionError if it has a different protocol version, or WireError if it is malformed.
+ * @throws ProtocolVersionError if it has a different protocol version, or WireError if it is malformed.
  */
 export function parseHello(payload: Uint8Array): Hello {
   const version = u16.read(new Reader(payload));
   if (version !== protocolVersion) {
-    throw new OtherVersionError(`it speaks version ${version}, this is ${protocolVersion}`);
+    throw new ProtocolVersionError(`it speaks version ${version}, this is ${protocolVersion}`);
   }
   return decode(helloCodec, payload);
 }
 
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
-export function judgeHello(self: Self, hello: Hello): Refusal | null {
+export function validateHello(self: HandshakeIdentity, hello: Hello): HandshakeRejection | null {
   if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
-  if (!isSameHome(homeOfRun(self.runId), homeOfRun(hello.runId))) return 'deployment_mismatch';
+  if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId))) return 'deployment_mismatch';
   if (hello.id === self.id) return 'duplicate_id';
   return null;
 }
@@ -72,8 +72,8 @@ export function judgeHello(self: Self, hello: Hello): Refusal | null {
  * Checks the response on an outgoing connection to the worker `expectedId`. Returns a rejection reason, or
  * null.
  */
-export function judgeAnswer(self: Self, hello: Hello, expectedId: string): Refusal | null {
-  const refusal = judgeHello(self, hello);
+export function validateHelloResponse(self: HandshakeIdentity, hello: Hello, expectedId: string): HandshakeRejection | null {
+  const refusal = validateHello(self, hello);
   if (refusal !== null) return refusal;
   if (hello.role !== 'worker') return 'unexpected_role';
   return hello.id === expectedId ? null : 'unexpected_id';

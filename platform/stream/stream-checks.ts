@@ -5,7 +5,7 @@
 import { defaultLimits } from '../../core/limits.js';
 import { startAlignedTimer } from '../time/aligned-timer.js';
 
-export interface CheckedStream {
+export interface KeepaliveTarget {
   check(now: number, sinceCheckMs: number, late: boolean): void;
 }
 
@@ -20,8 +20,8 @@ const checksPerSilence = 3;
  */
 const silentMsMost = defaultLimits.peerIdleTimeoutMs;
 
-export class StreamChecks {
-  private readonly streams = new Set<CheckedStream>();
+export class KeepaliveTimer {
+  private readonly streams = new Set<KeepaliveTarget>();
   private readonly checkMs: number;
   private stop: (() => void) | undefined;
   private checkedAt = 0;
@@ -33,14 +33,14 @@ export class StreamChecks {
     this.checkMs = Math.min(silentMs, silentMsMost) / checksPerSilence;
   }
 
-  add(stream: CheckedStream): void {
+  add(stream: KeepaliveTarget): void {
     this.streams.add(stream);
     if (this.stop !== undefined) return;
     this.checkedAt = this.now();
     this.stop = startAlignedTimer(() => this.check(), this.checkMs);
   }
 
-  delete(stream: CheckedStream): void {
+  delete(stream: KeepaliveTarget): void {
     this.streams.delete(stream);
     if (this.streams.size > 0) return;
     this.stop?.();

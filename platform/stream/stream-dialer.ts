@@ -9,12 +9,12 @@ import { jittered } from '../random.js';
 import { dial } from './carrier.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
-import { encodeHello, judgeAnswer, OtherVersionError, parseHello } from './handshake.js';
+import { encodeHello, validateHelloResponse, ProtocolVersionError, parseHello } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
 import type { Hello } from '../../core/protocol/peer-message.js';
 import type { Logger } from '../logger.js';
-import type { StreamEnd, StreamSettings } from './framed-stream.js';
-import type { Refusal, Self } from './handshake.js';
+import type { StreamClosure, StreamSettings } from './framed-stream.js';
+import type { HandshakeRejection, HandshakeIdentity } from './handshake.js';
 import type { StreamMetrics } from './stream-metrics.js';
 
 export interface Address {
@@ -23,7 +23,7 @@ export interface Address {
 }
 
 export interface DialerOptions {
-  self: Self;
+  self: HandshakeIdentity;
   keys: ClusterKeys;
   settings: StreamSettings;
   connectTimeoutMs: number;
@@ -84,7 +84,7 @@ export class StreamDialer {
   }
 
   /** Schedules a reconnect. The owner of the connection must call this when the connection closes. */
-  lost({ reason, detail }: StreamEnd): void {
+  lost({ reason, detail }: StreamClosure): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);
     this.options.logger.info('stream closed', { peer: this.expectedId, reason, detail });
@@ -119,11 +119,11 @@ export class StreamDialer {
     try {
       hello = parseHello(payload);
     } catch (error) {
-      if (!(error instanceof OtherVersionError)) throw error;
+      if (!(error instanceof ProtocolVersionError)) throw error;
       this.refuse(stream, 'version_mismatch', error.message);
       return;
     }
-    const refusal = judgeAnswer(this.options.self, hello, this.expectedId);
+    const refusal = validateHelloResponse(this.options.self, hello, this.expectedId);
     if (refusal !== null) {
       this.refuse(stream, refusal, `it says that it is ${hello.role} ${hello.id} of ${hello.clusterId}`);
       return;
@@ -138,13 +138,13 @@ export class StreamDialer {
     this.handler.opened(stream, hello);
   }
 
-  private refuse(stream: FramedStream, refusal: Refusal, detail: string): void {
+  private refuse(stream: FramedStream, refusal: HandshakeRejection, detail: string): void {
     this.options.metrics.countRefused(refusal);
     this.retryDelayMs = retryRefusedMs;
     stream.close('refused', `${refusal}: ${detail}`);
   }
 
-  private failed({ reason, detail }: StreamEnd): void {
+  private failed({ reason, detail }: StreamClosure): void {
     this.stream = null;
     if (reason === 'malformed' || reason === 'refused') this.options.metrics.countClosed(reason);
     const trouble = `${reason} ${detail}`;

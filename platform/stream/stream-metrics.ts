@@ -1,10 +1,10 @@
 /** Metrics for peer connections: opened, closed and rejected connections, and bytes transferred. */
 import { counter } from '../metrics/declaration.js';
 import { closeReasons } from './framed-stream.js';
-import { refusals } from './handshake.js';
+import { handshakeRejections } from './handshake.js';
 import type { CounterMetric, Metrics } from '../metrics/metrics.js';
-import type { CloseReason, Traffic } from './framed-stream.js';
-import type { Refusal } from './handshake.js';
+import type { CloseReason, TrafficCounters } from './framed-stream.js';
+import type { HandshakeRejection } from './handshake.js';
 
 export const streamMetrics = {
   opened: counter(
@@ -21,7 +21,7 @@ export const streamMetrics = {
     'kvorum_peer_connections_rejected_total',
     'Rejected handshakes between cluster processes, by reason. Reasons other than stale_boot and ' +
       'wrong_direction usually indicate a configuration error.',
-    { reason: refusals },
+    { reason: handshakeRejections },
   ),
   bytes: counter('kvorum_peer_bytes_total', 'Bytes transferred between cluster processes.', {
     direction: ['sent', 'received'],
@@ -29,7 +29,7 @@ export const streamMetrics = {
 };
 
 export class StreamMetrics {
-  readonly traffic: Traffic = { sent: 0, received: 0 };
+  readonly traffic: TrafficCounters = { sent: 0, received: 0 };
   private readonly opened: CounterMetric;
   private readonly closed: CounterMetric;
   private readonly refused: CounterMetric;
@@ -52,7 +52,7 @@ export class StreamMetrics {
     this.closed.add({ reason });
   }
 
-  countRefused(reason: Refusal): void {
+  countRefused(reason: HandshakeRejection): void {
     this.refused.add({ reason });
   }
 }

@@ -5,14 +5,14 @@
 import { dial } from './carrier.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
-import { encodeHello, judgeAnswer, OtherVersionError, parseHello } from './handshake.js';
+import { encodeHello, validateHelloResponse, ProtocolVersionError, parseHello } from './handshake.js';
 import type { StreamSettings } from './framed-stream.js';
-import type { Self } from './handshake.js';
+import type { HandshakeIdentity } from './handshake.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
 import type { Address } from './stream-dialer.js';
 
 export interface ProbeOptions {
-  self: Self;
+  self: HandshakeIdentity;
   keys: ClusterKeys;
   settings: StreamSettings;
   timeoutMs: number;
@@ -53,11 +53,11 @@ export function probeStream(
   ask(0);
 }
 
-function isExpected(payload: Uint8Array, self: Self, expectedId: string): boolean {
+function isExpected(payload: Uint8Array, self: HandshakeIdentity, expectedId: string): boolean {
   try {
-    return judgeAnswer(self, parseHello(payload), expectedId) === null;
+    return validateHelloResponse(self, parseHello(payload), expectedId) === null;
   } catch (error) {
-    if (error instanceof OtherVersionError) return false;
+    if (error instanceof ProtocolVersionError) return false;
     throw error;
   }
 }

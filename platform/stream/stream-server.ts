@@ -8,18 +8,18 @@ import { listenOn } from '../listen.js';
 import { accept } from './carrier.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream } from './framed-stream.js';
-import { encodeBlankHello, encodeHello, judgeHello, OtherVersionError, parseHello } from './handshake.js';
+import { encodeBlankHello, encodeHello, validateHello, ProtocolVersionError, parseHello } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
 import type { Server, Socket } from 'node:net';
 import type { Hello } from '../../core/protocol/peer-message.js';
 import type { Logger } from '../logger.js';
 import type { StreamSettings } from './framed-stream.js';
-import type { Refusal, Self } from './handshake.js';
+import type { HandshakeRejection, HandshakeIdentity } from './handshake.js';
 import type { StreamMetrics } from './stream-metrics.js';
 import type { Address } from './stream-dialer.js';
 
 export interface ServerOptions {
-  self: Self;
+  self: HandshakeIdentity;
   keys: ClusterKeys;
   settings: StreamSettings;
   /** Timeout from accepting the connection until the peer's `Hello` is received. */
@@ -31,8 +31,8 @@ export interface ServerOptions {
 export interface ServerHandler {
   /** Returns the latest boot of the peer that this process has recorded. */
   seen(hello: Hello): Hello['seen'];
-  /** Runs checks in addition to `judgeHello`. Returns the reason for rejecting the peer, or null. */
-  judge(hello: Hello): Refusal | null;
+  /** Runs checks in addition to `validateHello`. Returns the reason for rejecting the peer, or null. */
+  judge(hello: Hello): HandshakeRejection | null;
   /**
    * Called after a successful handshake. The callee must set the connection's handler and count its close.
    */
@@ -109,12 +109,12 @@ export class StreamServer {
     try {
       hello = parseHello(payload);
     } catch (error) {
-      if (!(error instanceof OtherVersionError)) throw error;
+      if (!(error instanceof ProtocolVersionError)) throw error;
       stream.sendFrame(encodeBlankHello(self));
       this.refuse(stream, 'version_mismatch', error.message);
       return;
     }
-    const stranger = judgeHello(self, hello);
+    const stranger = validateHello(self, hello);
     const isOurs = stranger === null || stranger === 'duplicate_id';
     stream.sendFrame(isOurs ? encodeHello(self, this.handler.seen(hello)) : encodeBlankHello(self));
     if (stream.purpose === 'probe') {
@@ -133,7 +133,7 @@ export class StreamServer {
     this.handler.opened(stream, hello);
   }
 
-  private refuse(stream: FramedStream, refusal: Refusal, detail: string): void {
+  private refuse(stream: FramedStream, refusal: HandshakeRejection, detail: string): void {
     this.options.metrics.countRefused(refusal);
     stream.close('refused', `${refusal}: ${detail}`);
   }

@@ -7,7 +7,7 @@
  * results of several polls then share one socket write and one message to the log. The batch ends as soon as
  * a poll finds nothing, or after `looksMax` polls.
  */
-import { arrivals } from '../socket-bytes.js';
+import { socketReadCount } from '../socket-bytes.js';
 
 /**
  * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.
@@ -15,7 +15,7 @@ import { arrivals } from '../socket-bytes.js';
 const looksMax = 4;
 
 /** Number of batches that this process has run. The work in one batch shares its fixed cost. */
-export const turns = { count: 0 };
+export const flushCount = { count: 0 };
 
 export class EndOfTick {
   private work: (() => void)[] = [];
@@ -47,7 +47,7 @@ export class EndOfTick {
     if (this.scheduled) return;
     this.scheduled = true;
     this.looksLeft = looksMax;
-    this.arrivedBefore = arrivals.count;
+    this.arrivedBefore = socketReadCount.count;
     setImmediate(this.lookAgain);
   }
 
@@ -58,8 +58,8 @@ export class EndOfTick {
   private readonly lookAgain = (): void => {
     this.looksLeft -= 1;
     const isFirst = this.looksLeft === looksMax - 1;
-    if (this.looksLeft > 0 && (isFirst || arrivals.count !== this.arrivedBefore)) {
-      this.arrivedBefore = arrivals.count;
+    if (this.looksLeft > 0 && (isFirst || socketReadCount.count !== this.arrivedBefore)) {
+      this.arrivedBefore = socketReadCount.count;
       setImmediate(this.lookAgain);
     } else {
       this.run();
@@ -67,7 +67,7 @@ export class EndOfTick {
   };
 
   private readonly run = (): void => {
-    turns.count += 1;
+    flushCount.count += 1;
     this.settle();
     if (this.lasts.length > 0) {
       const { lasts } = this;

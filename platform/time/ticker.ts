@@ -4,7 +4,7 @@
  */
 import { msToAlignedTime } from './aligned-timer.js';
 
-export interface Pace {
+export interface TickRate {
   everyMs: number;
   /** The interval while idle. These ticks are aligned to the wall clock. */
   idleMs: number;
@@ -17,7 +17,7 @@ export class Ticker {
   /** @param tick - Returns `busy` if the state machine has pending time-dependent work. */
   constructor(
     private readonly tick: () => 'busy' | 'idle',
-    private readonly pace: Pace,
+    private readonly pace: TickRate,
   ) {}
 
   start(): void {

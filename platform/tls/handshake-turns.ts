@@ -7,7 +7,7 @@
 const perTurn = 4;
 const turnMs = 10;
 
-export class HandshakeTurns {
+export class HandshakeLimiter {
   /** Waiting handshakes in arrival order. A cancelled one is removed and does not delay the others. */
   private readonly waiting = new Set<() => void>();
   /** Number of handshakes started in the current interval. */

@@ -8,7 +8,7 @@ import { isIP } from 'node:net';
 import { writeCertificate } from './certificate-writer.js';
 
 /** A certificate and its private key, both in PEM format. */
-export interface KeyedCertificate {
+export interface CertificateWithKey {
   cert: string;
   key: string;
 }
@@ -26,7 +26,7 @@ const earlierMs = 3_600_000;
 const nameMax = 64;
 
 /** Creates a self-signed CA. `now` is in milliseconds since the Unix epoch. */
-export function newAuthority(name: string, now: number): KeyedCertificate {
+export function createCa(name: string, now: number): CertificateWithKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const subject = name.slice(0, nameMax);
   const times = { from: now - earlierMs, to: now + authorityDays * dayMs };
@@ -35,7 +35,7 @@ export function newAuthority(name: string, now: number): KeyedCertificate {
 }
 
 /** Issues a serving certificate for `names`. The first name becomes its common name. */
-export function issue(authority: KeyedCertificate, names: readonly string[], now: number): KeyedCertificate {
+export function issueCertificate(authority: CertificateWithKey, names: readonly string[], now: number): CertificateWithKey {
   const issuer = new X509Certificate(authority.cert);
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const contents = {
@@ -54,9 +54,9 @@ export function issue(authority: KeyedCertificate, names: readonly string[], now
  * Whether the certificate is signed by `authority`, matches its key, covers `names` and is not due for
  * renewal.
  */
-export function isGood(
-  { cert, key }: KeyedCertificate,
-  authority: KeyedCertificate,
+export function isValidCertificate(
+  { cert, key }: CertificateWithKey,
+  authority: CertificateWithKey,
   names: readonly string[],
   now: number,
 ): boolean {
@@ -77,7 +77,7 @@ export function isGood(
 }
 
 /** Whether the certificate is an unexpired CA certificate that matches its private key. */
-export function isGoodAuthority({ cert, key }: KeyedCertificate, now: number): boolean {
+export function isValidCa({ cert, key }: CertificateWithKey, now: number): boolean {
   try {
     const known = new X509Certificate(cert);
     return known.ca && Date.parse(known.validTo) > now && known.checkPrivateKey(createPrivateKey(key));

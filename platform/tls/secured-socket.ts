@@ -17,7 +17,7 @@ export interface HandshakeOptions {
   withinMs: number;
 }
 
-export class SecuredSocket extends TLSSocket {
+export class ServerTlsSocket extends TLSSocket {
   constructor(
     private readonly carrier: Socket,
     { context, secretOf, withinMs }: HandshakeOptions,

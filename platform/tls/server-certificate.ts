@@ -18,7 +18,7 @@ export class CertificateError extends Error {
   override readonly name = 'CertificateError';
 }
 
-export interface CertificateFollower {
+export interface CertificateListener {
   /**
    * Called when a new certificate takes effect. `endsAt` is its expiry time in milliseconds since the Unix
    * epoch.
@@ -108,7 +108,7 @@ export class ServerCertificate {
    * Loads the files, then keeps polling them. Reports every change to `follower`, and each distinct error
    * once.
    */
-  follow(follower: CertificateFollower): void {
+  follow(follower: CertificateListener): void {
     let told = '';
     const look = () => {
       try {
@@ -126,7 +126,7 @@ export class ServerCertificate {
 }
 
 /** Validates the certificate files. Returns an error message, or '' if they are usable. */
-export function certificateProblem(files: CertificateFiles): string {
+export function validateCertificateFiles(files: CertificateFiles): string {
   try {
     new ServerCertificate(files, null).read();
     return '';

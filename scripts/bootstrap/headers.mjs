@@ -25,7 +25,7 @@ export function headersPrefix() {
  * The SQLite binding does not need the hook, so it is compiled against a copy of the headers without those
  * two calls.
  */
-export async function withSoundHeaders(prefix, compile) {
+export async function withCompatibleHeaders(prefix, compile) {
   const file = prefix === undefined ? undefined : path.join(prefix, wrapFile);
   const text = file !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : '';
   const sound = text.replaceAll(hookCall, '');

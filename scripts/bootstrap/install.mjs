@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { headersPrefix, withSoundHeaders } from './headers.mjs';
+import { headersPrefix, withCompatibleHeaders } from './headers.mjs';
 import { runQuietly } from './run-quietly.mjs';
 
 /** Minimum SQLite version. Older versions can corrupt the WAL when it is reset. */
@@ -71,7 +71,7 @@ function isAtLeast(version, minimum) {
 /** Runs npm, pointing node-gyp at the locally installed Node.js headers if present to avoid a download. */
 function runNpm(root, title, npmArguments) {
   const chosen = process.env.npm_config_nodedir ?? headersPrefix();
-  return withSoundHeaders(chosen, (prefix) => {
+  return withCompatibleHeaders(chosen, (prefix) => {
     const env = { ...process.env };
     if (prefix !== undefined) env.npm_config_nodedir = prefix;
     return runQuietly(title, 'npm', npmArguments, { cwd: root, env });

@@ -12,7 +12,7 @@ const introduction = `# Kvorum without Helm: the chart rendered for release 'kv'
 /**
  * Returns the manifest text, or undefined if Helm is not installed. `KVORUM_HELM` overrides the Helm path.
  */
-export function plainManifests(root, definitions) {
+export function renderDefaultManifests(root, definitions) {
   const chart = path.join(root, 'charts', 'kvorum');
   const helm = process.env.KVORUM_HELM || 'helm';
   const commandArguments = ['template', 'kv', chart, '--namespace', 'default', '--no-hooks', '--skip-tests'];

@@ -17,7 +17,7 @@ export async function step(title, command, commandArguments, environment = {}) {
 }
 
 /** Runs a command and returns its stdout, or undefined if it fails. */
-export function ask(command, commandArguments) {
+export function tryCapture(command, commandArguments) {
   const { status, stdout } = spawnSync(command, commandArguments, { encoding: 'utf8' });
   return status === 0 ? stdout : undefined;
 }

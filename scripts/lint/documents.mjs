@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { pasteFaults, shellBlocks } from './shell-commands.mjs';
+import { checkPasteSafety, shellBlocks } from './shell-commands.mjs';
 
 const link = /\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)/g;
 const folders =
@@ -15,7 +15,7 @@ const inlineCommand = /`((?:curl|docker|helm|kill|kubectl|node|npm|npx|promtool)
 const namedPage = /\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g;
 
 /** Returns one message per documentation problem under `root`. */
-export function documentFaults(root) {
+export function checkDocuments(root) {
   const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
     cwd: root,
     encoding: 'utf8',
@@ -24,12 +24,12 @@ export function documentFaults(root) {
     .filter((file) => /\.(md|ts|mjs|yaml|tpl|txt)$/.test(file) && existsSync(path.join(root, file)));
   return files.flatMap((file) => {
     const text = readFileSync(path.join(root, file), 'utf8');
-    return file.endsWith('.md') ? pageFaults(root, file, text) : mentionFaults(root, file, text);
+    return file.endsWith('.md') ? checkDocument(root, file, text) : mentionFaults(root, file, text);
   });
 }
 
 /** Returns the problems in one Markdown document. Exported for testing. */
-export function pageFaults(root, file, text) {
+export function checkDocument(root, file, text) {
   const prose = text.replaceAll(/```.*?```/gs, (block) => block.replaceAll(/[^\n]/g, ' '));
   const links = [...prose.matchAll(link)].flatMap(({ 0: whole, 1: target, 2: anchor, index }) => {
     const page = target === '' ? file : path.join(path.dirname(file), target);
@@ -41,10 +41,10 @@ export function pageFaults(root, file, text) {
     .filter(([, name]) => !existsSync(path.join(root, name)))
     .map(({ 1: name, index }) => `${file}:${lineOf(text, index)}: there is no ${name}`);
   const commands = shellBlocks(text).flatMap(({ line, commands: block }) =>
-    pasteFaults(block).map((found) => `${file}:${line + found.line}: ${found.fault}`),
+    checkPasteSafety(block).map((found) => `${file}:${line + found.line}: ${found.fault}`),
   );
   const inline = [...prose.matchAll(inlineCommand)].flatMap(({ 1: command, index }) =>
-    pasteFaults(command).map(({ fault }) => `${file}:${lineOf(text, index)}: ${fault}`),
+    checkPasteSafety(command).map(({ fault }) => `${file}:${lineOf(text, index)}: ${fault}`),
   );
   return [...links, ...paths, ...commands, ...inline];
 }

@@ -43,7 +43,7 @@ const adapterFolders = ['operator/kubernetes', 'operator/local'];
  * Returns the layering violation caused by importing `specifier` from `filePath` (relative to the repository
  * root), or undefined if the import is allowed.
  */
-export function layeringFault(filePath, specifier) {
+export function findLayeringViolation(filePath, specifier) {
   const importer = filePath.split(path.sep).join('/');
   const layer = importer.split('/')[0];
   const allowed = allowedLayers[layer];
@@ -91,7 +91,7 @@ export const layeringPlugin = {
         const filePath = path.relative(context.cwd, context.filename);
         const judge = (source) => {
           if (source === null || typeof source?.value !== 'string') return;
-          const fault = layeringFault(filePath, source.value);
+          const fault = findLayeringViolation(filePath, source.value);
           if (fault !== undefined) context.report({ node: source, message: fault });
         };
         return {

@@ -29,7 +29,7 @@ export function codeBlocks(text) {
  * Returns the problems that prevent pasting a block, with zero-based line numbers. A block that calls `exit`
  * is considered a script and is not checked.
  */
-export function pasteFaults(commands) {
+export function checkPasteSafety(commands) {
   if (scriptOnly.test(commands)) return [];
   const faults = [];
   for (const { sign, at } of unquotedSigns(commands)) {

@@ -12,8 +12,8 @@ const maySkip = 'test/support/needs.ts';
 const skippedTest = /\b(?:it|test|describe)\.(?:only|skip|todo|failing)\b|\bx(?:it|describe)\(/;
 
 /** Returns one message per style violation in the sources under `root`. */
-export function styleFaults(root) {
-  return sourceFiles(root).flatMap((file) => faultsOf(file, readFileSync(path.join(root, file), 'utf8')));
+export function checkStyle(root) {
+  return sourceFiles(root).flatMap((file) => checkFileStyle(file, readFileSync(path.join(root, file), 'utf8')));
 }
 
 function sourceFiles(root) {
@@ -28,7 +28,7 @@ function sourceFiles(root) {
 }
 
 /** Returns the style violations in one file. Exported for testing. */
-export function faultsOf(file, text) {
+export function checkFileStyle(file, text) {
   const faults = [];
   const say = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
   if (!kebabCase.test(path.basename(file))) say(1, 'file names are kebab-case');

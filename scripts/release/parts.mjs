@@ -12,11 +12,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { ask, step } from '../kind/steps.mjs';
+import { tryCapture, step } from '../kind/steps.mjs';
 import { releaseNotes } from './notes.mjs';
 
 /** Thrown, with the reason, when an artifact cannot be built on this host. */
-export class LeftOut extends Error {}
+export class ArtifactSkipped extends Error {}
 
 /** Image architectures, mapping Docker names to Node.js names. */
 const processors = { amd64: 'x64', arm64: 'arm64' };
@@ -26,10 +26,10 @@ const platforms = Object.keys(processors).map((processor) => `linux/${processor}
  * Returns the artifacts by name. Each may have a `build` function, the `file` that it writes to `folder`, and
  * a `publish` command. `registry` (HOST or HOST/PATH) receives the image and the chart.
  */
-export function partsOf({ root, folder, version, registry }) {
+export function releaseArtifacts({ root, folder, version, registry }) {
   const inFolder = (name) => path.join(folder, name);
   const image = `${registry}/kvorum`;
-  const revision = ask('git', ['-C', root, 'rev-parse', 'HEAD'])?.trim() ?? 'unknown';
+  const revision = tryCapture('git', ['-C', root, 'rev-parse', 'HEAD'])?.trim() ?? 'unknown';
   const about = ['--build-arg', `VERSION=${version}`, '--build-arg', `REVISION=${revision}`];
   const attested = ['--provenance=mode=max', '--sbom=true', '--metadata-file', inFolder('image.json')];
   const chart = `kvorum-${version}.tgz`;
@@ -102,22 +102,22 @@ function imageContext(root) {
  * host.
  */
 async function buildImage(root, processor, version, about) {
-  const engine = ['docker', 'podman'].find((name) => ask(name, ['info']) !== undefined);
-  if (engine === undefined) throw new LeftOut('neither docker nor podman runs here');
+  const engine = ['docker', 'podman'].find((name) => tryCapture(name, ['info']) !== undefined);
+  if (engine === undefined) throw new ArtifactSkipped('neither docker nor podman runs here');
   const isOwn = processors[processor] === process.arch;
   const platform = ['--platform', `linux/${processor}`];
   const own = Object.keys(processors).find((name) => processors[name] === process.arch);
   const dockerfile = readFileSync(path.join(root, 'Dockerfile'), 'utf8');
   for (const [, isBuilder, base] of dockerfile.matchAll(/^FROM (--platform=\$BUILDPLATFORM )?(\S+)/gm)) {
     const needed = isBuilder === undefined ? processor : own;
-    const found = ask(engine, ['image', 'inspect', '--format', '{{.Architecture}}', base])?.trim();
+    const found = tryCapture(engine, ['image', 'inspect', '--format', '{{.Architecture}}', base])?.trim();
     if (found === needed) continue;
-    if (ask(engine, ['pull', '--quiet', '--platform', `linux/${needed}`, base]) === undefined)
-      throw new LeftOut(`${engine} cannot get ${base} for ${needed}`);
+    if (tryCapture(engine, ['pull', '--quiet', '--platform', `linux/${needed}`, base]) === undefined)
+      throw new ArtifactSkipped(`${engine} cannot get ${base} for ${needed}`);
   }
   const tag = isOwn ? `kvorum:${version}` : `kvorum:${version}-${processor}`;
   await step(`Building ${tag}`, engine, ['build', ...platform, '--tag', tag, ...about, root]);
-  const runs = ask(engine, ['run', '--rm', ...platform, tag, 'kvorum', '--version']) !== undefined;
+  const runs = tryCapture(engine, ['run', '--rm', ...platform, tag, 'kvorum', '--version']) !== undefined;
   if (isOwn && !runs) throw new Error(`${tag} does not run`);
   return runs ? 'built, and runs' : 'built, and not tried: it does not run on this processor';
 }
@@ -128,7 +128,7 @@ function helm() {
 
 /** Packages the Helm chart with its default image repository set to the release registry. */
 function packChart(root, folder, registry) {
-  if (ask(helm(), ['version']) === undefined) throw new LeftOut('there is no helm here');
+  if (tryCapture(helm(), ['version']) === undefined) throw new ArtifactSkipped('there is no helm here');
   const source = path.join(folder, 'chart', 'kvorum');
   mkdirSync(path.dirname(source), { recursive: true });
   cpSync(path.join(root, 'charts', 'kvorum'), source, { recursive: true });

@@ -22,7 +22,7 @@ export function versionOf(root) {
 }
 
 /** Returns one message for each location whose version is missing or differs from package.json. */
-export function versionFaults(root) {
+export function checkVersions(root) {
   const version = versionOf(root);
   return places.flatMap(([file, pattern]) => {
     const found = [...readFileSync(path.join(root, file), 'utf8').matchAll(pattern)].map(([, text]) => text);
@@ -35,7 +35,7 @@ export function versionFaults(root) {
  * Returns a message if this version has no backup fixture. Later versions are tested for compatibility with
  * it.
  */
-export function sampleFaults(root) {
+export function checkBackupFixture(root) {
   const sample = `test/fixtures/backup-${versionOf(root)}.tar.gz`;
   return existsSync(path.join(root, sample))
     ? []

@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import type { ClusterSnapshot } from '../../core/snapshot/cluster-snapshot.js';
 import type { SnapshotDelta } from '../../core/snapshot/snapshot-delta.js';
-import { livePage, livePagePaths, streamPath } from '../../operator/page/page-routes.js';
-import { servePage } from '../../platform/http/page-routes.js';
+import { statusPageAssets, statusPagePaths, streamPath } from '../../operator/page/page-routes.js';
+import { serveStaticAssets } from '../../platform/http/page-routes.js';
 
 const beatMs = 3_000;
 
@@ -33,7 +33,7 @@ export class SceneServer {
       response.on('close', () => scenes.viewers.delete(response));
       response.write(message('state', scenes.snapshot));
     });
-    servePage(app, livePagePaths, livePage);
+    serveStaticAssets(app, statusPagePaths, statusPageAssets);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return scenes;
   }

@@ -2,10 +2,10 @@
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
 import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
-import { AccessGate } from '../../node/api/access/access-gate.js';
+import { PolicyAuthorizer } from '../../node/api/access/access-gate.js';
 import { ClientTls } from '../../node/api/http/client-tls.js';
-import { rulesOfFile } from '../../platform/access/access-rules.js';
-import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import { compileFilePolicy } from '../../platform/access/access-rules.js';
+import { hashToken, generateToken } from '../../platform/access/static-token.js';
 import { ServerCertificate } from '../../platform/tls/server-certificate.js';
 import { endPages, startPages } from '../cli/opened-pages.js';
 import { RunningApi } from '../integration/api/running-api.js';
@@ -19,12 +19,12 @@ const shown = (page: Page) => page.getByRole('region', { name: 'Value', exact: t
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
 describeWith('chromium')('the data browser with TLS required and access control enabled', () => {
-  const [reader, writer] = [newToken(), newToken()];
+  const [reader, writer] = [generateToken(), generateToken()];
   const certificates = new CertificateFolder();
   const open: WatchedPage[] = [];
-  const gate = new AccessGate({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
+  const gate = new PolicyAuthorizer({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
   const grantOf = (name: string, token: string, verbs: readonly ('read' | 'write')[]) => ({
-    ...{ name, subjects: [{ tokenSha256: hashOfToken(token) }] },
+    ...{ name, subjects: [{ tokenSha256: hashToken(token) }] },
     ...{ rules: [{ keys: ['shop/*'], verbs }], limits: null },
   });
   const grants = [grantOf('readers', reader, ['read']), grantOf('shop', writer, ['read', 'write'])];
@@ -33,7 +33,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
   let url = '';
   beforeAll(async () => {
     browser = await launchChromium();
-    gate.adopt(rulesOfFile(grants));
+    gate.adopt(compileFilePolicy(grants));
     const certificate = new ServerCertificate(certificates.files, null);
     certificate.read();
     api = await new RunningApi({}, { gate, tls: new ClientTls('required', certificate, null) }).start();
@@ -73,7 +73,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     const { page } = watched;
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
     expect(await watched.axeViolations()).toEqual([]);
-    await enter(page, newToken());
+    await enter(page, generateToken());
     await page.getByText('The store does not know this token').waitFor();
     await enter(page, reader);
     await page.getByText('These are the places that you may read.').waitFor();
@@ -102,8 +102,8 @@ describeWith('chromium')('the data browser with TLS required and access control 
     await button(page, 'Edit').click();
     const field = page.getByLabel('Value', { exact: true });
     await field.fill('a long text');
-    const next = newToken();
-    gate.adopt(rulesOfFile([grantOf('shop', next, ['read', 'write'])]));
+    const next = generateToken();
+    gate.adopt(compileFilePolicy([grantOf('shop', next, ['read', 'write'])]));
     try {
       await button(page, 'Save').click();
       await page.getByText('The store does not know this token').waitFor();
@@ -111,7 +111,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
       await button(page, 'Save').click();
       await shown(page).getByText('a long text').waitFor();
     } finally {
-      gate.adopt(rulesOfFile(grants));
+      gate.adopt(compileFilePolicy(grants));
     }
   });
 

@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
-import { LivePage } from '../../operator/page/live-page.js';
+import { StatusPage } from '../../operator/page/live-page.js';
 import { createStatusServer } from '../../operator/status-server.js';
 import { SystemTimers } from '../../operator/system-timers.js';
 import { createLogger } from '../../platform/logger.js';
@@ -22,7 +22,7 @@ let active = other;
 let url = '';
 
 beforeAll(async () => {
-  const page = new LivePage({
+  const page = new StatusPage({
     streamId: 'stream',
     source: { controller, heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => active },
     askWorker: () => Promise.reject(new Error('nobody')),

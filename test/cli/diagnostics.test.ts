@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
-import { explainFindings, isUsable, isWritable, statusFindings } from '../../cli/diagnostics.js';
-import type { ExplainView, StatusView } from '../../cli/diagnostics.js';
+import { diagnoseKey, isClusterAvailable, isWritable, diagnoseStatus } from '../../cli/diagnostics.js';
+import type { ExplainResponse, StatusResponse } from '../../cli/diagnostics.js';
 
 const whole = { total: 8, underReplicated: 0, withoutQuorum: 0, lowReplicationFactor: 0 };
 
@@ -9,9 +9,9 @@ function worker(id: string, state = 'ready', diskFull = false) {
 }
 
 function statusOf(
-  partitions: Partial<StatusView['partitions']>,
-  ...workers: StatusView['workers']
-): StatusView {
+  partitions: Partial<StatusResponse['partitions']>,
+  ...workers: StatusResponse['workers']
+): StatusResponse {
   return {
     phase: 'starting',
     waitingFor: 'what is awaited',
@@ -23,8 +23,8 @@ function statusOf(
 
 describe('status findings', () => {
   it('reports nothing when the cluster is healthy or recovering automatically', () => {
-    expect(statusFindings(statusOf({}, worker('worker-1')))).toEqual([]);
-    expect(statusFindings(statusOf({ underReplicated: 3, settling: 3 }, worker('worker-1')))).toEqual([]);
+    expect(diagnoseStatus(statusOf({}, worker('worker-1')))).toEqual([]);
+    expect(diagnoseStatus(statusOf({ underReplicated: 3, settling: 3 }, worker('worker-1')))).toEqual([]);
   });
 
   it.each([
@@ -37,8 +37,8 @@ describe('status findings', () => {
     { partitions: { underReplicated: 5 }, usable: true, fails: '5 of 8 partitions lack a copy' },
   ])('reports the most severe problem: $fails', ({ partitions, usable, fails }) => {
     const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'unreachable'));
-    expect(isUsable(status)).toBe(usable);
-    expect(statusFindings(status)).toEqual([
+    expect(isClusterAvailable(status)).toBe(usable);
+    expect(diagnoseStatus(status)).toEqual([
       {
         fails: expect.stringContaining(fails),
         awaits: 'what is awaited',
@@ -49,12 +49,12 @@ describe('status findings', () => {
 
   it('suggests kubectl for a worker that runs in a pod', () => {
     const status = statusOf({ withoutQuorum: 8 }, worker('kv-worker-1', 'unreachable'));
-    expect(statusFindings(status)).toMatchObject([{ next: 'kubectl describe pod kv-worker-1' }]);
+    expect(diagnoseStatus(status)).toMatchObject([{ next: 'kubectl describe pod kv-worker-1' }]);
   });
 
   it('reports a low replication factor and full disks even if every key is readable', () => {
     const status = statusOf({ lowReplicationFactor: 8 }, worker('worker-1', 'ready', true));
-    expect(statusFindings(status).map(({ next }) => next)).toEqual([
+    expect(diagnoseStatus(status).map(({ next }) => next)).toEqual([
       expect.stringMatching(/^kvorum start /),
       'df -h',
     ]);
@@ -62,7 +62,7 @@ describe('status findings', () => {
 });
 
 describe('explain findings', () => {
-  const explained = (safe: boolean, ...reachable: boolean[]): ExplainView => ({
+  const explained = (safe: boolean, ...reachable: boolean[]): ExplainResponse => ({
     ...{
       key: 'key',
       partition: 5,
@@ -76,15 +76,15 @@ describe('explain findings', () => {
   });
 
   it('reports whether a key is writable and which voters are unreachable', () => {
-    expect(explainFindings(explained(true, true, true, true))).toEqual([]);
+    expect(diagnoseKey(explained(true, true, true, true))).toEqual([]);
     const one = explained(false, true, false, true);
     expect(isWritable(one)).toBe(true);
-    expect(explainFindings(one)).toMatchObject([{ awaits: 'worker-2 to return, or to be replaced' }]);
+    expect(diagnoseKey(one)).toMatchObject([{ awaits: 'worker-2 to return, or to be replaced' }]);
     const two = explained(false, true, false, false);
     expect(isWritable(two)).toBe(false);
-    expect(explainFindings(two)).toMatchObject([
+    expect(diagnoseKey(two)).toMatchObject([
       { fails: expect.stringContaining('neither read nor written') },
     ]);
-    expect(explainFindings(explained(false, true, true))).toMatchObject([{ next: 'kvorum status' }]);
+    expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ next: 'kvorum status' }]);
   });
 });

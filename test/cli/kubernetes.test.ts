@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import { findStore, selectorOf, typedFor } from '../../cli/connection/kubernetes/cluster-discovery.js';
-import { selectorText, workerSelector } from '../../operator/kubernetes/objects/object-names.js';
+import { findCluster, podSelector, withSelectionFlags } from '../../cli/connection/kubernetes/cluster-discovery.js';
+import { formatLabelSelector, workerSelector } from '../../operator/kubernetes/objects/object-names.js';
 import { keyCases, runCase } from '../client/cases.js';
 import { RunningApi } from '../integration/api/running-api.js';
 import { kvorum } from './command.js';
@@ -43,7 +43,7 @@ function run(words: readonly string[], surroundings: Surroundings = {}): Promise
 
 describe('a cluster in Kubernetes', () => {
   it.each(keyCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
-    const { endpoints, fetch } = await findStore({}, 10_000);
+    const { endpoints, fetch } = await findCluster({}, 10_000);
     expect(endpoints.length).toBe(3);
     await expect(runCase(one, connect(endpoints, { fetch }), number)).resolves.toBeUndefined();
   });
@@ -130,14 +130,14 @@ describe('a cluster in Kubernetes', () => {
 
 describe('the command line', () => {
   it('selects workers by the labels that the operator sets', () => {
-    expect(selectorOf('kv').split(',').sort()).toEqual(selectorText(workerSelector('kv')).split(',').sort());
+    expect(podSelector('kv').split(',').sort()).toEqual(formatLabelSelector(workerSelector('kv')).split(',').sort());
   });
 
   it('targets the suggested next command at the same cluster', () => {
     const options = { context: 'there', cluster: 'kv' };
-    expect(typedFor(options, 'kvorum status')).toBe('kvorum --kube --context there --cluster kv status');
-    expect(typedFor(options, 'kubectl describe pod x')).toBe('kubectl --context there describe pod x');
-    expect(typedFor(options, 'df -h')).toBe('df -h');
+    expect(withSelectionFlags(options, 'kvorum status')).toBe('kvorum --kube --context there --cluster kv status');
+    expect(withSelectionFlags(options, 'kubectl describe pod x')).toBe('kubectl --context there describe pod x');
+    expect(withSelectionFlags(options, 'df -h')).toBe('df -h');
   });
 
   it('provides shell completion for kubectl', async () => {

@@ -3,7 +3,7 @@
  * receives the commands in an IPC message and replies with their exit codes. Its stdout contains only their
  * output.
  */
-import { endingOf, exitCodes } from '../../cli/exit-codes.js';
+import { toCommandOutcome, exitCodes } from '../../cli/exit-codes.js';
 import { createProgram } from '../../cli/root-command.js';
 
 export type Commands = readonly (readonly string[])[];
@@ -13,7 +13,7 @@ const atOnce = 8;
 function codeOf(words: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const program = createProgram(async (isWrite, work) => {
-      const ending = await work().catch((error: unknown) => endingOf(error, isWrite));
+      const ending = await work().catch((error: unknown) => toCommandOutcome(error, isWrite));
       resolve(typeof ending === 'number' ? ending : exitCodes[ending].code);
     });
     program.parseAsync(words, { from: 'user' }).catch(reject);

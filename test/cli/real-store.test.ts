@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { bytes, claim, connect, deleteKeys } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
 import { packChanges } from '../../core/protocol/entry-changes.js';
-import { deadlineKey } from '../../core/protocol/expiry.js';
+import { expiryRecordKey } from '../../core/protocol/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';
 import { LoggedTable } from '../storage/logged-table.js';
@@ -234,7 +234,7 @@ describe('kvorum', () => {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
       const key = Buffer.from('session');
       const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('x') } as const;
-      const changes = [key, deadlineKey(key)].map((each) => ({ ...change, key: each }));
+      const changes = [key, expiryRecordKey(key)].map((each) => ({ ...change, key: each }));
       logged.source.write(0, { kind: 'changes', value: packChanges(changes, new Uint8Array(0)) });
       logged.source.apply(0);
       logged.follow(0);

@@ -2,7 +2,7 @@
 import { describe, expect, it, jest } from '@jest/globals';
 import { LockLostError, withLock } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
-import { afterFailure, heldSince, leftMs, untilLookMs } from '../../client/holding.js';
+import { timingAfterFailure, startKeepaliveTiming, remainingHoldMs, nextCheckDelayMs } from '../../client/holding.js';
 
 const since = { steadyMs: 100, wallMs: 5_000 };
 const after = (steadyMs: number, wallMs = steadyMs) => ({
@@ -11,29 +11,29 @@ const after = (steadyMs: number, wallMs = steadyMs) => ({
 });
 
 describe('keepalive timing', () => {
-  const holding = heldSince(since, 15_000);
+  const holding = startKeepaliveTiming(since, 15_000);
 
   it('measures the TTL from the request and expires 10% early', () => {
-    expect(leftMs(holding, after(0))).toBe(13_500);
-    expect(leftMs(holding, after(13_400))).toBe(100);
-    expect(leftMs(holding, after(14_000))).toBe(0);
+    expect(remainingHoldMs(holding, after(0))).toBe(13_500);
+    expect(remainingHoldMs(holding, after(13_400))).toBe(100);
+    expect(remainingHoldMs(holding, after(14_000))).toBe(0);
   });
 
   it('uses whichever clock has advanced further, because one may have stopped', () => {
-    expect(leftMs(holding, after(1_000, 13_400))).toBe(100);
-    expect(leftMs(holding, after(13_400, -60_000))).toBe(100);
+    expect(remainingHoldMs(holding, after(1_000, 13_400))).toBe(100);
+    expect(remainingHoldMs(holding, after(13_400, -60_000))).toBe(100);
   });
 
   it('renews after a third of the TTL, and retries soon after a failure', () => {
     expect(holding.renewAtMs).toBe(since.steadyMs + 5_000);
-    expect(afterFailure(holding, after(6_000)).renewAtMs).toBe(since.steadyMs + 6_250);
-    expect(afterFailure(heldSince(since, 300), after(200)).renewAtMs).toBe(since.steadyMs + 300);
+    expect(timingAfterFailure(holding, after(6_000)).renewAtMs).toBe(since.steadyMs + 6_250);
+    expect(timingAfterFailure(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(since.steadyMs + 300);
   });
 
   it('checks every second, or ten times per TTL if that is more often', () => {
-    expect(untilLookMs(holding, after(0))).toBe(1_000);
-    expect(untilLookMs(holding, after(13_400))).toBe(100);
-    expect(untilLookMs(heldSince(since, 2_000), after(0))).toBe(200);
+    expect(nextCheckDelayMs(holding, after(0))).toBe(1_000);
+    expect(nextCheckDelayMs(holding, after(13_400))).toBe(100);
+    expect(nextCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
-import { endpointAfter, firstEndpoint } from '../../client/endpoint-choice.js';
-import { afterAttempt, nextStep } from '../../client/next-step.js';
-import type { CallState, Facts, Outcome } from '../../client/next-step.js';
+import { nextEndpoint, firstEndpoint } from '../../client/endpoint-choice.js';
+import { recordAttempt, decideRetry } from '../../client/next-step.js';
+import type { CallState, RetryInput, AttemptOutcome } from '../../client/next-step.js';
 import { RetryBudget } from '../../client/retry-budget.js';
 
 const write: CallState = {
@@ -12,23 +12,23 @@ const write: CallState = {
   uncertain: false,
 };
 const read: CallState = { ...write, isWrite: false };
-const facts: Facts = { remainingMs: 10_000, credit: 10, chance: 0.5, mayRenewToken: false };
+const facts: RetryInput = { remainingMs: 10_000, credit: 10, chance: 0.5, mayRenewToken: false };
 
-function answer(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): Outcome {
+function answer(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
   return { type: 'answer', status, code, applied, retryAfterMs: 0 };
 }
 
 /** Returns the next step after a sequence of attempt outcomes. */
-function after(call: CallState, outcomes: Outcome[], known: Partial<Facts> = {}) {
-  const state = outcomes.reduce(afterAttempt, call);
+function after(call: CallState, outcomes: AttemptOutcome[], known: Partial<RetryInput> = {}) {
+  const state = outcomes.reduce(recordAttempt, call);
   const last = outcomes.at(-1);
   if (last === undefined) throw new Error('no outcome');
-  return nextStep(state, last, { ...facts, ...known });
+  return decideRetry(state, last, { ...facts, ...known });
 }
 
-const broken: Outcome = { type: 'broken' };
-const refused: Outcome = { type: 'refused' };
-const silent: Outcome = { type: 'silent' };
+const broken: AttemptOutcome = { type: 'broken' };
+const refused: AttemptOutcome = { type: 'refused' };
+const silent: AttemptOutcome = { type: 'silent' };
 const overloaded = answer(429, 'overloaded');
 const noQuorum = answer(503, 'no-quorum');
 const absent = answer(404, 'key-not-found');
@@ -59,7 +59,7 @@ describe('after an attempt', () => {
   });
 
   it('honors Retry-After, and fails immediately if it exceeds the remaining time', () => {
-    const later: Outcome = {
+    const later: AttemptOutcome = {
       type: 'answer',
       status: 503,
       code: 'partition-moving',
@@ -144,8 +144,8 @@ describe('a client', () => {
 
   it('starts at a random endpoint, and advances only once for concurrent failures', () => {
     expect([0, 0.4, 0.99].map((chance) => firstEndpoint(3, chance))).toEqual([0, 1, 2]);
-    expect(endpointAfter(2, 2, 3)).toBe(0);
-    expect(endpointAfter(0, 2, 3)).toBe(0);
-    expect(endpointAfter(0, 0, 1)).toBe(0);
+    expect(nextEndpoint(2, 2, 3)).toBe(0);
+    expect(nextEndpoint(0, 2, 3)).toBe(0);
+    expect(nextEndpoint(0, 0, 1)).toBe(0);
   });
 });

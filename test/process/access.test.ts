@@ -7,21 +7,21 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import { hashToken, generateToken } from '../../platform/access/static-token.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(600_000);
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
 const file = path.join(folder, 'access.yaml');
 const dist = path.resolve(import.meta.dirname, '../..');
-const [admin, shop] = [newToken(), newToken()];
+const [admin, shop] = [generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 let cluster: ProcessCluster;
 
 function grant(name: string, token: string, keys: string): string {
   return [
     '---\napiVersion: kvorum.dev/v1alpha1\nkind: KvorumAccess',
-    `metadata: {name: ${name}}\nspec:\n  subjects: [{tokenSha256: '${hashOfToken(token)}'}]`,
+    `metadata: {name: ${name}}\nspec:\n  subjects: [{tokenSha256: '${hashToken(token)}'}]`,
     `  rules: [{keys: ['${keys}'], verbs: [read, write, delete, view]}]\n`,
   ].join('\n');
 }
@@ -75,7 +75,7 @@ it('authenticates the CLI, which can also generate tokens', () => {
     /^shop, by the token .*\n {2}read, write, delete, view: shop/,
   );
   const [token = '', line] = command('', 'token', 'new').stdout.split('\n');
-  expect(line).toBe(`tokenSha256: '${hashOfToken(token)}'`);
+  expect(line).toBe(`tokenSha256: '${hashToken(token)}'`);
 });
 
 it('starts a backup only for a token that may read all keys', async () => {

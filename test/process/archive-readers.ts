@@ -1,9 +1,9 @@
 /** Runs each reader of a backup target in process. The private key is taken from the environment. */
 import { archivedVersions } from '../../backup/read/key-history.js';
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
 import { openTarget } from '../../backup/targets/open-target.js';
-import type { WantedInstant } from '../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../backup/read/point-in-time.js';
 import { verifyTarget } from '../../backup/verify/verify-target.js';
 import type { VerifyOptions } from '../../backup/verify/verify-target.js';
 import { KeySource } from '../../backup/read/key-source.js';
@@ -13,12 +13,12 @@ import * as recorded from './recorded-archive.js';
 /** The scratch directory. The importing test removes it. */
 export const work = newFolder('memory');
 
-export const restore = (folder: string, wanted: Partial<WantedInstant> = {}) =>
+export const restore = (folder: string, wanted: Partial<RecoveryTarget> = {}) =>
   recorded.restoredData(folder, wanted, work);
 export const messageOf = (error: unknown) => (error as Error).message;
 
 export async function verify(folder: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
-  const target = hasKey ? await openTarget({ folder }) : new FolderTarget(folder);
+  const target = hasKey ? await openTarget({ folder }) : new DirectoryTarget(folder);
   return verifyTarget(target, { store: '', backup: '', all: false, workFolder: work, ...options });
 }
 

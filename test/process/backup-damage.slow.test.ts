@@ -11,17 +11,17 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { isPermanentFailure } from '../../core/backup/restore-message.js';
-import { formatWanted } from '../../core/backup/wanted-restore.js';
+import { formatRestoreSpec } from '../../core/backup/wanted-restore.js';
 import { defaultLimits } from '../../core/limits.js';
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
-import { copyPoint } from '../../backup/read/copy-recovery-point.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import type { WantedInstant } from '../../backup/read/point-in-time.js';
+import { copyRecoveryPoint } from '../../backup/read/copy-recovery-point.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import type { RecoveryTarget } from '../../backup/read/point-in-time.js';
 import type { VerifyOptions } from '../../backup/verify/verify-target.js';
 import type { Clock } from '../../node/ports.js';
-import { StoreRestorer } from '../../node/backup/restore/store-restorer.js';
-import { decrypted, encryptTo } from '../../platform/age.js';
-import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { LocalStoreRestorer } from '../../node/backup/restore/store-restorer.js';
+import { decryptStream, encryptTo } from '../../platform/age.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
 import { eventually } from './cluster.js';
 import * as recorded from './recorded-archive.js';
@@ -42,10 +42,10 @@ beforeAll(async () => {
     '--backup-recipients',
     pair.recipient,
   );
-  process.env[identityVariable] = pair.identity;
+  process.env[decryptionKeyVariable] = pair.identity;
 });
 afterAll(() => {
-  Reflect.deleteProperty(process.env, identityVariable);
+  Reflect.deleteProperty(process.env, decryptionKeyVariable);
   fs.rmSync(work, { recursive: true, force: true });
 });
 
@@ -56,7 +56,7 @@ async function foreignFile(archive: RecordedArchive, kind: FileKind): Promise<Ui
   const content = fs.readFileSync(path.join(other.folder, name));
   if (name.endsWith('.json')) return content;
   if (name.endsWith('.gz')) return encryptTo([pair.recipient], content);
-  return buffer(decrypted([pair.identity], Readable.from([content])));
+  return buffer(decryptStream([pair.identity], Readable.from([content])));
 }
 
 function flipped(content: Buffer, at: number): Buffer {
@@ -126,9 +126,9 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
       );
       expect(await restore(folder, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
       if (kind.endsWith('mark'))
-        await expect(historyOf(folder)).rejects.toMatchObject({ name: 'DamagedBackup' });
+        await expect(historyOf(folder)).rejects.toMatchObject({ name: 'CorruptBackupError' });
       else
-        expect([history, 'DamagedBackup']).toContainEqual(
+        expect([history, 'CorruptBackupError']).toContainEqual(
           await historyOf(folder).catch((error: unknown) => (error as Error).name),
         );
     });
@@ -183,7 +183,7 @@ describe('selection', () => {
 
   it('does not report restore points written during the listing as corruption', async () => {
     const { folder, files, latestMs } = archives.plaintext;
-    class GrowingTarget extends FolderTarget {
+    class GrowingTarget extends DirectoryTarget {
       override async *list(prefix: string) {
         for await (const file of super.list(prefix))
           if (prefix !== '' || !file.name.includes('/marks/') || file.name < files.mark.name) yield file;
@@ -227,7 +227,7 @@ describe('selection', () => {
       fs.cpSync(path.join(copy, timeline, 'backups', backups.newer), path.join(copy, name), {
         recursive: true,
       });
-    await new FolderTarget(copy).put('website/manifest.json', Buffer.from('{}'));
+    await new DirectoryTarget(copy).put('website/manifest.json', Buffer.from('{}'));
     expect(await restore(copy)).toEqual(latestData);
     expect(await verify(copy, { all: true })).toMatchObject({
       problems: [],
@@ -250,8 +250,8 @@ describe('selection', () => {
     const { folder, files } = archives.encrypted;
     for (const wanted of [{}, { at: files.mark.intactMs }]) {
       const copy = fs.mkdtempSync(path.join(work, 'point-'));
-      const catalog = await BackupCatalog.open(new FolderTarget(folder));
-      await copyPoint(catalog, { store: '', backup: '', ...wanted }, new FolderTarget(copy));
+      const catalog = await BackupCatalog.open(new DirectoryTarget(folder));
+      await copyRecoveryPoint(catalog, { store: '', backup: '', ...wanted }, new DirectoryTarget(copy));
       expect(await restore(copy)).toEqual(await restore(folder, wanted));
     }
   });
@@ -260,7 +260,7 @@ describe('selection', () => {
 describe('a restoring worker', () => {
   let now = 0;
   const restorerIn = (dataDir: string) =>
-    new StoreRestorer({
+    new LocalStoreRestorer({
       ...{ worker: 'w', clusterId: 'c', dataDir, limits: defaultLimits, restart: () => undefined },
       clock: { now: () => now } as Clock,
     });
@@ -268,8 +268,8 @@ describe('a restoring worker', () => {
   it('does not retry after corruption, and accepts the suggested point', async () => {
     const folder = await damagedCopy(archives.plaintext, 'log segment', damages['bit flip in the body']);
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
-    const load = async (request: Partial<WantedInstant>) => {
-      const wanted = formatWanted({ target: { folder }, store: '', backup: '', ...request });
+    const load = async (request: Partial<RecoveryTarget>) => {
+      const wanted = formatRestoreSpec({ target: { folder }, store: '', backup: '', ...request });
       const found = await eventually('a point', () =>
         Promise.resolve(restorer.take(wanted, null).found ?? undefined),
       );
@@ -290,7 +290,7 @@ describe('a restoring worker', () => {
     const folder = path.join(work, 'not-mounted');
     fs.writeFileSync(folder, '');
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
-    const take = () => restorer.take(formatWanted({ target: { folder }, store: '', backup: '' }), null);
+    const take = () => restorer.take(formatRestoreSpec({ target: { folder }, store: '', backup: '' }), null);
     const failed = await eventually('a failure', () =>
       Promise.resolve(take().failed === '' ? undefined : take().failed),
     );

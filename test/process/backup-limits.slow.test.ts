@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { exitCodes } from '../../cli/exit-codes.js';
-import { valueBytesMost } from '../../core/limits.js';
+import { valueBytesUpperBound } from '../../core/limits.js';
 import { largestValueOptions } from '../../platform/configuration/limit-settings.js';
 import { describeWith } from '../support/needs.js';
 import { sleep } from './cluster.js';
@@ -47,7 +47,7 @@ describeWith('bash')('a backup with non-default limits', () => {
     await increment(source);
     const agedRecord = sleep(2 * shortIdempotencyMs);
     // Zero bytes are the worst case for JSON, which needs six bytes for each.
-    await source.put('largest/1', Buffer.alloc(valueBytesMost));
+    await source.put('largest/1', Buffer.alloc(valueBytesUpperBound));
     const version = await source.put('large/2', randomBytes(2 ** 21));
     earlier = { version, content: (await source.contents())['large/2'] };
     await source.put('large/2', randomBytes(2 ** 21));

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest } from '@jest/globals';
 import { largestValueOptions } from '../../platform/configuration/limit-settings.js';
-import { hashOfToken, newToken } from '../../platform/access/static-token.js';
+import { hashToken, generateToken } from '../../platform/access/static-token.js';
 import { blockText, classifiedBlocks, inlineCode, withValues } from '../support/backup-page.js';
 import type { BlockId, ExampleValues, LocalProcedure } from '../support/backup-page.js';
 import type { Need } from '../support/machine.js';
@@ -28,7 +28,7 @@ interface Profile extends HostProfile {
 
 const accessFolder = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
 const accessFile = path.join(accessFolder, 'access.yaml');
-const token = newToken();
+const token = generateToken();
 const profiles: Profile[] = [
   {
     name: 'default limits',
@@ -269,7 +269,7 @@ const needs: Partial<Record<LocalProcedure, Need[]>> = {
 };
 
 beforeAll(() => {
-  const subjects = [{ tokenSha256: hashOfToken(token) }];
+  const subjects = [{ tokenSha256: hashToken(token) }];
   const spec = { subjects, rules: [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] }] };
   const type = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess' };
   writeFileSync(accessFile, JSON.stringify({ ...type, metadata: { name: 'admin' }, spec }));

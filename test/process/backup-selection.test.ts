@@ -4,18 +4,18 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
-import { encodeLogMark } from '../../core/backup/log-mark.js';
+import { encodeRestorePoint } from '../../core/backup/log-mark.js';
 import { encodeManifest } from '../../core/backup/manifest.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { backupIdOf, logMarkName } from '../../core/backup/names.js';
-import { lifeOf } from '../../core/backup/restorable.js';
-import type { NamedMark } from '../../core/backup/restorable.js';
-import { formatWanted } from '../../core/backup/wanted-restore.js';
+import { formatBackupId, restorePointFileName } from '../../core/backup/names.js';
+import { parentTimelineDirectory } from '../../core/backup/restorable.js';
+import type { RestorePointFile } from '../../core/backup/restorable.js';
+import { formatRestoreSpec } from '../../core/backup/wanted-restore.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import { BackupCatalog, timeText } from '../../backup/read/backup-catalog.js';
+import { BackupCatalog, formatTimestamp } from '../../backup/read/backup-catalog.js';
 import { listBackups } from '../../backup/read/backup-reader.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { findMarks, readMark } from '../../backup/read/restore-points.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { listRestorePoints, readRestorePoint } from '../../backup/read/restore-points.js';
 import { verifyTarget } from '../../backup/verify/verify-target.js';
 import type { VerifyOptions } from '../../backup/verify/verify-target.js';
 import { ProcessCluster } from './cluster.js';
@@ -27,18 +27,18 @@ import { preflightRestore } from '../../backup/verify/restore-preflight.js';
 const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';
 let folder: string;
 let recorded: FixtureRecord;
-let target: FolderTarget;
+let target: DirectoryTarget;
 let newest: StoredBackup;
-let marks: NamedMark[];
-let lastMark: NamedMark;
+let marks: RestorePointFile[];
+let lastMark: RestorePointFile;
 
 beforeEach(async () => {
   folder = newFolder();
   recorded = unpackFixture(archive, folder);
-  target = new FolderTarget(folder);
+  target = new DirectoryTarget(folder);
   [newest] = (await listBackups(target)) as [StoredBackup];
-  marks = await findMarks(target, lifeOf(newest.folder));
-  [lastMark] = marks.slice(-1) as [NamedMark];
+  marks = await listRestorePoints(target, parentTimelineDirectory(newest.folder));
+  [lastMark] = marks.slice(-1) as [RestorePointFile];
 });
 afterEach(() => removeFolder(folder));
 
@@ -94,14 +94,14 @@ it('fails verification for a partial backup only if it is selected', async () =>
 });
 
 it('warns about a partial backup that is newer than the latest recovery point', async () => {
-  const id = backupIdOf(timeText(lastMark.wallMs + 300_000));
+  const id = formatBackupId(formatTimestamp(lastMark.wallMs + 300_000));
   const times = { begunAtMs: lastMark.wallMs + 300_000, endedAtMs: lastMark.wallMs + 301_000 };
   const empty = { mark: null, partitions: [], files: [] };
   const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
-  await target.put(`${lifeOf(newest.folder)}/backups/${id}/manifest.json`, encodeManifest(manifest));
+  await target.put(`${parentTimelineDirectory(newest.folder)}/backups/${id}/manifest.json`, encodeManifest(manifest));
   const warningsOf = async (wanted: object) => {
     const warnings: string[] = [];
-    const request = formatWanted({ target: { folder }, ...latest, ...wanted });
+    const request = formatRestoreSpec({ target: { folder }, ...latest, ...wanted });
     await preflightRestore(request, (warning) => warnings.push(warning));
     return warnings.join('\n');
   };
@@ -116,7 +116,7 @@ it("skips another program's manifest in a directory named backups", async () => 
 });
 
 it('explains restore points that have no base backup yet, and suggests a point that can be restored', async () => {
-  const last = await readMark(target, lastMark);
+  const last = await readRestorePoint(target, lastMark);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [
     epoch,
@@ -124,12 +124,12 @@ it('explains restore points that have no base backup yet, and suggests a point t
     seq + 9,
   ]);
   const afterGap = { ...last, number, first: number, wallMs, sinceMs: wallMs, partitions, files: [] };
-  const timeline = lifeOf(newest.folder);
-  const name = `${timeline}/log/${logMarkName(number, timeText(wallMs), 'abcdef')}`;
-  await target.put(name, encodeLogMark(afterGap, timeline));
+  const timeline = parentTimelineDirectory(newest.folder);
+  const name = `${timeline}/log/${restorePointFileName(number, formatTimestamp(wallMs), 'abcdef')}`;
+  await target.put(name, encodeRestorePoint(afterGap, timeline));
 
   const catalog = await BackupCatalog.open(target);
-  const suggestion = `--backup ${newest.manifest.id} --at ${timeText(lastMark.wallMs)}`;
+  const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastMark.wallMs)}`;
   await expect(catalog.selectIntact(latest)).rejects.toThrow(
     new RegExp(`has no base backup.*${suggestion}$`),
   );
@@ -140,8 +140,8 @@ it('explains restore points that have no base backup yet, and suggests a point t
  * Returns the problems that `verify --all` reports if these restore points are deleted after it has listed
  * them.
  */
-async function verifyWhileDeleting(deleted: NamedMark[]): Promise<string[]> {
-  class ShrinkingTarget extends FolderTarget {
+async function verifyWhileDeleting(deleted: RestorePointFile[]): Promise<string[]> {
+  class ShrinkingTarget extends DirectoryTarget {
     override async *list(prefix: string) {
       yield* super.list(prefix);
       for (const { name } of deleted) await this.delete(name);

@@ -7,8 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { partitionOf } from '../../core/ring/hash.js';
 import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { KeyedTarget, keysFor } from '../../backup/targets/encrypted-target.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { EncryptedTarget, loadBackupKeys } from '../../backup/targets/encrypted-target.js';
 import { returnedRows } from '../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
 
@@ -63,7 +63,7 @@ class Writer {
 }
 
 async function rowsIn(place: string): Promise<Map<number, string>> {
-  const target = new KeyedTarget(new FolderTarget(place), keysFor([], { KVORUM_BACKUP_IDENTITY: keyFile }));
+  const target = new EncryptedTarget(new DirectoryTarget(place), loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }));
   const [found] = await listBackups(target);
   const reader = await BackupReader.open(target, found?.folder ?? '', folder);
   const rows = new Map<number, string>();
@@ -162,7 +162,7 @@ it('does not revive a key that expired after the backup of an idle partition', a
   const before = await secondsLeft();
   expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
 
-  const target = new KeyedTarget(new FolderTarget(place), keysFor([], { KVORUM_BACKUP_IDENTITY: keyFile }));
+  const target = new EncryptedTarget(new DirectoryTarget(place), loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }));
   const reader = await BackupReader.open(target, (await listBackups(target))[0]?.folder ?? '', folder);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
   let expired = 0;

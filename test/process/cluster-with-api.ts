@@ -3,16 +3,16 @@
  * access policy: the watches, the controller with real peer connections, and the KvorumAccess reconciler.
  */
 import { defaultLimits } from '../../core/limits.js';
-import { formatRunId, ownAbilities } from '../../core/protocol/run-id.js';
-import { ClusterAccess } from '../../operator/kubernetes/access/cluster-access.js';
+import { formatBootId, localCapabilities } from '../../core/protocol/run-id.js';
+import { AccessReconciler } from '../../operator/kubernetes/access/cluster-access.js';
 import { ClientTransport } from '../../operator/kubernetes/api/client-transport.js';
 import { ClusterSource } from '../../operator/kubernetes/cluster-source.js';
 import { ClusterWatches } from '../../operator/kubernetes/cluster-watches.js';
 import { ControllerHost } from '../../operator/kubernetes/controller-host.js';
 import { clusterIdOf, parseKvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
-import { RestoreKeeper } from '../../operator/kubernetes/restores/restore-keeper.js';
-import { TcpLinks } from '../../operator/links/tcp-links.js';
-import { OperatorMeasurements } from '../../operator/metrics/operator-measurements.js';
+import { RestoreReconciler } from '../../operator/kubernetes/restores/restore-keeper.js';
+import { TcpWorkerConnections } from '../../operator/links/tcp-links.js';
+import { OperatorStats } from '../../operator/metrics/operator-measurements.js';
 import { SystemTimers } from '../../operator/system-timers.js';
 import { createLogger } from '../../platform/logger.js';
 import { Metrics } from '../../platform/metrics/metrics.js';
@@ -34,9 +34,9 @@ const home = 'here';
 const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 
 export class ClusterWithApi {
-  private operator: { host: ControllerHost; access: ClusterAccess; watches: ClusterWatches } | null = null;
+  private operator: { host: ControllerHost; access: AccessReconciler; watches: ClusterWatches } | null = null;
 
-  private restores: RestoreKeeper | null = null;
+  private restores: RestoreReconciler | null = null;
 
   private constructor(
     readonly api: FakeApiServer,
@@ -87,12 +87,12 @@ export class ClusterWithApi {
     const transport = new ClientTransport(this.face.config);
     const host = new ControllerHost({
       ...{ transport, timers, identity: 'operator', limits: defaultLimits, keys: testKeys },
-      measurements: new OperatorMeasurements(),
+      measurements: new OperatorStats(),
       note: () => undefined,
       createLinks: (id, cluster, limits, inbox) => {
         const self = { id, clusterId: clusterIdOf(cluster), storeId: '', bootCount: 0, pid: 0 };
-        const runId = formatRunId(id, home, ownAbilities);
-        return new TcpLinks(
+        const runId = formatBootId(id, home, localCapabilities);
+        return new TcpWorkerConnections(
           {
             self: { role: 'controller', ...self, runId },
             keys: testKeys,
@@ -115,7 +115,7 @@ export class ClusterWithApi {
     const refresh = () =>
       (refreshed = refreshed.then(() => source.refresh()).then(() => this.operator?.access.changed()));
     const readPublic = () => Promise.reject(new Error('there is nothing outside'));
-    const access = new ClusterAccess({
+    const access = new AccessReconciler({
       ...place,
       ...{ source, watches, host },
       schemaVersion: () => 0,
@@ -157,7 +157,7 @@ export class ClusterWithApi {
   /** Starts reconciling KvorumRestore objects. */
   startRestores(folder: string): void {
     const { operator } = this;
-    this.restores = new RestoreKeeper({
+    this.restores = new RestoreReconciler({
       ...{ transport: new ClientTransport(this.face.config), timers: new SystemTimers() },
       ...{ namespace, cluster: name, tell: () => undefined, warn: () => undefined },
       restores: () => operator?.host.keyRestores() ?? null,

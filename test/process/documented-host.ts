@@ -7,8 +7,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
-import { parseLogMarkName } from '../../core/backup/names.js';
-import { readClusterView } from '../../launcher/cluster-view.js';
+import { parseRestorePointFileName } from '../../core/backup/names.js';
+import { fetchClusterStatus } from '../../launcher/cluster-view.js';
 import { readRepositoryFile, repositoryRoot } from '../support/code-blocks.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
@@ -141,7 +141,7 @@ export class DocumentedHost {
     const ca = path.join(this.folder, dataDir, 'tls/ca.crt');
     const isOver = async () =>
       launcher.child.exitCode !== null ||
-      (await readClusterView(`http://127.0.0.1:${port}`))?.isUsable === true;
+      (await fetchClusterStatus(`http://127.0.0.1:${port}`))?.isUsable === true;
     try {
       await eventually(command, async () => (await isOver()) || undefined, waitMs);
     } catch (error) {
@@ -169,7 +169,7 @@ export class DocumentedHost {
       eventually(what, () => Promise.resolve(names().some(isTrue) || undefined), waitMs);
     await until('a backup', (name) => name.endsWith('/manifest.json'));
     const nowMs = Date.now();
-    await until('a restore point', (name) => Date.parse(parseLogMarkName(name)?.isoTime ?? '') > nowMs);
+    await until('a restore point', (name) => Date.parse(parseRestorePointFileName(name)?.isoTime ?? '') > nowMs);
   }
 
   /** Gracefully stops all clusters except the first `kept`. */

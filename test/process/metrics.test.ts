@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { workerDeclarations } from '../../node/metrics/worker-metrics.js';
-import { controllerDeclarations } from '../../operator/metrics/controller-metrics.js';
-import { combinations } from '../../platform/metrics/metrics.js';
-import type { Declaration } from '../../platform/metrics/declaration.js';
+import { workerMetricDeclarations } from '../../node/metrics/worker-metrics.js';
+import { controllerMetricDeclarations } from '../../operator/metrics/controller-metrics.js';
+import { labelCombinations } from '../../platform/metrics/metrics.js';
+import type { MetricDeclaration } from '../../platform/metrics/declaration.js';
 import { runtimeMetricNames } from '../../platform/metrics/process-metrics.js';
 import { eventually, ProcessCluster } from './cluster.js';
 import { itWith } from '../support/needs.js';
@@ -43,7 +43,7 @@ function namesIn(text: string): string[] {
     .sort();
 }
 
-function namesDeclared(declarations: readonly Declaration[]): string[] {
+function namesDeclared(declarations: readonly MetricDeclaration[]): string[] {
   const own = declarations.map(({ name, type }) => `${name} ${type}`);
   return own.sort();
 }
@@ -61,9 +61,9 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 describe('metrics of a real cluster', () => {
-  const programs: [string, () => string, readonly Declaration[]][] = [
-    ['worker', () => cluster.workerUrl(0), workerDeclarations],
-    ['controller', () => cluster.controller, controllerDeclarations],
+  const programs: [string, () => string, readonly MetricDeclaration[]][] = [
+    ['worker', () => cluster.workerUrl(0), workerMetricDeclarations],
+    ['controller', () => cluster.controller, controllerMetricDeclarations],
   ];
 
   it.each(programs)(
@@ -81,7 +81,7 @@ describe('metrics of a real cluster', () => {
     async (_program, url, declarations) => {
       const scraped = await scrape(url());
       for (const { name, type, labels } of declarations) {
-        for (const series of combinations(labels)) {
+        for (const series of labelCombinations(labels)) {
           const text = Object.entries(series).map(([label, value]) => `${label}="${value}"`);
           const inBraces = text.length === 0 ? '' : `{${text.join(',')}}`;
           expect([...scraped.keys()]).toContain(

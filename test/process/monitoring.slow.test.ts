@@ -7,8 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { alertGroups } from '../../monitoring/alerts.js';
 import { dashboards } from '../../monitoring/dashboards.js';
-import { rulesOf } from '../../monitoring/rules-file.js';
-import { shortened } from '../../monitoring/shortened.js';
+import { buildRulesFile } from '../../monitoring/rules-file.js';
+import { scaleRuleDurations } from '../../monitoring/shortened.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { RunningPrometheus } from './prometheus.js';
 import { SmallDisks } from './small-disks.js';
@@ -19,7 +19,7 @@ const workers = 4;
 const keys = Array.from({ length: 48 }, (_, index) => `key-${index}`);
 const diskBytes = 96 * 1024 * 1024;
 /** Shortens durations 60-fold (five minutes become five seconds). Rate windows are 10 s, or ten scrapes. */
-const rules = shortened(rulesOf(alertGroups), 60, 10);
+const rules = scaleRuleDurations(buildRulesFile(alertGroups), 60, 10);
 
 /**
  * Metrics whose expressions may be empty on a healthy cluster, with the reason. All others must return a

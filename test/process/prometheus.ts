@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { localConfiguration } from '../../monitoring/scrape.js';
-import { rulesText } from '../../monitoring/rules-file.js';
+import { formatRulesYaml } from '../../monitoring/rules-file.js';
 import type { RulesFile } from '../../monitoring/rules-file.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
@@ -43,7 +43,7 @@ export class RunningPrometheus {
     const running = new RunningPrometheus(folder, port);
     const cluster = { port: clusterPort, workers, interval: '1s', rulesFile: 'alerts.yaml' };
     await writeFile(path.join(folder, 'prometheus.yaml'), localConfiguration(cluster));
-    await writeFile(path.join(folder, 'alerts.yaml'), rulesText(rules));
+    await writeFile(path.join(folder, 'alerts.yaml'), formatRulesYaml(rules));
     await running.launch();
     return running;
   }

@@ -4,13 +4,13 @@
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { parseLogMark } from '../../core/backup/log-mark.js';
+import { parseRestorePoint } from '../../core/backup/log-mark.js';
 import { listBackups } from '../../backup/read/backup-reader.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { findMarks } from '../../backup/read/restore-points.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { listRestorePoints } from '../../backup/read/restore-points.js';
 import { openTarget } from '../../backup/targets/open-target.js';
-import { openStoreAt } from '../../backup/read/point-in-time.js';
-import type { WantedInstant } from '../../backup/read/point-in-time.js';
+import { openPointInTime } from '../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../backup/read/point-in-time.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 export const fileKinds = [
@@ -94,7 +94,7 @@ async function backUp(cluster: ProcessCluster): Promise<void> {
 
 export async function recordArchive(folder: string, ...options: string[]): Promise<RecordedArchive> {
   const cluster = await startArchiving(folder, ...options);
-  const target = new FolderTarget(folder);
+  const target = new DirectoryTarget(folder);
   const [base] = await listBackups(target);
   const step = async (changes: Record<string, string | null>) => {
     for (const [key, value] of Object.entries(changes)) await write(cluster, key, value);
@@ -117,14 +117,14 @@ export async function recordArchive(folder: string, ...options: string[]): Promi
 }
 
 async function describeArchive(folder: string): Promise<RecordedArchive> {
-  const target = new FolderTarget(folder);
+  const target = new DirectoryTarget(folder);
   const [newer, older] = await listBackups(target);
   if (newer === undefined || older === undefined) throw new Error('the archive has fewer than two backups');
   const timeline = path.dirname(path.dirname(newer.folder));
-  const marks = (await findMarks(target, timeline)).map((mark, index, all) => ({
+  const marks = (await listRestorePoints(target, timeline)).map((mark, index, all) => ({
     ...mark,
     previousMs: all[index - 1]?.wallMs ?? 0,
-    segment: parseLogMark(readFileSync(path.join(folder, mark.name), 'utf8')).files[0]?.name,
+    segment: parseRestorePoint(readFileSync(path.join(folder, mark.name), 'utf8')).files[0]?.name,
   }));
   const withSegment = marks.filter(({ segment }) => segment !== undefined);
   const early = withSegment.find(({ wallMs }) => wallMs > (older.manifest.mark?.wallMs ?? 0));
@@ -169,10 +169,10 @@ export function filesIn(folder: string): string[] {
 /** Reads the keys under `data/` as a full restore does. */
 export async function restoredData(
   folder: string,
-  wanted: Partial<WantedInstant>,
+  wanted: Partial<RecoveryTarget>,
   workFolder: string,
 ): Promise<Record<string, string>> {
-  const store = await openStoreAt(
+  const store = await openPointInTime(
     await openTarget({ folder }),
     { store: '', backup: '', ...wanted },
     workFolder,

@@ -3,10 +3,10 @@ import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { KeyedTarget } from '../../backup/targets/encrypted-target.js';
-import { openStoreAt } from '../../backup/read/point-in-time.js';
-import { newPair } from '../../platform/age.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { EncryptedTarget } from '../../backup/targets/encrypted-target.js';
+import { openPointInTime } from '../../backup/read/point-in-time.js';
+import { generateAgeKeyPair } from '../../platform/age.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(300_000);
@@ -40,8 +40,8 @@ async function put(key: string): Promise<boolean> {
 
 /** Returns the keys at the latest restore point. */
 async function restoredKeys(): Promise<string[]> {
-  const keyed = new KeyedTarget(new FolderTarget(target), { recipients: [], identities });
-  const store = await openStoreAt(keyed, { store: '', backup: '' }, path.join(folder, 'work'));
+  const keyed = new EncryptedTarget(new DirectoryTarget(target), { recipients: [], identities });
+  const store = await openPointInTime(keyed, { store: '', backup: '' }, path.join(folder, 'work'));
   try {
     const keys: string[] = [];
     for (const partition of [0, 1]) {
@@ -124,7 +124,7 @@ it('takes a new base backup when only the manifests are deleted', async () => {
 
 it('needs only the new private key after the recipients change', async () => {
   for (const key of ['first-key', 'second-key']) {
-    const { recipient, identity } = await newPair();
+    const { recipient, identity } = await generateAgeKeyPair();
     await cluster.interrupt();
     await cluster.launch(optionsFor('1s', '--backup-recipients', recipient));
     identities = [identity];

@@ -8,8 +8,8 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { parseLogMarkName } from '../../core/backup/names.js';
-import { identityVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { parseRestorePointFileName } from '../../core/backup/names.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { CutWitness, epochOf } from './cut-witness.js';
 import { pair } from '../support/age-key-pair.js';
@@ -26,7 +26,7 @@ beforeEach(async () => {
   await writeFile(path.join(folder, 'key.txt'), pair.identity);
 });
 afterEach(async () => {
-  Reflect.deleteProperty(process.env, identityVariable);
+  Reflect.deleteProperty(process.env, decryptionKeyVariable);
   for (const cluster of started.splice(0)) await cluster.stop();
   await rm(folder, { recursive: true, force: true });
 });
@@ -143,7 +143,7 @@ describe('restore after total cluster loss', () => {
     const markedAfter = (wallMs: number) =>
       eventually('a mark of the log', async () => {
         const marks = (await readdir(to, { recursive: true })).flatMap(
-          (name) => parseLogMarkName(name) ?? [],
+          (name) => parseRestorePointFileName(name) ?? [],
         );
         return marks.some(({ isoTime }) => Date.parse(isoTime) > wallMs) ? true : undefined;
       });
@@ -165,7 +165,7 @@ describe('restore after total cluster loss', () => {
     const stoppedAt = performance.now();
     await markedAfter(Date.now());
     await lost.stop();
-    process.env[identityVariable] = path.join(folder, 'key.txt');
+    process.env[decryptionKeyVariable] = path.join(folder, 'key.txt');
 
     const restore = (...more: string[]) =>
       start(async (data) => {

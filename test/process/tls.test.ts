@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { AgentFetch } from '../../cli/connection/http-agent-fetch.js';
 import { fetchWithCa } from '../../cli/connection/custom-ca-fetch.js';
-import { newAuthority } from '../../platform/tls/own-authority.js';
+import { createCa } from '../../platform/tls/own-authority.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(600_000);
@@ -60,7 +60,7 @@ it('keeps serving after a certificate is rejected, and reports it until it is co
   const reported = async () =>
     (await cluster.status()).rejectedConfiguration?.find(({ worker }) => worker === 'worker-1');
   const metrics = async () => (await ask(0, '/metrics')).text();
-  writeFileSync(keyFile, newAuthority('Other', Date.now()).key);
+  writeFileSync(keyFile, createCa('Other', Date.now()).key);
   expect(await eventually('the report', reported)).toEqual({ worker: 'worker-1', kind: 'certificate' });
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 1');
   writeFileSync(keyFile, key);

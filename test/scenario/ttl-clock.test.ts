@@ -1,7 +1,7 @@
 /** TTLs and job claims in an otherwise idle partition, on a simulated cluster with simulated time. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../core/protocol/operation.js';
-import { decodeResult, encodeTransaction } from '../../core/protocol/transaction.js';
+import { decodeTransactionResult, encodeTransaction } from '../../core/protocol/transaction.js';
 import type { TransactionOperation, TransactionResult } from '../../core/protocol/transaction.js';
 import { present } from '../simulation/present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
@@ -43,7 +43,7 @@ function resultOf(operations: Partial<TransactionOperation>[], reads: Uint8Array
   while (outcomes.length === 0) run('run 5');
   const outcome = present(outcomes[0]);
   if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
-  return decodeResult(present(outcome.result));
+  return decodeTransactionResult(present(outcome.result));
 }
 
 const timers = {

@@ -1,9 +1,9 @@
 /** Watches and readiness of an isolated worker, on a simulated cluster with simulated time. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { breakRule, mendRules } from '../../core/rules.js';
+import { disableRule, enableAllRules } from '../../core/rules.js';
 import type { WatchRequest } from '../../node/ports.js';
-import { workerProbes } from '../../node/status/worker-views.js';
-import type { Shown } from '../../node/status/worker-views.js';
+import { createWorkerProbes } from '../../node/status/worker-views.js';
+import type { StatusSources } from '../../node/status/worker-views.js';
 import { present } from '../simulation/present.js';
 import type { WorkerRun } from '../simulation/worker-node.js';
 import { ScenarioCluster } from './scenario-cluster.js';
@@ -11,7 +11,7 @@ import { ScenarioCluster } from './scenario-cluster.js';
 let scenario: ScenarioCluster;
 
 afterEach(() => {
-  mendRules();
+  enableAllRules();
   scenario.end();
 });
 
@@ -56,7 +56,7 @@ describe('a watch on an isolated primary', () => {
   });
 
   it('stays open without events when `watch-needs-quorum` is disabled', () => {
-    breakRule('watch-needs-quorum');
+    disableRule('watch-needs-quorum');
     expect(eventsAfterIsolation()).toEqual(['live']);
   });
 
@@ -90,11 +90,11 @@ it('reports a worker as not ready only while it reaches neither a controller nor
   const { primary } = start();
   const { worker } = primary.run;
   const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));
-  const probes = workerProbes({
+  const probes = createWorkerProbes({
     ...{ id: `w${primary.number}`, worker, pidOf: (peer: string) => (peers.has(peer) ? 1 : null) },
     ...{ isLeaving: () => false, isClosed: () => false, tls: {}, now: () => 0 },
     ...{ attempts: { lastsMs: () => 0 }, rejected: { current: () => [] } },
-  } as unknown as Shown);
+  } as unknown as StatusSources);
   run('controller stop', 'run 10000');
   expect(probes.ready()).toBeNull();
   peers.clear();

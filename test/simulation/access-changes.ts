@@ -4,8 +4,8 @@
  * across restarts, and every worker must eventually enforce the latest.
  */
 import { createHash } from 'node:crypto';
-import type { AccessCopy } from '../../core/protocol/access-copy.js';
-import type { AccessKeeper } from '../../node/ports.js';
+import type { SerializedPolicy } from '../../core/protocol/access-copy.js';
+import type { PolicyStore } from '../../node/ports.js';
 import type { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import type { WorkerRun } from './worker-node.js';
@@ -20,7 +20,7 @@ export class AccessChanges {
   private newest = documentOf(0);
   private isOver = false;
   /** The policy persisted on each worker's disk. */
-  private readonly kept = new Map<string, AccessCopy>();
+  private readonly kept = new Map<string, SerializedPolicy>();
   /** The policy version that each worker's current process enforces. */
   private readonly adopted = new Map<string, number>();
 
@@ -55,7 +55,7 @@ export class AccessChanges {
     return behind === undefined ? undefined : `${behind.id} has an outdated access policy`;
   }
 
-  keeperOf(run: WorkerRun): AccessKeeper | undefined {
+  keeperOf(run: WorkerRun): PolicyStore | undefined {
     if (!this.world.profile.changesAccess) return undefined;
     const { scheduler } = this.world;
     const { node, process } = run;
@@ -86,7 +86,7 @@ export class AccessChanges {
   }
 }
 
-function documentOf(version: number): AccessCopy {
+function documentOf(version: number): SerializedPolicy {
   const body = new TextEncoder().encode(`rules ${version}`);
   return { version, hash: createHash('sha256').update(body).digest('hex'), body };
 }

@@ -3,22 +3,22 @@
  * and the backup target are simulated here. Each restore point is validated against the committed log: it
  * must have no gaps and no uncommitted entries.
  */
-import { parseLogMark } from '../../core/backup/log-mark.js';
-import type { LogMark } from '../../core/backup/log-mark.js';
-import type { LogReport, LogReportOf } from '../../core/backup/log-message.js';
+import { parseRestorePoint } from '../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../core/backup/log-mark.js';
+import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-message.js';
 import type { Version } from '../../core/protocol/operation.js';
-import { LogHost } from '../../node/backup/log/log-archive-host.js';
-import type { FromLogArchiver, ToLogArchiver } from '../../node/backup/log/log-archive-ipc.js';
-import type { Archives } from '../../node/ports.js';
+import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-host.js';
+import type { LogArchiverReport, LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
+import type { BackupHandlers } from '../../node/ports.js';
 import { unpackGroups } from '../../node/storage/entry-batch.js';
-import type { LogWish } from '../../operator/backup/archived-log.js';
+import type { LogArchiveSpec } from '../../operator/backup/archived-log.js';
 import { createLogger } from '../../platform/logger.js';
 import type { SimulatedProcess } from './machine.js';
 import { SimulationFailure } from './scheduler.js';
 import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
-type Ranges = LogReportOf<'stored'>['ranges'];
+type Ranges = LogArchiveReportOf<'stored'>['ranges'];
 
 interface ArchivedEntry extends Version {
   partition: number;
@@ -28,7 +28,7 @@ const childMs = 5;
 const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 
 export class ArchivedLog {
-  private readonly marks: LogMark[] = [];
+  private readonly marks: RestorePoint[] = [];
   /** The archived entries, by file name. */
   private readonly files = new Map<string, readonly ArchivedEntry[]>();
 
@@ -38,15 +38,15 @@ export class ArchivedLog {
    * The log archive settings, or null if disabled. Seeds with a restore or accepted data loss disable it,
    * because those reuse log positions.
    */
-  get wish(): LogWish | null {
+  get wish(): LogArchiveSpec | null {
     const { logEveryMs, restoresAll, losesMost } = this.world.profile;
     if (logEveryMs === 0 || restoresAll || losesMost) return null;
     return { target: { folder: 'archive' }, everyMs: logEveryMs, keepMs: 1 };
   }
 
-  hostOf(run: WorkerRun, report: (controller: string, report: LogReport) => void): Archives {
+  hostOf(run: WorkerRun, report: (controller: string, report: LogArchiveReport) => void): BackupHandlers {
     const repeat = (everyMs: number, act: () => void) => repeated(run.process, everyMs, act);
-    const host = new LogHost({
+    const host = new LogArchiveSupervisor({
       ...{ worker: run.name, replicas: () => run.worker, report, logger, repeat },
       startChild: (told) => new SimulatedChild(this, run.process, told),
     });
@@ -63,11 +63,11 @@ export class ArchivedLog {
     return name;
   }
 
-  get newest(): LogMark | undefined {
+  get newest(): RestorePoint | undefined {
     return this.marks.at(-1);
   }
 
-  write(mark: LogMark): void {
+  write(mark: RestorePoint): void {
     this.world.coverage.count(mark.number > mark.first ? 'restore point written' : 'log archive restarted');
     this.marks.push(mark);
     const own = this.marks.filter(({ number }) => number >= mark.first && number <= mark.number);
@@ -110,10 +110,10 @@ class SimulatedChild {
   constructor(
     private readonly log: ArchivedLog,
     private readonly process: SimulatedProcess,
-    private readonly told: (message: FromLogArchiver) => void,
+    private readonly told: (message: LogArchiverReport) => void,
   ) {}
 
-  send(message: ToLogArchiver): void {
+  send(message: LogArchiverCommand): void {
     this.process.later(childMs, 'log child', () => {
       if (!this.isOver) this.take(message);
     });
@@ -123,11 +123,11 @@ class SimulatedChild {
     this.isOver = true;
   }
 
-  private report(report: LogReport): void {
+  private report(report: LogArchiveReport): void {
     this.told({ type: 'report', report });
   }
 
-  private take(message: ToLogArchiver): void {
+  private take(message: LogArchiverCommand): void {
     const { run } = this;
     switch (message.type) {
       case 'begin':
@@ -144,7 +144,7 @@ class SimulatedChild {
         return this.report({ type: 'gathered', run });
       case 'mark': {
         const { number, content } = message.order;
-        this.log.write(parseLogMark(Buffer.from(content).toString()));
+        this.log.write(parseRestorePoint(Buffer.from(content).toString()));
         return this.report({ type: 'marked', run, number, reason: '' });
       }
       case 'look':

@@ -3,17 +3,17 @@
  * a new cluster from a backup. The backup is a consistent cut, so a write's log position determines whether
  * it survives. The surviving history must be linearizable.
  */
-import type { Mark } from '../../core/backup/mark.js';
-import { resultInEpoch, valueInEpoch } from '../../core/backup/new-epoch.js';
-import { isSameOrder } from '../../core/backup/restore-message.js';
-import type { FoundBackup, RestoreOrder, RestoreState } from '../../core/backup/restore-message.js';
+import type { ConsistentCut } from '../../core/backup/mark.js';
+import { rewriteResultEpoch, rewriteValueEpoch } from '../../core/backup/new-epoch.js';
+import { isSameRestoreCommand } from '../../core/backup/restore-message.js';
+import type { FoundBackup, RestoreCommand, RestoreState } from '../../core/backup/restore-message.js';
 import { entryChanges, entryResult, packChanges } from '../../core/protocol/entry-changes.js';
-import { encodeEntry, entryContent, hasSeveralChanges } from '../../core/protocol/entry.js';
+import { encodeEntry, entryContent, isMultiKeyEntry } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import type { Version } from '../../core/protocol/operation.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { newestFormat } from '../../core/ring/data-format.js';
-import { isNamedIn } from '../../core/ring/ring-record.js';
+import { latestFormat } from '../../core/ring/data-format.js';
+import { hostsAnyReplica } from '../../core/ring/ring-record.js';
 import type { Restorer } from '../../node/ports.js';
 import { checksum } from '../../platform/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
@@ -26,7 +26,7 @@ const lookEveryMs = 20;
 const copyNumber = 1;
 
 interface MadeStore {
-  order: RestoreOrder;
+  order: RestoreCommand;
   storeId: string;
   image: StorageImage;
   logs: { partition: number; view: LogView | null }[];
@@ -35,7 +35,7 @@ interface MadeStore {
 export class BackupRestoration extends Restoration {
   /** All entries committed before the loss, by partition and sequence number. */
   private readonly committed = new Map<number, Map<number, Entry>>();
-  private mark: Mark | null = null;
+  private mark: ConsistentCut | null = null;
   /** The interval during which the consistent cut was taken. */
   private markedBetween = { from: Infinity, to: Infinity };
   private burntAt = Infinity;
@@ -93,7 +93,7 @@ export class BackupRestoration extends Restoration {
   }
 
   /** Returns whether every entry up to the cut has been applied to a table. */
-  private isComplete({ positions }: Mark): boolean {
+  private isComplete({ positions }: ConsistentCut): boolean {
     return positions.every(({ partition, seq }) => (this.committed.get(partition)?.size ?? 0) >= seq);
   }
 
@@ -163,12 +163,12 @@ export class BackupRestoration extends Restoration {
     return { take: (_wanted, order) => this.take(run, order) };
   }
 
-  private take(run: WorkerRun, order: RestoreOrder | null): RestoreState {
+  private take(run: WorkerRun, order: RestoreCommand | null): RestoreState {
     const made = this.stores.get(run.node)?.at(-1);
     const found = this.found();
     if (order === null || order.epoch < (made?.order.epoch ?? 0))
       return { failed: '', found, made: made === undefined ? null : stateOf(made) };
-    if (made !== undefined && isSameOrder(made.order, order))
+    if (made !== undefined && isSameRestoreCommand(made.order, order))
       return { failed: '', found, made: stateOf(made) };
     const loadMs = this.world.random.aside('loading').between(10, 800);
     const text = JSON.stringify(order);
@@ -189,7 +189,7 @@ export class BackupRestoration extends Restoration {
     return { folder: 'backup', partitionCount: positions.length, highestEpoch, ...times };
   }
 
-  private makeStore(order: RestoreOrder): MadeStore {
+  private makeStore(order: RestoreCommand): MadeStore {
     const source = this.world.newEngine();
     const target = this.world.newEngine();
     const logs: MadeStore['logs'] = [];
@@ -200,7 +200,7 @@ export class BackupRestoration extends Restoration {
       const entries = Array.from({ length: atSeq }, (_, index) =>
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
-      source.apply([{ partition, entries }], newestFormat());
+      source.apply([{ partition, entries }], latestFormat());
       const { handle } = source.openCopy(partition);
       const { rows, last } = source.readCopy(handle, Infinity);
       source.closeCopy(handle);
@@ -221,8 +221,8 @@ export class BackupRestoration extends Restoration {
   override heardRing(run: WorkerRun, ring: RingRecord): void {
     const { node } = run;
     const { storeId } = run.identity;
-    const made = this.stores.get(node)?.find((one) => isNamedIn(ring, { id: node.id, storeId: one.storeId }));
-    if (made === undefined || isNamedIn(ring, { id: node.id, storeId })) return;
+    const made = this.stores.get(node)?.find((one) => hostsAnyReplica(ring, { id: node.id, storeId: one.storeId }));
+    if (made === undefined || hostsAnyReplica(ring, { id: node.id, storeId })) return;
     this.later(0, () => {
       if (node.run !== run) return;
       node.stop('killed');
@@ -236,7 +236,7 @@ export class BackupRestoration extends Restoration {
     if (this.epoch > 0) return;
     for (const [{ id }, made] of this.stores)
       for (const { storeId, logs } of made)
-        if (isNamedIn(ring, { id, storeId }))
+        if (hostsAnyReplica(ring, { id, storeId }))
           for (const { partition, view } of logs) this.world.invariants.restored(storeId, partition, view);
   }
 
@@ -252,12 +252,12 @@ function stateOf({ order, storeId }: MadeStore): RestoreState['made'] {
 function entryInEpoch(entry: Entry, epoch: number): Entry {
   const content = entryContent(entry);
   const { kind, key, value } = content;
-  let renewed = kind === 'put' ? valueInEpoch(key, value, epoch) : value;
-  if (hasSeveralChanges(entry)) {
+  let renewed = kind === 'put' ? rewriteValueEpoch(key, value, epoch) : value;
+  if (isMultiKeyEntry(entry)) {
     const changes = entryChanges(entry).map((change) => {
-      return { ...change, value: valueInEpoch(change.key, change.value, epoch) };
+      return { ...change, value: rewriteValueEpoch(change.key, change.value, epoch) };
     });
-    renewed = packChanges(changes, resultInEpoch(entryResult(entry), epoch));
+    renewed = packChanges(changes, rewriteResultEpoch(entryResult(entry), epoch));
   }
   return encodeEntry({ ...content, version: { epoch, seq: entry.seq }, value: renewed }, checksum);
 }

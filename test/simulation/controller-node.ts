@@ -11,7 +11,7 @@ import {
 import type { ControlRequest, WorkerReportOf } from '../../core/protocol/control-message.js';
 import { decode, encode } from '../../core/protocol/wire.js';
 import { Controller } from '../../operator/controller.js';
-import type { Links } from '../../operator/ports.js';
+import type { WorkerConnections } from '../../operator/ports.js';
 import { fail } from './checkers/protocol-invariants.js';
 import type { Machine } from './machine.js';
 import { SimulatedProcess } from './machine.js';
@@ -110,7 +110,7 @@ export class ControllerRun implements Endpoint {
     this.controller.workersExpected(this.world.expectedWorkers());
   }
 
-  private links(): Links {
+  private links(): WorkerConnections {
     return {
       connect: (workers) => {
         this.wanted.clear();

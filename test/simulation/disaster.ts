@@ -5,7 +5,7 @@
  */
 import type { Version } from '../../core/protocol/operation.js';
 import type { PartitionRecord, RingRecord } from '../../core/ring/ring-record.js';
-import { isLossAccepted } from '../../core/ring/ring-record.js';
+import { isDataLossConfirmed } from '../../core/ring/ring-record.js';
 import { GivenUpDisks } from './given-up-disks.js';
 import type { HistoryCall } from './checkers/history.js';
 import type { Random } from './random.js';
@@ -145,13 +145,13 @@ export class Disaster {
   ringChanged(before: RingRecord | null, after: RingRecord): void {
     for (const [partition, record] of after.partitions.entries()) {
       const known = before?.partitions[partition];
-      if (isLossAccepted(record) && !this.codes.has(record.primary.storeId))
+      if (isDataLossConfirmed(record) && !this.codes.has(record.primary.storeId))
         throw new SimulationFailure(
           'unsafe recovery',
           `partition ${partition} was reset without a confirmation of the data loss`,
         );
       // A stale store that was due for quarantine is now the latest replica.
-      if (isLossAccepted(record))
+      if (isDataLossConfirmed(record))
         for (const { storeId } of record.voters) this.world.olderStores.delete(storeId);
       if (known === undefined || !isBegunAnew(known, record)) continue;
       this.acceptedEpochs.set(partition, record.epoch);
@@ -181,5 +181,5 @@ export class Disaster {
 }
 
 export function isBegunAnew(before: PartitionRecord, after: PartitionRecord): boolean {
-  return isLossAccepted(before) && after.epoch > 0;
+  return isDataLossConfirmed(before) && after.epoch > 0;
 }

@@ -1,11 +1,11 @@
 /** Building blocks for fault profiles. */
-import type { RuleName } from '../../core/rules.js';
+import type { SafetyRuleName } from '../../core/rules.js';
 import type { ClientMutation } from './applications/client-mutations.js';
 import type { FaultKind, Profile } from './profile.js';
 import type { Random } from './random.js';
 
 /** A safety rule of the server, or a mutation of the client. */
-export type MutationName = RuleName | ClientMutation;
+export type MutationName = SafetyRuleName | ClientMutation;
 
 export type FaultProfile = (profile: Profile, random: Random) => void;
 

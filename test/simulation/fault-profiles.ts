@@ -2,7 +2,7 @@
  * The faults that expose the mutation of each safety rule. A fault profile modifies the seed's random
  * profile. With all rules enabled, the same faults must pass.
  */
-import { ruleTexts } from '../../core/rules.js';
+import { safetyRules } from '../../core/rules.js';
 import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
 import { callFaultProfiles } from './call-fault-profiles.js';
@@ -380,7 +380,7 @@ export function faultProfileFor(rule: MutationName): FaultProfile {
 
 /** Returns one rule per fault profile. Rules without their own profile share the default one. */
 export function distinctFaultProfiles(): MutationName[] {
-  const rules = [...Object.keys(ruleTexts), ...clientMutations] as MutationName[];
+  const rules = [...Object.keys(safetyRules), ...clientMutations] as MutationName[];
   const plain = rules.find((rule) => byRule[rule] === undefined);
   return rules.filter((rule) => rule === plain || byRule[rule] !== undefined);
 }

@@ -3,10 +3,10 @@
  * present or absent, and must fit that key's history.
  */
 import { rangeOfPrefix } from '../../core/protocol/key-range.js';
-import { keyText } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/entry.js';
 import type { RangeQuery } from '../../core/protocol/range-query.js';
-import type { RangePart } from '../../core/protocol/range-read.js';
-import { rangeTest } from '../../core/replication/primary/range-merge.js';
+import type { RangeChunk } from '../../core/protocol/range-read.js';
+import { rangePredicate } from '../../core/replication/primary/range-merge.js';
 import type { ReadResult } from './checkers/history.js';
 import type { Random } from './random.js';
 import { valueText } from './storage/value-text.js';
@@ -30,12 +30,12 @@ export function chooseQuery(random: Random): RangeQuery {
 /** Returns the reads that a page implies. `keys` is the number of keys in use, starting at `k1`. */
 export function readsIn(
   { range, isReverse }: RangeQuery,
-  { rows, next }: RangePart,
+  { rows, next }: RangeChunk,
   keys: number,
 ): { key: string; result: ReadResult }[] {
   const end = isReverse ? range.end : (next ?? range.end);
-  const isOnPage = rangeTest({ start: isReverse ? (next ?? range.start) : range.start, end });
-  const found = new Map(rows.map((row) => [keyText(row.key), row]));
+  const isOnPage = rangePredicate({ start: isReverse ? (next ?? range.start) : range.start, end });
+  const found = new Map(rows.map((row) => [toKeyString(row.key), row]));
   return Array.from({ length: keys }, (_, index) => `k${index + 1}`)
     .filter(isOnPage)
     .map((key) => {

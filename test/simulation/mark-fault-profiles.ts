@@ -1,5 +1,5 @@
 /** Fault profiles for the safety rules of consistent cuts, the log archive and restores. */
-import type { RuleName } from '../../core/rules.js';
+import type { SafetyRuleName } from '../../core/rules.js';
 import { faults } from './fault-parts.js';
 import type { FaultProfile } from './fault-parts.js';
 import { fromBackup, inUse } from './profile.js';
@@ -19,7 +19,7 @@ function archived(profile: Profile): void {
   profile.limits.maxLogBytesPerPartition = 4_096;
 }
 
-export const markFaultProfiles: Partial<Record<RuleName, FaultProfile>> = {
+export const markFaultProfiles: Partial<Record<SafetyRuleName, FaultProfile>> = {
   // The command to resume writes reaches some workers late.
   'cut-needs-write-pause': (profile) => {
     marks(profile);

@@ -1,10 +1,10 @@
 /** Takes consistent cuts, as backups do, during client traffic and fault injection. */
-import type { Mark } from '../../core/backup/mark.js';
+import type { ConsistentCut } from '../../core/backup/mark.js';
 import type { Random } from './random.js';
 import type { World } from './world.js';
 
 export class Marks {
-  readonly taken: Mark[] = [];
+  readonly taken: ConsistentCut[] = [];
   private readonly random: Random;
 
   constructor(private readonly world: World) {

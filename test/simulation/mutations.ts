@@ -2,8 +2,8 @@
  * Lists the mutations: each safety rule is disabled at each of its enforcement sites, and a rule with several
  * sites is also disabled at all of them together.
  */
-import { breakRule, ruleTexts } from '../../core/rules.js';
-import type { RuleName } from '../../core/rules.js';
+import { disableRule, safetyRules } from '../../core/rules.js';
+import type { SafetyRuleName } from '../../core/rules.js';
 import { clientMutations, isClientMutation, mutateClient } from './applications/client-mutations.js';
 import type { Place } from './places.js';
 import { asksAt, findPlaces } from './places.js';
@@ -21,7 +21,7 @@ let cachedPlaces: Place[] | undefined;
 
 export function findMutations(): Mutation[] {
   const places = (cachedPlaces ??= findPlaces());
-  const inServer = (Object.keys(ruleTexts) as RuleName[]).flatMap((rule): Mutation[] => {
+  const inServer = (Object.keys(safetyRules) as SafetyRuleName[]).flatMap((rule): Mutation[] => {
     const own = places.filter((place) => place.rule === rule).map((place) => ({ rule, place }));
     return own.length === 1 ? own : [{ rule, place: null }, ...own];
   });
@@ -34,8 +34,8 @@ export function nameOf({ rule, place }: Mutation): string {
 
 export function applyMutation({ rule, place }: Mutation): void {
   if (isClientMutation(rule)) mutateClient(rule);
-  else if (place === null) breakRule(rule);
-  else breakRule(rule, asksAt(place));
+  else if (place === null) disableRule(rule);
+  else disableRule(rule, asksAt(place));
 }
 
 /**

@@ -1,15 +1,15 @@
 /**
- * Finds the sites where production code calls `holds('rule')`. They are read from the compiled files, so new
+ * Finds the sites where production code calls `isRuleEnabled('rule')`. They are read from the compiled files, so new
  * sites are found automatically. Each site is a separate mutation, identified at run time by the call stack.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { holds, ruleTexts } from '../../core/rules.js';
-import type { RuleName } from '../../core/rules.js';
+import { isRuleEnabled, safetyRules } from '../../core/rules.js';
+import type { SafetyRuleName } from '../../core/rules.js';
 
 export interface Place {
-  rule: RuleName;
+  rule: SafetyRuleName;
   /** The calling file and function, with a number if the function has several calls for the rule. */
   name: string;
   /** File, line and column of the compiled call. */
@@ -18,7 +18,7 @@ export interface Place {
 
 const compiled = fileURLToPath(new URL('../../', import.meta.url));
 /**
- * Matches a comment line (which the compiler keeps), the start of a function or method, or a `holds` call.
+ * Matches a comment line (which the compiler keeps), the start of a function or method, or a `isRuleEnabled` call.
  */
 const landmark = new RegExp(
   [
@@ -49,7 +49,7 @@ export function placesIn(file: string, text: string): Place[] {
   for (const match of text.matchAll(landmark)) {
     const [, plain, method, rule] = match;
     within = plain ?? method ?? within;
-    if (rule === undefined || !(rule in ruleTexts)) continue;
+    if (rule === undefined || !(rule in safetyRules)) continue;
     const plainName = `${file.slice(0, -'.js'.length)} ${within}`;
     const count = (asked.get(`${rule} ${plainName}`) ?? 0) + 1;
     asked.set(`${rule} ${plainName}`, count);
@@ -57,7 +57,7 @@ export function placesIn(file: string, text: string): Place[] {
     const line = before.split('\n').length;
     const column = match.index - before.lastIndexOf('\n');
     places.push({
-      rule: rule as RuleName,
+      rule: rule as SafetyRuleName,
       name: count === 1 ? plainName : `${plainName} ${count}`,
       position: `${file}:${line}:${column}`,
     });
@@ -66,7 +66,7 @@ export function placesIn(file: string, text: string): Place[] {
 }
 
 /**
- * Returns a predicate for `breakRule` that tests whether this site is the caller. Valid only inside `holds`.
+ * Returns a predicate for `disableRule` that tests whether this site is the caller. Valid only inside `isRuleEnabled`.
  */
 export function asksAt({ position }: Place): () => boolean {
   return () => {
@@ -77,7 +77,7 @@ export function asksAt({ position }: Place): () => boolean {
       Error.stackTraceLimit = 1;
       Error.prepareStackTrace = (_error, [site]) =>
         `${site?.getFileName() ?? ''}:${site?.getLineNumber() ?? 0}:${site?.getColumnNumber() ?? 0}`;
-      Error.captureStackTrace(asker, holds);
+      Error.captureStackTrace(asker, isRuleEnabled);
       return asker.stack.endsWith(`/${position}`);
     } finally {
       Object.assign(Error, { stackTraceLimit, prepareStackTrace });

@@ -2,8 +2,8 @@
  * Generates the profile of a seed: cluster size, limits, storage engine, and the mix and intensity of faults.
  * This is swarm testing: runs with a few frequent fault kinds find bugs that a uniform mix misses.
  */
-import type { ReadRight } from '../../core/replication/primary/read-lease.js';
-import { defaultLimits, limitProblems } from '../../core/limits.js';
+import type { ReadMode } from '../../core/replication/primary/read-lease.js';
+import { defaultLimits, validateLimits } from '../../core/limits.js';
 import type { Limits } from '../../core/limits.js';
 import { randomApplications } from './applications/application-profile.js';
 import type { ApplicationProfile } from './applications/application-profile.js';
@@ -109,7 +109,7 @@ export interface Profile extends ClockProfile {
   restoresAll: boolean;
   /** Whether `restoresAll` restores from a backup after total cluster loss. */
   fromBackup: boolean;
-  reads: ReadRight;
+  reads: ReadMode;
   /**
    * Whether both clocks of a host may stop for longer than its read leases tolerate. After the pause, earlier
    * peer messages are delivered before later client requests; otherwise no lease could be safe.
@@ -181,7 +181,7 @@ export function otherSettings(usual: Limits, random: Random): Limits {
     }
     // The margin covers clock drift, which grows with the lease duration.
     limits.readLeaseMarginMs = Math.ceil(limits.readLeaseDurationMs / 20);
-    if (limitProblems(limits).length === 0) return limits;
+    if (validateLimits(limits).length === 0) return limits;
   }
 }
 

@@ -4,7 +4,7 @@
  * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { fenceQuorum, hasIdentity, isNamedIn } from '../../core/ring/ring-record.js';
+import { fenceQuorum, hasIdentity, hostsAnyReplica } from '../../core/ring/ring-record.js';
 import type { Nemesis } from './nemesis.js';
 import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';
@@ -101,7 +101,7 @@ export class RingLoss {
     );
     if (isWhole) return true;
     if (profile.replicationFactor < 2) return false;
-    const areKnown = others.every(({ id, disk }) => isNamedIn(ring, { id, storeId: disk.engine.storeId }));
+    const areKnown = others.every(({ id, disk }) => hostsAnyReplica(ring, { id, storeId: disk.engine.storeId }));
     if (profile.replicationFactor === 2 && !areKnown) return false;
     return ring.partitions.every(({ epoch, attempt, voters, learners }, partition) => {
       if (epoch === attempt && epoch > 0) return true;
@@ -114,7 +114,7 @@ export class RingLoss {
         learners.length === 0 &&
         outside.every(({ id, disk: { engine } }) => {
           const promised = engine.logView(partition)?.promisedEpoch ?? 0;
-          return promised <= epoch && isNamedIn(ring, { id, storeId: engine.storeId });
+          return promised <= epoch && hostsAnyReplica(ring, { id, storeId: engine.storeId });
         })
       );
     });

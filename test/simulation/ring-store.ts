@@ -4,10 +4,10 @@
  * ring is serialized in the production text format.
  */
 import { formatRing, parseRing } from '../../core/ring/ring-json.js';
-import type { RingNotes } from '../../core/ring/ring-notes.js';
-import { isLossAccepted } from '../../core/ring/ring-record.js';
+import type { RingMetadata } from '../../core/ring/ring-notes.js';
+import { isDataLossConfirmed } from '../../core/ring/ring-record.js';
 import type { PartitionRecord, RingRecord } from '../../core/ring/ring-record.js';
-import type { LoadOutcome, Revision, RingStore, SwapOutcome } from '../../operator/ports.js';
+import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../operator/ports.js';
 import { present } from './present.js';
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
@@ -29,7 +29,7 @@ export interface RingStoreProfile {
 
 interface StoredDocument {
   text: string;
-  notes: RingNotes;
+  notes: RingMetadata;
 }
 
 const backupsMax = 40;
@@ -39,7 +39,7 @@ export class SimulatedRingStore {
   /** Whether the document was rolled back and has not been recovered yet. */
   isSetBack = false;
   private text = '';
-  private notes: RingNotes | null = null;
+  private notes: RingMetadata | null = null;
   /** Earlier versions of the document, oldest first. */
   private readonly backups: (StoredDocument & { version: number })[] = [];
   private revision = 0;
@@ -148,7 +148,7 @@ export class SimulatedRingStore {
     return this.random.between(0.2, 2 * this.profile.delayMs);
   }
 
-  private load(process: SimulatedProcess, done: (result: LoadOutcome) => void): void {
+  private load(process: SimulatedProcess, done: (result: RingLoadOutcome) => void): void {
     this.scheduler.schedule(this.delay(), 'ring load', () => {
       if (this.unreachable) {
         process.later(this.profile.timeoutMs, 'ring load failed', () =>
@@ -170,7 +170,7 @@ export class SimulatedRingStore {
     process: SimulatedProcess,
     expected: Revision | null,
     document: StoredDocument,
-    done: (result: SwapOutcome) => void,
+    done: (result: RingUpdateOutcome) => void,
   ): void {
     const arrives = !this.unreachable && !this.random.chance(this.profile.unknownChance / 2);
     const answerArrives = !this.random.chance(this.profile.unknownChance / 2);
@@ -193,7 +193,7 @@ export class SimulatedRingStore {
   private answerUnknown(
     process: SimulatedProcess,
     truth: 'done' | 'not done',
-    done: (result: SwapOutcome) => void,
+    done: (result: RingUpdateOutcome) => void,
   ): void {
     this.coverage.count(`ring store unknown, ${truth}`);
     process.later(this.profile.timeoutMs, 'ring swap unknown', () =>
@@ -208,7 +208,7 @@ export class SimulatedRingStore {
    */
   private check(before: RingRecord | null, after: RingRecord): void {
     this.newest = after.partitions.map((record, partition) => {
-      if (isLossAccepted(record)) return record;
+      if (isDataLossConfirmed(record)) return record;
       const newest = this.newest[partition] ?? record;
       const base = before?.partitions[partition] ?? record;
       const isUsed = before === null || record.epoch !== base.epoch;
@@ -223,7 +223,7 @@ export class SimulatedRingStore {
     });
   }
 
-  private execute(expected: Revision | null, { text, notes }: StoredDocument): SwapOutcome {
+  private execute(expected: Revision | null, { text, notes }: StoredDocument): RingUpdateOutcome {
     if (this.record !== null && this.random.chance(this.profile.conflictChance)) this.revision += 1;
     const current = this.record === null ? null : String(this.revision);
     if (current !== expected) {

@@ -2,7 +2,7 @@
  * Runs one seed: starts a cluster, runs clients under fault injection, and then ends all faults. The cluster
  * must recover within a time limit and pass every checker.
  */
-import { mendRules } from '../../core/rules.js';
+import { enableAllRules } from '../../core/rules.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import { setThresholds } from '../../core/thresholds.js';
 import { prefixes } from '../workloads/keys.js';
@@ -57,7 +57,7 @@ export async function runSeed({ seed, mutate, adapt, trace }: SeedOptions): Prom
   const profile = swarmProfile(random.fork('profile'));
   (adapt ?? addVariety)(profile, random.fork('recipe'));
   const coverage = new Coverage();
-  mendRules();
+  enableAllRules();
   setThresholds(profile.applications.thresholds);
   const world = new World({ profile, random: random.fork('world'), coverage, trace: trace ?? null });
   let failure: SeedResult['failure'] = null;
@@ -74,7 +74,7 @@ export async function runSeed({ seed, mutate, adapt, trace }: SeedOptions): Prom
     await new Promise((resolve) => setImmediate(resolve));
     restoreRuntime();
     process.off('unhandledRejection', abort);
-    mendRules();
+    enableAllRules();
     mutateClient(null);
     setThresholds();
   }

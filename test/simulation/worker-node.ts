@@ -5,14 +5,14 @@
 import { decode, encode } from '../../core/protocol/wire.js';
 import { controlRequestFrameCodec, workerReportFrameCodec } from '../../core/protocol/control-message.js';
 import type { WorkerReport } from '../../core/protocol/control-message.js';
-import type { PeerRun, RecoveredStore } from '../../core/protocol/log-command.js';
+import type { PeerBoot, RecoveredLocalStore } from '../../core/protocol/log-command.js';
 import { peerFrameCodec } from '../../core/protocol/peer-codec.js';
-import { isAble } from '../../core/protocol/run-id.js';
+import { hasCapability } from '../../core/protocol/run-id.js';
 import type { PeerMessage } from '../../core/protocol/peer-message.js';
 import { isServing } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/coordinator/gateway.js';
 import { checksum } from '../../platform/checksum.js';
-import type { WorkerEventNote } from '../../node/ports.js';
+import type { WorkerLogEvent } from '../../node/ports.js';
 import { Worker } from '../../node/worker.js';
 import { WorkerApi } from './applications/worker-api.js';
 import { checkSaidToController, checkSaidToPeer } from './checkers/said-invariants.js';
@@ -121,7 +121,7 @@ export class WorkerRun implements Endpoint {
   readonly place: string;
   readonly process: SimulatedProcess;
   readonly wanted = new Set<string>();
-  readonly identity: PeerRun;
+  readonly identity: PeerBoot;
   readonly worker: Worker;
   readonly gateway: Gateway;
   /** The serialized restore command in progress; '' if there is none. */
@@ -138,7 +138,7 @@ export class WorkerRun implements Endpoint {
     private readonly world: World,
     readonly node: WorkerNode,
     runId: string,
-    recovered: RecoveredStore,
+    recovered: RecoveredLocalStore,
   ) {
     this.name = node.id;
     this.place = node.id;
@@ -186,7 +186,7 @@ export class WorkerRun implements Endpoint {
       local: this.worker,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
-      hasCapability: (peer, capability) => isAble(this.worker.rememberedRun(peer)?.runId ?? '', capability),
+      hasCapability: (peer, capability) => hasCapability(this.worker.rememberedRun(peer)?.runId ?? '', capability),
       defer: (run) => this.process.defer(run),
       checksum,
     });
@@ -339,7 +339,7 @@ export class WorkerRun implements Endpoint {
     }
   }
 
-  private observed({ message, fields }: WorkerEventNote): void {
+  private observed({ message, fields }: WorkerLogEvent): void {
     this.world.coverage.count(`worker: ${fields.event ?? message}`);
     if (this.world.scheduler.tracing) this.world.note(this.name, `${message} ${JSON.stringify(fields)}`);
   }

@@ -2,10 +2,10 @@
  * The simulated cluster of one seed: workers, controllers, ring store, network and clients on one scheduler.
  * It injects no faults itself; those come from `Nemesis` or a scenario.
  */
-import { formatRunId, ownAbilities } from '../../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../../core/protocol/run-id.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { AsideWord } from '../../node/storage/put-aside.js';
-import type { WorkerExpectation } from '../../operator/ports.js';
+import type { QuarantineKind } from '../../node/storage/put-aside.js';
+import type { ExpectedWorker } from '../../operator/ports.js';
 import { AccessChanges } from './access-changes.js';
 import { Applications } from './applications/applications.js';
 import { ArchivedLog } from './archived-log.js';
@@ -124,11 +124,11 @@ export class World {
   }
 
   get controllerRunId(): string {
-    return formatRunId('controller', this.home, ownAbilities);
+    return formatBootId('controller', this.home, localCapabilities);
   }
 
   newRunId(home = this.home): string {
-    return formatRunId(this.random.hex(16), home, ownAbilities);
+    return formatBootId(this.random.hex(16), home, localCapabilities);
   }
 
   newEngine(): StorageEngine {
@@ -173,7 +173,7 @@ export class World {
     this.wishes += 1;
   }
 
-  expectedWorkers(): WorkerExpectation[] {
+  expectedWorkers(): ExpectedWorker[] {
     return this.nodes.map(({ id, zone, wish }, index) => ({
       id,
       host: id,
@@ -188,7 +188,7 @@ export class World {
   /**
    * Handles a process that exited on its own. A non-null `word` means that it quarantined its local store.
    */
-  crashed(run: WorkerRun, reason: string, word: AsideWord | null): void {
+  crashed(run: WorkerRun, reason: string, word: QuarantineKind | null): void {
     const { node } = run;
     this.note(node.id, `ends: ${reason}`);
     if (node.olderTwin === run) return node.endTwin();

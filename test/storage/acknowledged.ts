@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from '@jest/globals';
 import { entryContent } from '../../core/protocol/entry.js';
-import type { Store } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 import { bytesOf, textOf } from './entries.js';
 import { open, read } from './folder.js';
 import { writtenPartitions, writtenValue } from './written-values.js';
@@ -28,7 +28,7 @@ export async function expectAll(folder: string, acks: Acks): Promise<void> {
   }
 }
 
-async function expectPartition(store: Store, partition: number, acked: number): Promise<void> {
+async function expectPartition(store: LocalStore, partition: number, acked: number): Promise<void> {
   const replica = store.recovered.replicas.find((one) => one.partition === partition);
   const lastSeq = replica?.lastSeq ?? 0;
   expect(lastSeq).toBeGreaterThanOrEqual(acked);

@@ -9,15 +9,15 @@ import { defaultLimits } from '../../core/limits.js';
 import type { BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
 import type { BackupFile, Manifest } from '../../core/backup/manifest.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import type { PastOutcome, PastRead } from '../../core/protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/history.js';
 import type { Replica } from '../../core/replication/state/replica.js';
-import type { ToArchiver } from '../../node/backup/snapshot/backup-ipc.js';
-import { Archiver } from '../../node/backup/snapshot/backup-writer.js';
-import { ArchiveRun } from '../../node/backup/snapshot/backup-session.js';
-import type { ArchivedReplicas } from '../../node/backup/snapshot/backup-session.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { KeyedTarget, keysFor } from '../../backup/targets/encrypted-target.js';
-import type { Target } from '../../backup/targets/target.js';
+import type { BackupWriterCommand } from '../../node/backup/snapshot/backup-ipc.js';
+import { BackupWriter } from '../../node/backup/snapshot/backup-writer.js';
+import { BackupSession } from '../../node/backup/snapshot/backup-session.js';
+import type { BackupReplicas } from '../../node/backup/snapshot/backup-session.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { EncryptedTarget, loadBackupKeys } from '../../backup/targets/encrypted-target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import type { EntryParts } from './entries.js';
 import { entry } from './entries.js';
@@ -26,9 +26,9 @@ import { newFolder, removeFolder } from './folder.js';
 const place = { run: 'r', target: '', folder: 'c/life', id: '2026-12-18T03-17-02Z' };
 const epoch = 5;
 
-export class ArchivedTable implements ArchivedReplicas {
+export class ArchivedTable implements BackupReplicas {
   readonly folder = newFolder('memory');
-  readonly target: Target;
+  readonly target: BackupTarget;
   readonly tablePath = path.join(this.folder, 'table.db');
   readonly table = new TableFile(this.tablePath, { newStoreId: 'a1', limits: defaultLimits });
   /** All committed entries, by partition. */
@@ -37,28 +37,28 @@ export class ArchivedTable implements ArchivedReplicas {
   readonly trimmed = new Map<number, number>();
   readonly reports: BackupReport[] = [];
   readonly damaged: (number | null)[] = [];
-  readonly run: ArchiveRun;
+  readonly run: BackupSession;
 
   /**
    * @param recipients - age public keys to encrypt backups to.
    * @param bucket - The backup target. Defaults to a temporary directory.
    */
-  constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: Target) {
-    const target = bucket ?? new FolderTarget(path.join(this.folder, 'backups'));
-    this.target = new KeyedTarget(target, keysFor(recipients, {}));
+  constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: BackupTarget) {
+    const target = bucket ?? new DirectoryTarget(path.join(this.folder, 'backups'));
+    this.target = new EncryptedTarget(target, loadBackupKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
-    const archiver: Archiver = new Archiver({
+    const archiver: BackupWriter = new BackupWriter({
       ...{ place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },
       ...(fileBytes === undefined ? {} : { fileBytes }),
       send: (message) => later(() => this.run.told(message)),
     });
     const child = {
-      send(message: ToArchiver) {
+      send(message: BackupWriterCommand) {
         if (message.type !== 'begin' && message.type !== 'survey') later(() => archiver.take(message));
       },
       end: () => undefined,
     };
-    this.run = new ArchiveRun('r', this, child, (report) => this.reports.push(report));
+    this.run = new BackupSession('r', this, child, (report) => this.reports.push(report));
   }
 
   write(partition: number, parts: EntryParts): void {
@@ -83,7 +83,7 @@ export class ArchivedTable implements ArchivedReplicas {
     });
   }
 
-  readPast(partition: number, { fromSeq, bytesMax }: PastRead, done: (outcome: PastOutcome) => void): void {
+  readPast(partition: number, { fromSeq, bytesMax }: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
     const log = this.logs.get(partition) ?? [];
     const baseSeq = this.trimmed.get(partition) ?? 0;
     let bytes = 0;

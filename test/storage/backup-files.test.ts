@@ -3,14 +3,14 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { manifestName } from '../../core/backup/names.js';
+import { manifestFileName } from '../../core/backup/names.js';
 import { entryContent } from '../../core/protocol/entry.js';
-import { breakRule, mendRules } from '../../core/rules.js';
+import { disableRule, enableAllRules } from '../../core/rules.js';
 import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
 import { publishManifest } from '../../backup/format/publish-manifest.js';
 import { TailFile } from '../../node/backup/log-tail-file.js';
-import { TargetFailure } from '../../backup/targets/target.js';
-import type { Target } from '../../backup/targets/target.js';
+import { TargetError } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { ArchivedTable } from './archived-table.js';
 import { bytesOf, entry, textOf } from './entries.js';
 
@@ -23,7 +23,7 @@ function archivedTable(fileBytes?: number): ArchivedTable {
 }
 
 afterEach(() => {
-  mendRules();
+  enableAllRules();
   for (const source of opened.splice(0)) source.close();
 });
 
@@ -189,9 +189,9 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
   const target = {
     put() {
       checkpoints.push(source.table.database.pragma('wal_checkpoint(TRUNCATE)'));
-      return Promise.reject(new TargetFailure('refused', 'enough was seen'));
+      return Promise.reject(new TargetError('refused', 'enough was seen'));
     },
-  } as Partial<Target> as Target;
+  } as Partial<BackupTarget> as BackupTarget;
   const source = new ArchivedTable(1_000, [], target);
   opened.push(source);
   for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
@@ -271,7 +271,7 @@ describe('backup failure handling', () => {
     const [finished] = await source.report('finished');
     const manifest = source.manifest(positions, finished?.files ?? []);
     const longer = { ...manifest, files: manifest.files.map((file) => ({ ...file, bytes: file.bytes + 1 })) };
-    await source.target.delete(`${source.backupFolder}/${manifestName}`);
+    await source.target.delete(`${source.backupFolder}/${manifestFileName}`);
     const refusal = await publishManifest(
       source.target,
       source.backupFolder,
@@ -296,7 +296,7 @@ describe('backup failure handling', () => {
   });
 
   it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
-    const { Archiver } = await import('../../node/backup/snapshot/backup-writer.js');
+    const { BackupWriter } = await import('../../node/backup/snapshot/backup-writer.js');
     const { packGroups } = await import('../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
     const source = archivedTable();
@@ -305,7 +305,7 @@ describe('backup failure handling', () => {
     const sent: unknown[] = [];
     const lostWith = async (): Promise<boolean> => {
       sent.length = 0;
-      const archiver = new Archiver({
+      const archiver = new BackupWriter({
         ...{
           place: { run: 'r', target: '', folder: 'f', id: 'i' },
           worker: 'w',
@@ -321,7 +321,7 @@ describe('backup failure handling', () => {
       return JSON.stringify(sent).includes('has a gap');
     };
     expect(await lostWith()).toBe(true);
-    breakRule('backup-without-gaps');
+    disableRule('backup-without-gaps');
     expect(await lostWith()).toBe(false);
   });
 

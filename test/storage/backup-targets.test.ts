@@ -6,16 +6,16 @@ import type { AddressInfo, Server } from 'node:net';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { createClaimServer } from '../../backup/targets/pvc-server.js';
-import { inheritedClusterKeys, ClaimTarget } from '../../backup/targets/pvc-target.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { createPvcServer } from '../../backup/targets/pvc-server.js';
+import { inheritedClusterKeys, PvcTarget } from '../../backup/targets/pvc-target.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
 import { openTarget } from '../../backup/targets/open-target.js';
-import { putChecked, readWhole } from '../../backup/targets/target.js';
-import type { Target } from '../../backup/targets/target.js';
+import { putAndVerify, readEntireFile } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { listenOn } from '../../platform/listen.js';
 import { dial } from '../../platform/stream/carrier.js';
-import { ClusterKeys, newKeyLine } from '../../platform/stream/cluster-keys.js';
+import { ClusterKeys, generateClusterKey } from '../../platform/stream/cluster-keys.js';
 import { S3Server } from '../support/s3-server.js';
 import { newFolder, removeFolder } from './folder.js';
 import { targetCases } from './target-cases.js';
@@ -43,17 +43,17 @@ afterEach(() => {
 });
 
 const keys = new ClusterKeys();
-keys.replace(newKeyLine(), 'this test');
+keys.replace(generateClusterKey(), 'this test');
 
 /** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
-async function handedOut(): Promise<Target> {
-  const volume = createClaimServer(new FolderTarget(folder), keys);
+async function handedOut(): Promise<BackupTarget> {
+  const volume = createPvcServer(new DirectoryTarget(folder), keys);
   volumes.push(volume);
   const port = await listenOn(volume, '127.0.0.1', 0);
-  return new ClaimTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
+  return new PvcTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
 }
 
-const targets: Record<string, () => Promise<Target>> = {
+const targets: Record<string, () => Promise<BackupTarget>> = {
   folder: () => openTarget({ folder }),
   volume: handedOut,
   S3: () => openTarget({ s3: { bucket: 'acme', prefix: 'kvorum', region: '', endpoint: server.endpoint } }),
@@ -79,7 +79,7 @@ describe('directory target', () => {
   it('fails without retrying on an error that requires an administrator', async () => {
     writeFileSync(path.join(folder, 'file'), '');
     const target = await openTarget({ folder: path.join(folder, 'file') });
-    await expect(putChecked(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(putAndVerify(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
@@ -91,7 +91,7 @@ describe('PVC target', () => {
     const { port } = volumes[0]?.address() as AddressInfo;
     await expect(fetch(`http://127.0.0.1:${port}/in/it/a`)).rejects.toThrow();
     const foreign = new ClusterKeys();
-    foreign.replace(newKeyLine(), 'this test');
+    foreign.replace(generateClusterKey(), 'this test');
     const socket = dial({ host: '127.0.0.1', port }, foreign.forAttempt(0));
     await expect(once(socket, 'secureConnect')).rejects.toThrow('does not take this cluster’s key');
   });
@@ -138,21 +138,21 @@ describe('PVC target', () => {
 });
 
 describe('S3 target', () => {
-  const open = targets.S3 as () => Promise<Target>;
+  const open = targets.S3 as () => Promise<BackupTarget>;
 
   it('retries while the server is busy', async () => {
     const target = await open();
     server.faults.busy = 2;
-    await putChecked(target, 'a', Buffer.from('x'));
-    expect((await readWhole(target, 'a')).toString()).toBe('x');
+    await putAndVerify(target, 'a', Buffer.from('x'));
+    expect((await readEntireFile(target, 'a')).toString()).toBe('x');
   });
 
   it('verifies an upload by reading it back, and retries on a mismatch', async () => {
     const target = await open();
     server.faults.lying = 1;
     server.requests = 0;
-    await putChecked(target, 'a', Buffer.from('content'));
-    expect((await readWhole(target, 'a')).toString()).toBe('content');
+    await putAndVerify(target, 'a', Buffer.from('content'));
+    expect((await readEntireFile(target, 'a')).toString()).toBe('content');
     expect(server.requests).toBe(5);
   });
 
@@ -160,13 +160,13 @@ describe('S3 target', () => {
     const target = await open();
     await target.put('a', Buffer.from('a long content'));
     server.faults.cut = 1;
-    await expect(readWhole(target, 'a')).rejects.toMatchObject({ kind: 'unreachable' });
+    await expect(readEntireFile(target, 'a')).rejects.toMatchObject({ kind: 'unreachable' });
   });
 
   it('fails quickly when the credentials are rejected', async () => {
     const target = await open();
     server.accessKey = 'another';
-    await expect(putChecked(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(putAndVerify(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     server.accessKey = 'test-key';
   });
 

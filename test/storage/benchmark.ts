@@ -13,8 +13,8 @@ import { parseArgs } from 'node:util';
 import { defaultLimits } from '../../core/limits.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
-import { openStore } from '../../node/storage/open-store.js';
-import type { Store } from '../../node/storage/open-store.js';
+import { openLocalStore } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
 import { apply, checkpoint, storeOptions, submitDone } from './folder.js';
@@ -73,7 +73,7 @@ async function benchLogFile(): Promise<void> {
   log.close();
 }
 
-async function benchLogAdapter(store: Store): Promise<void> {
+async function benchLogAdapter(store: LocalStore): Promise<void> {
   await submitDone(store, [promise(1, 1), sync(1, 1)]);
   let seq = 1;
   for (const clients of [1, 16, 64, 256]) {
@@ -126,7 +126,7 @@ const partitionCount = 256;
  */
 async function fill(keys: number, trimmed: boolean): Promise<void> {
   const home = path.join(folder, trimmed ? 'filled-trimmed' : 'filled');
-  let store = await openStore(home, storeOptions());
+  let store = await openLocalStore(home, storeOptions());
   const all = Array.from({ length: partitionCount }, (_, partition) => partition);
   await submitDone(
     store,
@@ -158,7 +158,7 @@ async function fill(keys: number, trimmed: boolean): Promise<void> {
   say(`  resident after filling ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
   await store.close();
   const opening = async (name: string) =>
-    measure(name, 1, async () => (store = await openStore(home, storeOptions())));
+    measure(name, 1, async () => (store = await openLocalStore(home, storeOptions())));
   await opening('  start after a clean end (one row = all)');
   // Closes the log without recording a clean shutdown.
   await store.table.close();
@@ -167,7 +167,7 @@ async function fill(keys: number, trimmed: boolean): Promise<void> {
 }
 
 await benchLogFile();
-const threaded = await openStore(path.join(folder, 'threads'), storeOptions());
+const threaded = await openLocalStore(path.join(folder, 'threads'), storeOptions());
 await benchLogAdapter(threaded);
 await threaded.close();
 await benchTable();

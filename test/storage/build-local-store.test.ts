@@ -3,11 +3,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { defaultLimits } from '../../core/limits.js';
-import { deadlineKey, formatDeadline, parseDeadline } from '../../core/protocol/expiry.js';
-import { decodeResult, encodeResult } from '../../core/protocol/transaction.js';
-import { makeStore } from '../../node/backup/restore/build-local-store.js';
-import type { RestoredPartition, StoreToMake } from '../../node/backup/restore/build-local-store.js';
-import { RestoredStore } from '../../node/backup/restore/staging-directory.js';
+import { expiryRecordKey, formatExpiryRecord, parseExpiryRecord } from '../../core/protocol/expiry.js';
+import { decodeTransactionResult, encodeTransactionResult } from '../../core/protocol/transaction.js';
+import { buildLocalStore } from '../../node/backup/restore/build-local-store.js';
+import type { RestoredPartition, LocalStorePlan } from '../../node/backup/restore/build-local-store.js';
+import { RestoreStagingDirectory } from '../../node/backup/restore/staging-directory.js';
 import { newFolder, open, removeFolder } from './folder.js';
 
 const epoch = 900;
@@ -23,7 +23,7 @@ function partitionOf(partition: number): RestoredPartition {
     logTime: 65_000,
     rows: () => [
       { ...row, key: bytes('kept'), seq: 4, value: bytes(`of ${partition}`) },
-      { ...row, key: deadlineKey(bytes('kept')), seq: 4, value: formatDeadline(deadline) },
+      { ...row, key: expiryRecordKey(bytes('kept')), seq: 4, value: formatExpiryRecord(deadline) },
     ],
     replies: () => [
       {
@@ -32,7 +32,7 @@ function partitionOf(partition: number): RestoredPartition {
       },
       {
         ...{ idempotencyKey: 'transaction', epoch: 3, seq: 6, kind: 'put', created: true, digest: 13 },
-        ...{ logTime: 64_000, checksum: 0, result: Buffer.from(encodeResult(answer)).toString('latin1') },
+        ...{ logTime: 64_000, checksum: 0, result: Buffer.from(encodeTransactionResult(answer)).toString('latin1') },
       },
     ],
     close: () => undefined,
@@ -47,8 +47,8 @@ describe('local store built from a backup', () => {
   afterEach(() => removeFolder(folder));
 
   const order = { folder: 'x', epoch, partitions: [2, 5] };
-  const begin = (): StoreToMake => {
-    const restored = new RestoredStore(folder);
+  const begin = (): LocalStorePlan => {
+    const restored = new RestoreStagingDirectory(folder);
     const found = { folder: 'x', partitionCount: 8, highestEpoch: 3, instantMs: 0, endedAtMs: 0 };
     restored.begin({ wanted: '{}', order, found });
     return { folder: restored.folder, clusterId: 'c', newStoreId: 'b2', limits: defaultLimits, order };
@@ -57,12 +57,12 @@ describe('local store built from a backup', () => {
   it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
     const empty = await open(folder);
     await empty.close();
-    const storeId = await makeStore(
+    const storeId = await buildLocalStore(
       begin(),
       (partition) => Promise.resolve(partitionOf(partition)),
       () => undefined,
     );
-    const restored = new RestoredStore(folder);
+    const restored = new RestoreStagingDirectory(folder);
     restored.complete(storeId);
     expect(restored.takeIfWanted('c', 'w')).toBe(false);
     restored.wantTaken(storeId);
@@ -78,20 +78,20 @@ describe('local store built from a backup', () => {
       version: { epoch, seq: 4 },
       value: Buffer.from('of 5'),
     });
-    const ends = store.table.get(5, deadlineKey(bytes('kept')));
+    const ends = store.table.get(5, expiryRecordKey(bytes('kept')));
     if (ends === null || ends === 'corrupt') throw new Error('no deadline');
-    expect(parseDeadline(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
+    expect(parseExpiryRecord(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
     expect(store.table.getReply(2, 'once')).toMatchObject({ version: { epoch, seq: 5 }, digest: 12 });
     const { result = '' } = store.table.getReply(2, 'transaction') ?? {};
-    expect(decodeResult(Buffer.from(result, 'latin1'))).toEqual(answer);
+    expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(answer);
     await store.close();
   });
 
   it('is kept alongside a later restore until a ring selects one of them', async () => {
     await (await open(folder)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
-    const first = await makeStore(begin(), readOne, () => undefined);
-    const restored = new RestoredStore(folder);
+    const first = await buildLocalStore(begin(), readOne, () => undefined);
+    const restored = new RestoreStagingDirectory(folder);
     restored.complete(first);
     const { found, wanted } = restored.begun() ?? { found: null, wanted: '' };
     if (found === null) throw new Error('nothing was begun');
@@ -112,8 +112,8 @@ describe('local store built from a backup', () => {
       if (asked.length === 2) return Promise.reject(new Error('killed'));
       return Promise.resolve(partitionOf(partition));
     };
-    await expect(makeStore(begin(), readOne, () => undefined)).rejects.toThrow('killed');
-    const storeId = await makeStore({ ...begin(), newStoreId: 'another' }, readOne, () => undefined);
+    await expect(buildLocalStore(begin(), readOne, () => undefined)).rejects.toThrow('killed');
+    const storeId = await buildLocalStore({ ...begin(), newStoreId: 'another' }, readOne, () => undefined);
     expect([asked, storeId]).toEqual([[2, 5, 5], 'b2']);
   });
 
@@ -127,19 +127,19 @@ describe('local store built from a backup', () => {
       readers.push(reader);
       return Promise.resolve(partitionOf(partition));
     };
-    await expect(makeStore(making, read, () => undefined)).rejects.toThrow('could not be emptied');
+    await expect(buildLocalStore(making, read, () => undefined)).rejects.toThrow('could not be emptied');
     for (const reader of readers) reader.close();
-    expect(await makeStore(begin(), read, () => undefined)).toBe('b2');
+    expect(await buildLocalStore(begin(), read, () => undefined)).toBe('b2');
   });
 
   it('finishes installing at the next start after a crash between the two file renames', async () => {
     await (await open(folder)).close();
-    const storeId = await makeStore(
+    const storeId = await buildLocalStore(
       begin(),
       (partition) => Promise.resolve(partitionOf(partition)),
       () => undefined,
     );
-    const restored = new RestoredStore(folder);
+    const restored = new RestoreStagingDirectory(folder);
     restored.complete(storeId);
     restored.wantTaken(storeId);
     for (const name of ['log.db', 'table.db'])

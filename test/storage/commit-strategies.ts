@@ -1,7 +1,7 @@
 /** Commit strategies for tests that must cover both inline commits and commits on the log thread. */
-import type { OpenStoreOptions } from '../../node/storage/open-store.js';
+import type { OpenLocalStoreOptions } from '../../node/storage/open-store.js';
 
-export type Strategy = NonNullable<OpenStoreOptions['commitStrategy']>;
+export type Strategy = NonNullable<OpenLocalStoreOptions['commitStrategy']>;
 
 /** Returns a strategy that switches between inline commits and the log thread every three commits. */
 export function alternateStrategies(): Strategy {

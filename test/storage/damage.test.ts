@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../core/limits.js';
 import { entryContent } from '../../core/protocol/entry.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import type { RecoveredStore } from '../../core/protocol/log-command.js';
+import type { RecoveredLocalStore } from '../../core/protocol/log-command.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
-import { recoverStore } from '../../node/storage/store-recovery.js';
+import { recoverLocalStore } from '../../node/storage/store-recovery.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { TableScrub } from '../../node/storage/table/table-scrub.js';
 import { append, bytesOf, entry, promise, sync, textOf } from './entries.js';
@@ -56,7 +56,7 @@ function openFiles(folder: string): { log: LogFile; table: TableFile } {
 function makeImage(image: string, where: 'main' | 'wal'): void {
   const folder = newFolder('memory');
   const { log, table } = openFiles(folder);
-  recoverStore(log, table);
+  recoverLocalStore(log, table);
   for (const partition of partitions) {
     log.commit([promise(partition, 5), sync(partition, 5, 0, writtenAll(partition, 1, appliedSeq))]);
     table.apply([{ partition, entries: writtenAll(partition, 1, appliedSeq / 2) }]);
@@ -102,13 +102,13 @@ function check(folder: string): Outcome {
       verify: 'afterUncleanEnd',
     });
     table = new TableFile(path.join(folder, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
-    const recovered = recoverStore(log, table);
+    const recovered = recoverLocalStore(log, table);
     return checkOpened(recovered, log, table);
   } catch (error) {
     // Only the expected storage errors are acceptable; any other error fails the test.
     const name = error instanceof Error ? error.name : '';
-    if (name === 'StoreLostData' || name === 'ForeignStore') return 'lostData';
-    if (name === 'StorageFailure') return 'failed';
+    if (name === 'DataLossError' || name === 'ForeignStoreError') return 'lostData';
+    if (name === 'StorageError') return 'failed';
     throw error;
   } finally {
     log?.database.close();
@@ -123,7 +123,7 @@ function judge(seen: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(seen, expected)) expect(seen).toEqual(expected);
 }
 
-function checkOpened(recovered: RecoveredStore, log: LogFile, table: TableFile): Outcome {
+function checkOpened(recovered: RecoveredLocalStore, log: LogFile, table: TableFile): Outcome {
   let outcome: Outcome = 'whole';
   expect(recovered.storeId).toBe('a1');
   const found = new Set(recovered.replicas.map(({ partition }) => partition));

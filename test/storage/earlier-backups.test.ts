@@ -6,8 +6,8 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { openTarget } from '../../backup/targets/open-target.js';
-import { openStoreAt } from '../../backup/read/point-in-time.js';
-import type { WantedInstant } from '../../backup/read/point-in-time.js';
+import { openPointInTime } from '../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../backup/read/point-in-time.js';
 import { fixturesOf, unpackFixture } from '../support/release-fixtures.js';
 import type { FixtureRecord, FixtureRows } from '../support/release-fixtures.js';
 import { newFolder, removeFolder } from './folder.js';
@@ -21,8 +21,8 @@ describe.each(fixturesOf('backup'))('%s', (archive) => {
   });
   afterEach(() => removeFolder(folder));
 
-  async function restored(wanted: WantedInstant, expected = told.end): Promise<FixtureRows> {
-    const store = await openStoreAt(await openTarget({ folder }), wanted, path.join(folder, 'work'));
+  async function restored(wanted: RecoveryTarget, expected = told.end): Promise<FixtureRows> {
+    const store = await openPointInTime(await openTarget({ folder }), wanted, path.join(folder, 'work'));
     const found: FixtureRows = Object.fromEntries(Object.keys(expected).map((key) => [key, null]));
     for (let partition = 0; partition < store.manifest.partitionCount; partition += 1) {
       const part = await store.partition(partition);

@@ -4,12 +4,12 @@ import path from 'node:path';
 import { afterEach, expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
 import { BackupReader, findBackups } from '../../backup/read/backup-reader.js';
-import { KeyedTarget, keysFor } from '../../backup/targets/encrypted-target.js';
+import { EncryptedTarget, loadBackupKeys } from '../../backup/targets/encrypted-target.js';
 import { publishManifest } from '../../backup/format/publish-manifest.js';
 import { survey } from '../../backup/retention/prune-backups.js';
-import type { Target } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { verifyTarget } from '../../backup/verify/verify-target.js';
-import { newPair } from '../../platform/age.js';
+import { generateAgeKeyPair } from '../../platform/age.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
 import { pair } from '../support/age-key-pair.js';
@@ -35,8 +35,8 @@ async function encryptedBackup(): Promise<ArchivedTable> {
 }
 
 /** Returns the same target, opened with the given private key. */
-function seenWith(source: ArchivedTable, identity: string): Target {
-  return new KeyedTarget(source.target, keysFor([], { KVORUM_BACKUP_IDENTITY: identity }));
+function seenWith(source: ArchivedTable, identity: string): BackupTarget {
+  return new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
 it('decrypts with a private key given as text, as a file or as a mounted Secret', async () => {
@@ -76,14 +76,14 @@ it('rejects a missing or wrong private key before the restore starts', async () 
   const { found } = await findBackups(source.target);
   const [backup] = found;
   if (backup === undefined) throw new Error('there is no backup');
-  const checkKeys = async (target: Target) =>
+  const checkKeys = async (target: BackupTarget) =>
     (await BackupCatalog.open(target)).checkKeys({ backup, mark: null });
   await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
-  const stranger = seenWith(source, (await newPair()).identity);
+  const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
   await expect(checkKeys(stranger)).rejects.toThrow('encrypted to other keys');
   await checkKeys(seenWith(source, pair.identity));
   expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('cannot be read (KVORUM_BACKUP_IDENTITY)');
-  expect(() => keysFor(['age1mistyped'], {})).toThrow('is no public key');
+  expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is no public key');
 });
 
 it('verifies file integrity without the private key, and the contents with it', async () => {

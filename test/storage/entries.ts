@@ -4,7 +4,7 @@ import type { Entry, EntryContent } from '../../core/protocol/entry.js';
 import type { LogCommand } from '../../core/protocol/log-command.js';
 import type Database from 'better-sqlite3';
 import { checksum } from '../../platform/checksum.js';
-import { headBytes, readHead, readItems } from '../../node/storage/log/log-block.js';
+import { blockHeaderBytes, readBlockHeader, readBlockItems } from '../../node/storage/log/log-block.js';
 
 export function bytesOf(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text));
@@ -67,12 +67,12 @@ export function promise(partition: number, epoch: number): LogCommand {
 export function spoilEntry(database: Database.Database, partition: number, seq: number): boolean {
   const slots = database.prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log').raw().all();
   for (const [slot, block] of slots) {
-    const item = readItems(block, readHead(block)).find(
+    const item = readBlockItems(block, readBlockHeader(block)).find(
       (one) => one.partition === partition && one.seq === seq && !one.isCut,
     );
     if (item === undefined) continue;
-    if (readHead(block).pieces !== 1) return false;
-    const at = headBytes + item.at + 50;
+    if (readBlockHeader(block).pieces !== 1) return false;
+    const at = blockHeaderBytes + item.at + 50;
     block[at] = (block[at] ?? 0) ^ 4;
     database.prepare('UPDATE log SET block = ? WHERE slot = ?').run(block, slot);
     return true;

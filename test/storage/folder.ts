@@ -6,8 +6,8 @@ import path from 'node:path';
 import { defaultLimits } from '../../core/limits.js';
 import type { Entry } from '../../core/protocol/entry.js';
 import type { LogCommand, LogResult } from '../../core/protocol/log-command.js';
-import { openStore } from '../../node/storage/open-store.js';
-import type { OpenStoreOptions, Store } from '../../node/storage/open-store.js';
+import { openLocalStore } from '../../node/storage/open-store.js';
+import type { OpenLocalStoreOptions, LocalStore } from '../../node/storage/open-store.js';
 
 /**
  * Creates a temporary directory. `memory` uses tmpfs, where fsync is free, for tests that do not simulate
@@ -31,7 +31,7 @@ export function crashImage(folder: string): string {
   return image;
 }
 
-export function storeOptions(changes: Partial<OpenStoreOptions> = {}): OpenStoreOptions {
+export function storeOptions(changes: Partial<OpenLocalStoreOptions> = {}): OpenLocalStoreOptions {
   return {
     clusterId: 'c',
     newStoreId: 'a1',
@@ -46,28 +46,28 @@ export function storeOptions(changes: Partial<OpenStoreOptions> = {}): OpenStore
   };
 }
 
-export function open(folder: string, changes: Partial<OpenStoreOptions> = {}): Promise<Store> {
-  return openStore(folder, storeOptions(changes));
+export function open(folder: string, changes: Partial<OpenLocalStoreOptions> = {}): Promise<LocalStore> {
+  return openLocalStore(folder, storeOptions(changes));
 }
 
-export function submit(store: Store, commands: LogCommand[]): Promise<LogResult[]> {
+export function submit(store: LocalStore, commands: LogCommand[]): Promise<LogResult[]> {
   return new Promise((resolve) => store.log.submit(commands, resolve));
 }
 
-export async function submitDone(store: Store, commands: LogCommand[]): Promise<void> {
+export async function submitDone(store: LocalStore, commands: LogCommand[]): Promise<void> {
   for (const result of await submit(store, commands)) {
     if (result.status !== 'done') throw new Error(JSON.stringify(result));
   }
 }
 
-export function read(store: Store, partition: number, fromSeq: number, bytesMax = 1e9): Promise<Entry[]> {
+export function read(store: LocalStore, partition: number, fromSeq: number, bytesMax = 1e9): Promise<Entry[]> {
   return new Promise((resolve) => store.log.read(partition, fromSeq, bytesMax, resolve));
 }
 
-export function apply(store: Store, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
+export function apply(store: LocalStore, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
   return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestFormat, resolve));
 }
 
-export function checkpoint(store: Store): Promise<{ partition: number; seq: number }[]> {
+export function checkpoint(store: LocalStore): Promise<{ partition: number; seq: number }[]> {
   return new Promise((resolve) => store.table.checkpoint(resolve));
 }

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { LogFile } from '../../node/storage/log/log-file.js';
-import type { Store } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
 import { apply, checkpoint, newFolder, open, read, removeFolder, submit, submitDone } from './folder.js';
 import { commitStrategies } from './commit-strategies.js';
@@ -53,7 +53,7 @@ function withinBound(folder: string): void {
 describe.each(commitStrategies)('full disk, with the log committed %s', (_, commitStrategy) => {
   let folder: string;
   let mounted = false;
-  let opened: Store | null = null;
+  let opened: LocalStore | null = null;
   beforeEach(() => {
     folder = newFolder();
     mounted = mountSmallDisk(folder);
@@ -167,7 +167,7 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder)));
     opened = null;
     await store.close();
-    await expect(open(data)).rejects.toMatchObject({ name: 'StorageFailure' });
+    await expect(open(data)).rejects.toMatchObject({ name: 'StorageError' });
     rmSync(path.join(folder, 'ballast'));
     opened = await open(data);
     expect(opened.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 10, appliedSeq: 1 }]);

@@ -3,17 +3,17 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
 import { newFolder, removeFolder } from './folder.js';
 
 /** Runs in a child process, because permissions do not apply to root. It prints one outcome per target. */
 const script = `
-const { FolderTarget } = await import(process.argv[1]);
+const { DirectoryTarget } = await import(process.argv[1]);
 if (process.getuid() === 0) process.setuid(65534);
 const outcomes = [];
 for (const folder of process.argv.slice(2)) {
   const outcome = { names: [], warnings: 0 };
-  const target = new FolderTarget(folder, () => (outcome.warnings += 1));
+  const target = new DirectoryTarget(folder, () => (outcome.warnings += 1));
   try {
     for await (const { name } of target.list('')) outcome.names.push(name);
     outcomes.push(outcome);
@@ -38,7 +38,7 @@ it('skips unrelated directories with a warning, and fails on those that may hide
     folder: path.join(root, String(index)),
   }));
   for (const { name, folder } of cases) {
-    await new FolderTarget(folder).put('file', Buffer.from('x'));
+    await new DirectoryTarget(folder).put('file', Buffer.from('x'));
     mkdirSync(path.join(folder, name), { recursive: true });
   }
   execFileSync('chmod', ['-R', 'a+rX', root]);

@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import type { HeldFile } from '../../node/storage/lock-holders.js';
+import type { LockedFile } from '../../node/storage/lock-holders.js';
 import { append, entries, promise, sync } from './entries.js';
 import { apply, newFolder, open, removeFolder, submit, submitDone } from './folder.js';
 
@@ -47,7 +47,7 @@ describe('database files locked by another process', () => {
   it.each(['here', 'on the thread'])(
     'rejects a commit made %s, and accepts the retry after the lock is released',
     async (where) => {
-      const locked: HeldFile[] = [];
+      const locked: LockedFile[] = [];
       const commitStrategy = { commitsHere: () => where === 'here', took: () => undefined };
       const store = await open(folder, { commitStrategy, onHeld: (found) => locked.push(found) });
       await submitDone(store, [promise(1, 5), sync(1, 5)]);
@@ -66,7 +66,7 @@ describe('database files locked by another process', () => {
   );
 
   it('waits for a locked table and applies the entries after the lock is released', async () => {
-    const locked: HeldFile[] = [];
+    const locked: LockedFile[] = [];
     const store = await open(folder, { onHeld: (found) => locked.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     const child = await inAnotherProcess('table.db', 'BEGIN IMMEDIATE');
@@ -103,8 +103,8 @@ describe('database files locked by another process', () => {
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     await first.close();
     const child = await inAnotherProcess(file, sql);
-    let tell: (found: HeldFile) => void = () => undefined;
-    const told = new Promise<HeldFile>((resolve) => (tell = resolve));
+    let tell: (found: LockedFile) => void = () => undefined;
+    const told = new Promise<LockedFile>((resolve) => (tell = resolve));
     const opening = open(folder, { onHeld: (found) => tell(found) });
     expect((await told).file).toBe(file);
     await end(child);
@@ -114,7 +114,7 @@ describe('database files locked by another process', () => {
   });
 
   it('identifies a reader that keeps the WAL growing, on Linux', async () => {
-    const held: HeldFile[] = [];
+    const held: LockedFile[] = [];
     const store = await open(folder, { walBytes: 4_096, onHeld: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const child = await inAnotherProcess('log.db', 'BEGIN; SELECT count(*) FROM log');

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import type { OpenStoreOptions } from '../../node/storage/open-store.js';
+import type { OpenLocalStoreOptions } from '../../node/storage/open-store.js';
 import { append, entries, entry, promise, sync } from './entries.js';
 import { crashImage, newFolder, open, read, removeFolder, submit, submitDone } from './folder.js';
 import { commitStrategies } from './commit-strategies.js';
@@ -17,7 +17,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     for (const one of [folder, ...others.splice(0)]) removeFolder(one);
   });
 
-  function openHere(changes: Partial<OpenStoreOptions> = {}) {
+  function openHere(changes: Partial<OpenLocalStoreOptions> = {}) {
     return open(folder, { commitStrategy: commitStrategy(), ...changes });
   }
 
@@ -191,7 +191,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     while (failures.length === 0) await new Promise((done) => setTimeout(done, 5));
     store.log.submit([append(1, 5, entries(5, 5, 5))], hear);
     await new Promise((done) => setTimeout(done, 50));
-    expect(failures).toMatchObject([{ name: 'StorageFailure', message: expect.stringContaining('broken') }]);
+    expect(failures).toMatchObject([{ name: 'StorageError', message: expect.stringContaining('broken') }]);
     expect(answers).toBe(0);
     await store.close();
   });

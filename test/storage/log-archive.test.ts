@@ -9,11 +9,11 @@ import { afterEach, expect, it } from '@jest/globals';
 import { entryContent } from '../../core/protocol/entry.js';
 import { archivedVersions } from '../../backup/read/key-history.js';
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
-import { FetchedFiles } from '../../backup/read/downloaded-files.js';
-import { KeyedTarget, keysFor } from '../../backup/targets/encrypted-target.js';
-import { TargetFailure } from '../../backup/targets/target.js';
-import type { Target } from '../../backup/targets/target.js';
-import { newPair } from '../../platform/age.js';
+import { DownloadedFiles } from '../../backup/read/downloaded-files.js';
+import { EncryptedTarget, loadBackupKeys } from '../../backup/targets/encrypted-target.js';
+import { TargetError } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
+import { generateAgeKeyPair } from '../../platform/age.js';
 import type { ArchivedTable } from './archived-table.js';
 import { bytesOf, textOf } from './entries.js';
 import { LoggedTable } from './logged-table.js';
@@ -74,7 +74,7 @@ it('restores the state at every restore point from a full backup and the log arc
 });
 
 it('encrypts the log archive with the same key as full backups', async () => {
-  const { recipient, identity } = await newPair();
+  const { recipient, identity } = await generateAgeKeyPair();
   const logged = loggedTable(1e6, undefined, [recipient]);
   const { source } = logged;
   source.write(0, { key: 'users/42', value: 'Ada' });
@@ -90,7 +90,7 @@ it('encrypts the log archive with the same key as full backups', async () => {
   expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
   for (const name of files)
     expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
-  const reading = new KeyedTarget(source.target, keysFor([], { KVORUM_BACKUP_IDENTITY: identity }));
+  const reading = new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
   expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
@@ -119,12 +119,12 @@ it('limits buffering while the target is unavailable, and resumes when it recove
   const target = {
     description: 'a target',
     put(name: string, content: Uint8Array) {
-      if (isAway) return Promise.reject(new TargetFailure('refused', 'no room'));
+      if (isAway) return Promise.reject(new TargetError('refused', 'no room'));
       stored.set(name, content);
       return Promise.resolve();
     },
     get: (name: string) => Promise.resolve([stored.get(name)] as never),
-  } as Partial<Target> as Target;
+  } as Partial<BackupTarget> as BackupTarget;
   const logged = loggedTable(1_000, target);
   const { source } = logged;
   logged.source.write(0, {});
@@ -179,7 +179,7 @@ it('rejects a fetched file whose hash does not match', async () => {
   const [file] = logged.marks[0]?.files ?? [];
   const { target, folder } = logged.source;
   const changed = { name: file?.name ?? '', bytes: 1, sha256: '0'.repeat(64) };
-  const fetched = new FetchedFiles(target, 'c/life/log', path.join(folder, 'work'));
+  const fetched = new DownloadedFiles(target, 'c/life/log', path.join(folder, 'work'));
   await expect(fetched.file(changed)).rejects.toThrow('hash does not match');
   await fetched.close();
 });

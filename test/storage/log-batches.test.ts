@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals';
-import { LogBatches } from '../../node/storage/log/log-batches.js';
+import { LogBatchQueue } from '../../node/storage/log/log-batches.js';
 import { LogCheckpoints } from '../../node/storage/log/log-checkpoints.js';
 import { append, entries, entry } from './entries.js';
 
 const nothing = () => undefined;
 
-describe('LogBatches', () => {
+describe('LogBatchQueue', () => {
   it('returns no batch until it is flushed', () => {
-    const batches = new LogBatches();
+    const batches = new LogBatchQueue();
     batches.add([append(1, 1, entries(1, 1, 1))], nothing);
     expect(batches.take()).toBeNull();
     batches.flush();
@@ -19,7 +19,7 @@ describe('LogBatches', () => {
   });
 
   it('limits a batch by command count and size, and preserves the order', () => {
-    const batches = new LogBatches();
+    const batches = new LogBatchQueue();
     for (let index = 0; index < 5_000; index += 1) batches.add([append(index, 1, [])], nothing);
     const large = { value: 'x'.repeat(3 * 1024 * 1024) };
     for (let seq = 1; seq <= 4; seq += 1)
@@ -41,7 +41,7 @@ describe('LogBatches', () => {
   });
 
   it('never moves a command ahead of an earlier read', () => {
-    const batches = new LogBatches();
+    const batches = new LogBatchQueue();
     batches.addRead(nothing);
     batches.addRead(nothing);
     batches.add([append(1, 1, entries(1, 1, 1))], nothing);

@@ -4,14 +4,14 @@ import type { Entry } from '../../core/protocol/entry.js';
 import {
   BlockBuilder,
   blockBytes,
-  cutItems,
-  entryBytes,
-  headBytes,
-  isLarge,
+  markItemsTruncated,
+  readEntryBytes,
+  blockHeaderBytes,
+  isLargeEntry,
   itemBytes,
-  readHead,
-  readItems,
-  RunBuilder,
+  readBlockHeader,
+  readBlockItems,
+  MultiBlockRecordBuilder,
 } from '../../node/storage/log/log-block.js';
 import { entry, sized } from './entries.js';
 
@@ -26,9 +26,9 @@ interface Found {
 /** Decodes the entries of a record as a reader does, fetching only the blocks that each entry needs. */
 function found(blocks: readonly Uint8Array[]): Found[] {
   const [first = new Uint8Array(0)] = blocks;
-  const head = readHead(first);
-  return readItems(first, head).map((item) => {
-    const bytes = entryBytes(head, item, (piece) => blocks[piece] ?? null);
+  const head = readBlockHeader(first);
+  return readBlockItems(first, head).map((item) => {
+    const bytes = readEntryBytes(head, item, (piece) => blocks[piece] ?? null);
     if (bytes === null) throw new Error(`a piece beyond the last was asked for, of entry ${item.seq}`);
     const { partition, epoch, seq } = item;
     return { partition, epoch, seq, bytes: Buffer.from(bytes).toString('base64') };
@@ -55,7 +55,7 @@ describe('log block', () => {
           taken.push(asFound(index, one));
         });
         const block = builder.seal(record);
-        expect(readHead(block)).toMatchObject({ record, piece: 0, pieces: 1 });
+        expect(readBlockHeader(block)).toMatchObject({ record, piece: 0, pieces: 1 });
         expect(found([block])).toEqual(taken);
       }),
       { numRuns: 200 },
@@ -63,7 +63,7 @@ describe('log block', () => {
   });
 
   it('accepts an entry up to the exact capacity of the block', () => {
-    const most = blockBytes - headBytes - itemBytes;
+    const most = blockBytes - blockHeaderBytes - itemBytes;
     expect(new BlockBuilder().fits(sized(1, most))).toBe(true);
     expect(new BlockBuilder().fits(sized(1, most + 1))).toBe(false);
   });
@@ -74,13 +74,13 @@ describe('log block', () => {
     builder.add(2, entry(5, 2));
     const sound = builder.seal(7).slice();
     for (let at = 0; at < blockBytes; at += 1) {
-      if (at >= headBytes && at < blockBytes - 2 * itemBytes) continue;
+      if (at >= blockHeaderBytes && at < blockBytes - 2 * itemBytes) continue;
       const block = sound.slice();
       block[at] = (block[at] ?? 0) ^ 0x10;
-      expect(() => readHead(block)).toThrow('damaged');
+      expect(() => readBlockHeader(block)).toThrow('damaged');
     }
-    expect(() => readHead(new Uint8Array(blockBytes))).toThrow('damaged');
-    expect(() => readHead(sound.subarray(1))).toThrow('damaged');
+    expect(() => readBlockHeader(new Uint8Array(blockBytes))).toThrow('damaged');
+    expect(() => readBlockHeader(sound.subarray(1))).toThrow('damaged');
   });
 
   it('marks the truncated entries of one partition only', () => {
@@ -88,9 +88,9 @@ describe('log block', () => {
     for (let seq = 1; seq <= 3; seq += 1)
       for (const partition of [1, 2]) builder.add(partition, entry(5, seq));
     const block = builder.seal(7);
-    cutItems(block, 7, 1, 1);
-    const head = readHead(block);
-    const cut = readItems(block, head).filter(({ isCut }) => isCut);
+    markItemsTruncated(block, 7, 1, 1);
+    const head = readBlockHeader(block);
+    const cut = readBlockItems(block, head).filter(({ isCut }) => isCut);
     expect(cut.map(({ partition, seq }) => [partition, seq])).toEqual([
       [1, 2],
       [1, 3],
@@ -105,15 +105,15 @@ describe('multi-block record', () => {
       fc.integer({ min: 2_000, max: 9_000 }),
       // Sizes that end exactly at a block boundary, or just past it.
       fc.constantFrom(
-        blockBytes - headBytes - itemBytes,
-        blockBytes - headBytes,
-        2 * (blockBytes - headBytes),
+        blockBytes - blockHeaderBytes - itemBytes,
+        blockBytes - blockHeaderBytes,
+        2 * (blockBytes - blockHeaderBytes),
       ),
       fc.constant(70_000),
     );
     fc.assert(
       fc.property(fc.array(size, { minLength: 1, maxLength: 20 }), recordNumber, (lengths, record) => {
-        const builder = new RunBuilder();
+        const builder = new MultiBlockRecordBuilder();
         let taken: Found[] = [];
         let bytes = 0;
         const check = () => {
@@ -121,10 +121,10 @@ describe('multi-block record', () => {
           expect(blocks.every((block) => block.length === blockBytes)).toBe(true);
           blocks.forEach((block, piece) => {
             const items = piece === 0 ? taken.length : 0;
-            expect(readHead(block)).toMatchObject({ record, piece, pieces: blocks.length, items });
+            expect(readBlockHeader(block)).toMatchObject({ record, piece, pieces: blocks.length, items });
           });
           expect(found(blocks)).toEqual(taken);
-          const needed = (bytes + taken.length * itemBytes) / (blockBytes - headBytes);
+          const needed = (bytes + taken.length * itemBytes) / (blockBytes - blockHeaderBytes);
           expect(blocks).toHaveLength(Math.ceil(needed));
           expect(taken.length === 1 || blocks.length <= 8).toBe(true);
           taken = [];
@@ -144,16 +144,16 @@ describe('multi-block record', () => {
   });
 
   it('is used for entries too large for two to share a block', () => {
-    const half = (blockBytes - headBytes) / 2 - itemBytes;
+    const half = (blockBytes - blockHeaderBytes) / 2 - itemBytes;
     const builder = new BlockBuilder();
     builder.add(1, sized(1, half));
-    expect([isLarge(sized(2, half)), builder.fits(sized(2, half))]).toEqual([false, true]);
-    expect(isLarge(sized(1, half + 1))).toBe(true);
+    expect([isLargeEntry(sized(2, half)), builder.fits(sized(2, half))]).toEqual([false, true]);
+    expect(isLargeEntry(sized(1, half + 1))).toBe(true);
   });
 
   it('fills at most eight blocks, including the items', () => {
-    const room = 8 * (blockBytes - headBytes) - 2 * itemBytes;
-    const builder = new RunBuilder();
+    const room = 8 * (blockBytes - blockHeaderBytes) - 2 * itemBytes;
+    const builder = new MultiBlockRecordBuilder();
     builder.add(1, sized(1, room - 3_000));
     expect(builder.fits(sized(2, 3_001))).toBe(false);
     expect(builder.fits(sized(2, 3_000))).toBe(true);
@@ -164,7 +164,7 @@ describe('multi-block record', () => {
   });
 
   it('holds only as many entries as there are items that fit in its first block', () => {
-    const builder = new RunBuilder();
+    const builder = new MultiBlockRecordBuilder();
     let count = 0;
     for (; builder.fits(sized(count + 1, 80)); count += 1) builder.add(1, sized(count + 1, 80));
     expect(count).toBe(96);

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { breakRule, mendRules } from '../../core/rules.js';
+import { disableRule, enableAllRules } from '../../core/rules.js';
 import type { LogCommand, LogResult } from '../../core/protocol/log-command.js';
 import { entryContent } from '../../core/protocol/entry.js';
 import { fieldsChecksum } from '../../platform/checksum.js';
@@ -28,7 +28,7 @@ function slotCount(database: Database.Database): number {
 }
 
 describe('LogFile', () => {
-  afterEach(() => mendRules());
+  afterEach(() => enableAllRules());
 
   const started: LogCommand[] = [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))];
   const table: { name: string; before?: LogCommand[]; command: LogCommand; status: string; last: number }[] =
@@ -173,9 +173,9 @@ describe('LogFile', () => {
   it('loses the promise of a deleted replica when `promise-survives-delete` is disabled', () => {
     const log = open();
     log.commit(started);
-    breakRule('promise-survives-delete');
+    disableRule('promise-survives-delete');
     log.commit([{ type: 'delete', partition: 1, recordEpoch: 5 }]);
-    mendRules();
+    enableAllRules();
     expect(statuses(log.commit([promise(1, 4)]))).toEqual(['done']);
   });
 
@@ -328,14 +328,14 @@ describe('LogFile', () => {
     ['contiguous-prefix', append(1, 5, entries(5, 6, 6)), []],
     ['no-truncation-in-synced-epoch', sync(1, 5, 1), []],
     ['delete-at-promise', { type: 'delete', partition: 1, recordEpoch: 4 }, []],
-  ] as [Parameters<typeof breakRule>[0], LogCommand, LogCommand[]][])(
+  ] as [Parameters<typeof disableRule>[0], LogCommand, LogCommand[]][])(
     'accepts an otherwise rejected command when the safety rule %s is disabled',
     (rule, command, before) => {
       const database = new Database(':memory:');
       const log = open(database);
       log.commit([...started, ...before]);
       expect(statuses(log.commit([command]))).toEqual(['refused']);
-      breakRule(rule);
+      disableRule(rule);
       expect(statuses(log.commit([command]))).toEqual(['done']);
       const reopened = open(database).recovered(() => 0).replicas[0];
       // The log size is only computed when the file is opened.

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import type { LogCommand } from '../../core/protocol/log-command.js';
-import { BlockBuilder, readHead } from '../../node/storage/log/log-block.js';
+import { BlockBuilder, readBlockHeader } from '../../node/storage/log/log-block.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { LogRecordReader } from '../../node/storage/log/log-record-reader.js';
 import { append, entries, entry, promise, sized, sync } from './entries.js';
@@ -221,7 +221,7 @@ describe('log slots', () => {
     expect(spoil('UPDATE log SET block = CAST(zeroblob(4) || substr(block, 5) AS BLOB)')).toThrow('damaged');
     expect(spoil('INSERT INTO log (block) SELECT block FROM log')).toThrow('two blocks');
     expect(spoil('UPDATE log SET slot = 69')).toThrow('slot 1 of the log is missing');
-    expect(() => readHead(null)).toThrow('damaged');
+    expect(() => readBlockHeader(null)).toThrow('damaged');
   });
 
   it('reports the entries lost with an overwritten block', () => {

@@ -4,14 +4,14 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import type { LogMark } from '../../core/backup/log-mark.js';
-import type { LogReport, LogReportOf } from '../../core/backup/log-message.js';
+import type { RestorePoint } from '../../core/backup/log-mark.js';
+import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-message.js';
 import { LogArchiver } from '../../node/backup/log/log-archiver.js';
-import type { ToLogArchiver } from '../../node/backup/log/log-archive-ipc.js';
-import { LogRun } from '../../node/backup/log/log-archive-session.js';
+import type { LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
+import { LogArchiveSession } from '../../node/backup/log/log-archive-session.js';
 import { publishManifest } from '../../backup/format/publish-manifest.js';
-import { openStoreAt } from '../../backup/read/point-in-time.js';
-import type { Target } from '../../backup/targets/target.js';
+import { openPointInTime } from '../../backup/read/point-in-time.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
 
@@ -19,13 +19,13 @@ const place = { run: 'r', target: '', folder: 'c/life', branch: 0 };
 
 export class LoggedTable {
   readonly source: ArchivedTable;
-  readonly reports: LogReport[] = [];
-  readonly marks: LogMark[] = [];
-  readonly run: LogRun;
+  readonly reports: LogArchiveReport[] = [];
+  readonly marks: RestorePoint[] = [];
+  readonly run: LogArchiveSession;
   private named = 0;
 
   /** @param recipients - age public keys to encrypt all files to. */
-  constructor(fileBytes: number, other?: Target, recipients: readonly string[] = []) {
+  constructor(fileBytes: number, other?: BackupTarget, recipients: readonly string[] = []) {
     this.source = new ArchivedTable(undefined, recipients);
     const target = other ?? this.source.target;
     const later = (act: () => void) => void nextTurn().then(act);
@@ -34,12 +34,12 @@ export class LoggedTable {
       send: (message) => later(() => this.run.told(message)),
     });
     const child = {
-      send(message: ToLogArchiver) {
+      send(message: LogArchiverCommand) {
         if (message.type !== 'begin') later(() => archiver.take(message));
       },
       end: () => undefined,
     };
-    this.run = new LogRun('r', this.source, child, (report) => this.reports.push(report));
+    this.run = new LogArchiveSession('r', this.source, child, (report) => this.reports.push(report));
   }
 
   follow(...partitions: number[]): void {
@@ -47,8 +47,8 @@ export class LoggedTable {
     this.run.order({ type: 'follow', ...place, items });
   }
 
-  async told<T extends LogReport['type']>(type: T, count = 1): Promise<LogReportOf<T>[]> {
-    const found = () => this.reports.filter((report): report is LogReportOf<T> => report.type === type);
+  async told<T extends LogArchiveReport['type']>(type: T, count = 1): Promise<LogArchiveReportOf<T>[]> {
+    const found = () => this.reports.filter((report): report is LogArchiveReportOf<T> => report.type === type);
     while (found().length < count) {
       this.run.feed();
       await nextTurn();
@@ -80,7 +80,7 @@ export class LoggedTable {
     this.named = stored.length;
     const number = this.marks.length + 1;
     const wallMs = 1_000_000 + number;
-    const mark: LogMark = {
+    const mark: RestorePoint = {
       ...{ format: 1, release: '0', number, first: 1, sinceMs: 0, fromEpoch: 0, branch: 0, wallMs },
       ...{ dataFormat: 2, highestEpoch: 5, files },
       partitions: items.map(({ seq }) => [5, seq, sinceSeq]),
@@ -119,7 +119,7 @@ export class LoggedTable {
   ): Promise<Record<string, string>> {
     const instant = at === undefined ? {} : { at };
     const wanted = { store: '', backup: '', ...instant };
-    const store = await openStoreAt(target, wanted, this.source.folder, {
+    const store = await openPointInTime(target, wanted, this.source.folder, {
       partitions: [partition],
     });
     try {

@@ -4,8 +4,8 @@ import type Database from 'better-sqlite3';
 import { defaultLimits } from '../../core/limits.js';
 import { setUint32 } from '../../core/protocol/big-endian.js';
 import type { Entry } from '../../core/protocol/entry.js';
-import { newestFormat } from '../../core/ring/data-format.js';
-import { breakRule, mendRules } from '../../core/rules.js';
+import { latestFormat } from '../../core/ring/data-format.js';
+import { disableRule, enableAllRules } from '../../core/rules.js';
 import { checksum } from '../../platform/checksum.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { logMigrations } from '../../node/storage/log/log-schema.js';
@@ -18,7 +18,7 @@ import { newFolder, open, removeFolder } from './folder.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 
-const nextFormat = newestFormat() + 1;
+const nextFormat = latestFormat() + 1;
 const latest = (migrations: readonly Migration[]) => migrations.at(-1)?.number ?? 0;
 const [logSchema, tableSchema] = [latest(logMigrations), latest(tableMigrations)];
 
@@ -67,7 +67,7 @@ describe('entry in a new data format', () => {
     table.apply([{ partition: 1, entries: [entry(5, 1)] }]);
   });
   afterEach(() => {
-    mendRules();
+    enableAllRules();
     removeFolder(folder);
   });
 
@@ -91,7 +91,7 @@ describe('entry in a new data format', () => {
     closeBoth();
     const content = () => ({ ...directoryDigests(folder), 'lock.db': '' });
     const before = content();
-    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStore' });
+    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStoreError' });
     expect(content()).toEqual(before);
   });
 
@@ -106,7 +106,7 @@ describe('entry in a new data format', () => {
   });
 
   it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
-    breakRule('format-guard-before-entry');
+    disableRule('format-guard-before-entry');
     log.startRun();
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();

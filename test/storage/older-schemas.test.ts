@@ -4,11 +4,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { defaultLimits } from '../../core/limits.js';
-import { putStoreAside } from '../../node/storage/open-store.js';
-import { asideFile } from '../../node/storage/put-aside.js';
+import { quarantineLocalStore } from '../../node/storage/open-store.js';
+import { quarantinedFilePath } from '../../node/storage/put-aside.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
 import { TableScrub } from '../../node/storage/table/table-scrub.js';
-import { takeBack } from '../../node/storage/take-back.js';
+import { unquarantine } from '../../node/storage/take-back.js';
 import { directoryDigests } from '../support/directory-digests.js';
 import { entry } from './entries.js';
 import { newFolder, open, removeFolder } from './folder.js';
@@ -34,14 +34,14 @@ describe('a log', () => {
     await createOldStore(folder, state);
     const before = directoryDigests(folder);
     await expect(open(folder)).rejects.toThrow(upgradePath);
-    expect(() => putStoreAside(folder, 'c', 'a')).toThrow(upgradePath);
+    expect(() => quarantineLocalStore(folder, 'c', 'a')).toThrow(upgradePath);
     expect(directoryDigests(folder)).toEqual(before);
   });
 
   it('that predates data format 2 is not treated as corrupt when its table is missing', async () => {
     await createOldStore(folder, format1);
     rmSync(path.join(folder, 'table.db'));
-    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStore' });
+    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStoreError' });
   });
 
   it('that predates data format 2 is not restored from quarantine', async () => {
@@ -50,7 +50,7 @@ describe('a log', () => {
       renameSync(path.join(folder, name), path.join(folder, `${name}.disowned-1`));
     await (await open(folder)).close();
     const before = directoryDigests(folder);
-    expect(() => takeBack(folder, 1)).toThrow(`${asideFile(folder, 'log.db', 1)} predates data format 2`);
+    expect(() => unquarantine(folder, 1)).toThrow(`${quarantinedFilePath(folder, 'log.db', 1)} predates data format 2`);
     expect(directoryDigests(folder)).toEqual(before);
   });
 

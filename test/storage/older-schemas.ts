@@ -4,9 +4,9 @@ import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { encodeRing } from '../../core/protocol/ring-payload.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
-import { storeColumns } from '../../node/storage/log/log-columns.js';
+import { encodeStoreRow } from '../../node/storage/log/log-columns.js';
 import { parseBlock } from '../../node/storage/table/reply-blocks.js';
-import { replyChecksum } from '../../platform/row-checksum.js';
+import { idempotencyRecordChecksum } from '../../platform/row-checksum.js';
 import { ringOf } from '../support/ring-of.js';
 import { crashImage, newFolder, open, removeFolder } from './folder.js';
 
@@ -30,7 +30,7 @@ export async function createOldStore(target: string, state: OldLog): Promise<voi
   if (!state.hasOwnerTables) database.exec('DROP TABLE owner; DROP TABLE runs');
   if (state.ringFormat !== null) {
     const ring = encodeRing({ ...ringOf(1, 1, 'a'), formatVersion: state.ringFormat });
-    const columns = storeColumns({ ...log.store, ringVersion: 1, ring });
+    const columns = encodeStoreRow({ ...log.store, ringVersion: 1, ring });
     database.prepare('REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)').run(...columns);
   }
   if (!state.isKilled) log.close();
@@ -53,7 +53,7 @@ export function revertToReplyRows(database: Database.Database): void {
   for (const [partition, lastSeq, text, sum, slot] of database.prepare<[], Block>(sql).raw().all()) {
     for (const reply of parseBlock(partition, lastSeq, text, sum)) {
       const { seq, epoch, idempotencyKey, kind, created, digest, logTime } = reply;
-      const checksum = replyChecksum(partition, reply);
+      const checksum = idempotencyRecordChecksum(partition, reply);
       insert.run(slot, seq, epoch, idempotencyKey, kind, Number(created), digest, logTime, checksum);
     }
   }

@@ -3,12 +3,12 @@ import { cpSync, existsSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { putStoreAside } from '../../node/storage/open-store.js';
-import type { Store } from '../../node/storage/open-store.js';
+import { quarantineLocalStore } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 import { append, bytesOf, entries, entry, promise, spoilEntry, sync, textOf } from './entries.js';
 import { apply, checkpoint, crashImage, open, newFolder, read, removeFolder, submitDone } from './folder.js';
 
-function valueOf(store: Store, partition: number, key: string): string | null {
+function valueOf(store: LocalStore, partition: number, key: string): string | null {
   const row = store.table.get(partition, bytesOf(key));
   if (row === 'corrupt') throw new Error('corrupt');
   return row === null ? null : textOf(row.value);
@@ -33,7 +33,7 @@ describe('openStore', () => {
   /**
    * Writes five entries to partition 1. Three are known to be committed, and two are durable in the table.
    */
-  async function fill(store: Store): Promise<void> {
+  async function fill(store: LocalStore): Promise<void> {
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 5))]);
     await apply(store, 1, entries(5, 1, 2));
     await checkpoint(store);
@@ -123,15 +123,15 @@ describe('openStore', () => {
 
   it('allows only one process to open the data directory', async () => {
     const store = await open(folder);
-    await expect(open(folder)).rejects.toMatchObject({ name: 'StoreLocked' });
-    expect(() => putStoreAside(folder, 'c', '')).toThrow('in use');
+    await expect(open(folder)).rejects.toMatchObject({ name: 'DataDirectoryLockedError' });
+    expect(() => quarantineLocalStore(folder, 'c', '')).toThrow('in use');
     await store.close();
     await (await open(folder)).close();
   });
 
   it('rejects the files of another cluster', async () => {
     await (await open(folder)).close();
-    await expect(open(folder, { clusterId: 'other' })).rejects.toMatchObject({ name: 'ForeignStore' });
+    await expect(open(folder, { clusterId: 'other' })).rejects.toMatchObject({ name: 'ForeignStoreError' });
     await (await open(folder)).close();
   });
 
@@ -142,8 +142,8 @@ describe('openStore', () => {
       await fill(store);
       await store.close();
       rmSync(path.join(folder, name));
-      await expect(open(folder, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'StoreLostData' });
-      expect(putStoreAside(folder, 'c', '')).toHaveLength(1);
+      await expect(open(folder, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'DataLossError' });
+      expect(quarantineLocalStore(folder, 'c', '')).toHaveLength(1);
       const fresh = await open(folder, { newStoreId: 'b2' });
       expect(fresh.recovered).toMatchObject({ storeId: 'b2', bootCount: 1, replicas: [] });
       await fresh.close();
@@ -157,7 +157,7 @@ describe('openStore', () => {
     await store.close();
     for (const name of ['log.db', 'table.db']) rmSync(path.join(image, name));
     await expect(open(image, { newStoreId: 'b2' })).rejects.toThrow('its write-ahead log is there');
-    expect(putStoreAside(image, 'c', '').map((file) => path.basename(file))).toEqual([
+    expect(quarantineLocalStore(image, 'c', '').map((file) => path.basename(file))).toEqual([
       'log.db.disowned-1-wal',
       'table.db.disowned-1-wal',
     ]);
@@ -167,7 +167,7 @@ describe('openStore', () => {
   it('keeps every quarantined local store', async () => {
     for (const newStoreId of ['a1', 'b2', 'c3']) {
       await (await open(folder, { newStoreId })).close();
-      putStoreAside(folder, 'c', '');
+      quarantineLocalStore(folder, 'c', '');
     }
     for (const number of [1, 2, 3]) {
       expect(existsSync(path.join(folder, `log.db.disowned-${number}`))).toBe(true);
@@ -198,7 +198,7 @@ describe('openStore', () => {
       cpSync(path.join(source, name), path.join(mixed, name));
       const wal = path.join(source, `${name}-wal`);
       if (existsSync(wal)) cpSync(wal, path.join(mixed, `${name}-wal`));
-      await expect(open(mixed)).rejects.toMatchObject({ name: 'StoreLostData' });
+      await expect(open(mixed)).rejects.toMatchObject({ name: 'DataLossError' });
     }
     await (await open(folder)).close();
   });
@@ -284,7 +284,7 @@ describe('openStore', () => {
     void read(store, 1, 1);
     while (failures.length === 0) await new Promise((done) => setTimeout(done, 20));
     expect(failures[0]).toMatchObject({
-      name: 'StorageFailure',
+      name: 'StorageError',
       message: expect.stringContaining('damaged'),
     });
     await store.close();

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { putStoreAside } from '../../node/storage/open-store.js';
-import { deletePutAside, findPutAside } from '../../node/storage/put-aside.js';
-import { askToTakeBack, takeBack, takeBackAsAsked } from '../../node/storage/take-back.js';
+import { quarantineLocalStore } from '../../node/storage/open-store.js';
+import { deleteQuarantinedStore, listQuarantinedStores } from '../../node/storage/put-aside.js';
+import { requestUnquarantine, unquarantine, runPendingUnquarantine } from '../../node/storage/take-back.js';
 import { newFolder, open, removeFolder } from './folder.js';
 
 let folder = '';
@@ -17,7 +17,7 @@ afterEach(() => removeFolder(folder));
 /** Creates local stores for worker `w` and quarantines all but the last. */
 async function fill(...storeIds: string[]): Promise<void> {
   for (const [index, newStoreId] of storeIds.entries()) {
-    if (index > 0) putStoreAside(folder, 'c', 'w');
+    if (index > 0) quarantineLocalStore(folder, 'c', 'w');
     await (await open(folder, { newStoreId, run: { worker: 'w', runId: `run-${newStoreId}` } })).close();
   }
 }
@@ -31,8 +31,8 @@ async function present(): Promise<string> {
 describe('quarantined local stores', () => {
   it('are listed oldest first, with their size and whether they are retained', async () => {
     await fill('a1', 'b2');
-    putStoreAside(folder, 'c', 'w', 'kept');
-    const found = await findPutAside(folder);
+    quarantineLocalStore(folder, 'c', 'w', 'kept');
+    const found = await listQuarantinedStores(folder);
     expect(found.map(({ number, isKept }) => [number, isKept])).toEqual([
       [1, false],
       [2, true],
@@ -42,17 +42,17 @@ describe('quarantined local stores', () => {
 
   it('are deleted by number, unless they are retained', async () => {
     await fill('a1', 'b2', 'c3');
-    putStoreAside(folder, 'c', 'w', 'kept');
-    await deletePutAside(folder, 1);
-    await deletePutAside(folder, 3);
-    expect((await findPutAside(folder)).map(({ number }) => number)).toEqual([2, 3]);
+    quarantineLocalStore(folder, 'c', 'w', 'kept');
+    await deleteQuarantinedStore(folder, 1);
+    await deleteQuarantinedStore(folder, 3);
+    expect((await listQuarantinedStores(folder)).map(({ number }) => number)).toEqual([2, 3]);
   });
 
   it('are numbered above all existing ones, so that the latest has the highest number', async () => {
     await fill('a1', 'b2', 'c3');
-    await deletePutAside(folder, 1);
-    putStoreAside(folder, 'c', 'w');
-    expect((await findPutAside(folder)).map(({ number }) => number)).toEqual([2, 3]);
+    await deleteQuarantinedStore(folder, 1);
+    quarantineLocalStore(folder, 'c', 'w');
+    expect((await listQuarantinedStores(folder)).map(({ number }) => number)).toEqual([2, 3]);
   });
 });
 
@@ -67,11 +67,11 @@ describe('crash between the two file renames', () => {
     await fill('a1', 'b2');
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
-    expect((await findPutAside(folder)).map(({ number, isKept }) => [number, isKept])).toEqual([
+    expect((await listQuarantinedStores(folder)).map(({ number, isKept }) => [number, isKept])).toEqual([
       [1, false],
       [2, true],
     ]);
-    expect(takeBack(folder, 2)).toMatchObject({ number: 2 });
+    expect(unquarantine(folder, 2)).toMatchObject({ number: 2 });
     expect(await present()).toBe('b2');
   });
 
@@ -79,7 +79,7 @@ describe('crash between the two file renames', () => {
     await fill('a1');
     writeFileSync(path.join(folder, 'put-aside-kept-1'), '');
     expect(await present()).toBe('a1');
-    expect(putStoreAside(folder, 'c', 'w').map((file) => path.basename(file))).toEqual([
+    expect(quarantineLocalStore(folder, 'c', 'w').map((file) => path.basename(file))).toEqual([
       'log.db.disowned-1',
       'table.db.disowned-1',
     ]);
@@ -88,37 +88,37 @@ describe('crash between the two file renames', () => {
 
   it('completes an interrupted unquarantine', async () => {
     await fill('a1', 'b2');
-    putStoreAside(folder, 'c', 'w');
+    quarantineLocalStore(folder, 'c', 'w');
     interrupt('table.db.disowned-1', 'table.db', 'take-back-1');
-    expect(takeBackAsAsked(folder)).toEqual({ number: 1, putAside: [] });
+    expect(runPendingUnquarantine(folder)).toEqual({ number: 1, putAside: [] });
     expect(await present()).toBe('a1');
-    expect(takeBackAsAsked(folder)).toBeNull();
+    expect(runPendingUnquarantine(folder)).toBeNull();
   });
 });
 
 describe('unquarantine', () => {
   it('swaps the active local store with the latest or the specified quarantined one', async () => {
     await fill('a1', 'b2', 'c3');
-    expect(takeBack(folder, null)).toMatchObject({ number: 2 });
+    expect(unquarantine(folder, null)).toMatchObject({ number: 2 });
     expect(await present()).toBe('b2');
-    expect(takeBack(folder, 1)).toMatchObject({ number: 1 });
+    expect(unquarantine(folder, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
     // No data is lost: the third local store was quarantined first.
-    expect(takeBack(folder, 3)).toMatchObject({ number: 3 });
+    expect(unquarantine(folder, 3)).toMatchObject({ number: 3 });
     expect(await present()).toBe('c3');
   });
 
   it('works when there is no active local store', async () => {
     await fill('a1');
-    putStoreAside(folder, 'c', 'w', 'kept');
-    expect(takeBack(folder, null)).toEqual({ number: 1, putAside: [] });
+    quarantineLocalStore(folder, 'c', 'w', 'kept');
+    expect(unquarantine(folder, null)).toEqual({ number: 1, putAside: [] });
     expect(await present()).toBe('a1');
   });
 
   it('fails while a process holds the data directory', async () => {
     await fill('a1', 'b2');
     const running = await open(folder);
-    expect(() => takeBack(folder, null)).toThrow('in use');
+    expect(() => unquarantine(folder, null)).toThrow('in use');
     await running.close();
     expect(await present()).toBe('b2');
   });
@@ -126,22 +126,22 @@ describe('unquarantine', () => {
   it('is deferred to the next start while the worker runs, and attempted once', async () => {
     await fill('a1', 'b2', 'c3');
     const running = await open(folder);
-    expect(askToTakeBack(folder, 2)).toBe(2);
-    expect(askToTakeBack(folder, 1)).toBe(1);
-    expect(() => takeBackAsAsked(folder)).toThrow('in use');
+    expect(requestUnquarantine(folder, 2)).toBe(2);
+    expect(requestUnquarantine(folder, 1)).toBe(1);
+    expect(() => runPendingUnquarantine(folder)).toThrow('in use');
     await running.close();
-    expect(takeBackAsAsked(folder)).toMatchObject({ number: 1 });
+    expect(runPendingUnquarantine(folder)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
-    expect(takeBackAsAsked(folder)).toBeNull();
-    expect(askToTakeBack(folder, null)).toBe(3);
-    await deletePutAside(folder, 3);
-    expect(() => takeBackAsAsked(folder)).toThrow('there are 2');
-    expect(takeBackAsAsked(folder)).toBeNull();
+    expect(runPendingUnquarantine(folder)).toBeNull();
+    expect(requestUnquarantine(folder, null)).toBe(3);
+    await deleteQuarantinedStore(folder, 3);
+    expect(() => runPendingUnquarantine(folder)).toThrow('there are 2');
+    expect(runPendingUnquarantine(folder)).toBeNull();
     expect(await present()).toBe('a1');
   });
 
   it('does not modify a directory that is not a worker’s data directory', () => {
-    expect(() => takeBack(folder, null)).toThrow('the folder of one worker');
+    expect(() => unquarantine(folder, null)).toThrow('the folder of one worker');
     expect(readdirSync(folder)).toEqual([]);
   });
 
@@ -150,10 +150,10 @@ describe('unquarantine', () => {
     ['cluster', 'other', 'w'],
   ])('rejects the files of another %s without changing anything', async (_whose, clusterId, worker) => {
     await (await open(folder, { clusterId, run: { worker, runId: 'r' } })).close();
-    putStoreAside(folder, clusterId, worker);
+    quarantineLocalStore(folder, clusterId, worker);
     await (await open(folder, { newStoreId: 'b2', run: { worker: 'w', runId: 'r' } })).close();
     const before = readdirSync(folder);
-    expect(() => takeBack(folder, null)).toThrow(/other/);
+    expect(() => unquarantine(folder, null)).toThrow(/other/);
     expect(readdirSync(folder)).toEqual(before);
     expect(await present()).toBe('b2');
   });
@@ -163,21 +163,21 @@ describe('unquarantine', () => {
     const aside = path.join(folder, 'log.db.disowned-1');
     const shell = new Database(aside);
     shell.exec('BEGIN IMMEDIATE');
-    expect(() => takeBack(folder, 1)).toThrow('is at the store under the number 1: end that');
+    expect(() => unquarantine(folder, 1)).toThrow('is at the store under the number 1: end that');
     shell.close();
-    expect(takeBack(folder, 1)).toMatchObject({ number: 1 });
+    expect(unquarantine(folder, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
   });
 
   it('rejects a missing, incomplete or unreadable local store', async () => {
     await fill('a1', 'b2', 'c3');
-    expect(() => takeBack(path.join(folder, 'none'), null)).toThrow('no folder');
+    expect(() => unquarantine(path.join(folder, 'none'), null)).toThrow('no folder');
     expect(existsSync(path.join(folder, 'none'))).toBe(false);
-    expect(() => takeBack(folder, 7)).toThrow('there are 1, 2');
+    expect(() => unquarantine(folder, 7)).toThrow('there are 1, 2');
     renameSync(path.join(folder, 'table.db.disowned-1'), path.join(folder, 'elsewhere'));
-    expect(() => takeBack(folder, 1)).toThrow('there are 2');
+    expect(() => unquarantine(folder, 1)).toThrow('there are 2');
     writeFileSync(path.join(folder, 'log.db.disowned-2'), 'no database');
-    expect(() => takeBack(folder, 2)).toThrow('cannot be read');
+    expect(() => unquarantine(folder, 2)).toThrow('cannot be read');
     expect(await present()).toBe('c3');
   });
 });

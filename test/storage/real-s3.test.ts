@@ -3,8 +3,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/gl
 import { BackupReader, listBackups } from '../../backup/read/backup-reader.js';
 import { openTarget } from '../../backup/targets/open-target.js';
 import { publishManifest } from '../../backup/format/publish-manifest.js';
-import { putChecked } from '../../backup/targets/target.js';
-import type { Target } from '../../backup/targets/target.js';
+import { putAndVerify } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 import { describeWith } from '../support/needs.js';
 import { startVersityGateway } from '../support/versity-gateway.js';
 import type { VersityGateway } from '../support/versity-gateway.js';
@@ -39,7 +39,7 @@ describeWith('versitygw')('versitygw', () => {
   afterEach(() => removeFolder(folder));
 
   /** Opens a target with a separate prefix for each test. */
-  const open = (): Promise<Target> =>
+  const open = (): Promise<BackupTarget> =>
     openTarget({
       s3: { bucket: 'acme', prefix: `kvorum/${count}`, region: '', endpoint: gateway.endpoint },
     });
@@ -74,7 +74,7 @@ describeWith('versitygw')('versitygw', () => {
   it('fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
     const stranger = await open();
-    await expect(putChecked(stranger, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(putAndVerify(stranger, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     process.env.AWS_SECRET_ACCESS_KEY = secrets.secretKey;
   });
 });

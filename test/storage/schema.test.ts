@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { newestFormat } from '../../core/ring/data-format.js';
+import { latestFormat } from '../../core/ring/data-format.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
 import { currentEntriesView, logMigrations } from '../../node/storage/log/log-schema.js';
-import { applicationIds, migrate, prepareFor, refreshView } from '../../node/storage/schema-migration.js';
+import { applicationIds, migrate, migrateForDataFormat, refreshView } from '../../node/storage/schema-migration.js';
 import { tableMigrations } from '../../node/storage/table/table-schema.js';
 
 // KVORUM_REWRITE_GOLDEN=1 regenerates the golden files. Review the diff afterwards.
@@ -28,7 +28,7 @@ describe.each([
   it('matches the golden file', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
-    prepareFor(newestFormat(), database, migrations);
+    migrateForDataFormat(latestFormat(), database, migrations);
     for (const view of views) refreshView(database, view);
     const golden = new URL(`../../../test/storage/golden/${name}-schema.sql`, import.meta.url);
     if (rewrite) writeFileSync(golden, schemaOf(database));

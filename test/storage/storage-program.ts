@@ -10,7 +10,7 @@ import type { RecoveredReplica } from '../../core/protocol/log-command.js';
 import { append, entry, promise, sync } from './entries.js';
 import { apply, checkpoint, open, submitDone } from './folder.js';
 import { alternateStrategies } from './commit-strategies.js';
-import type { Store } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 import { writtenPartitions, writtenValue } from './written-values.js';
 
 function say(line: string): void {
@@ -22,7 +22,7 @@ function say(line: string): void {
  * would.
  */
 async function writePartition(
-  store: Store,
+  store: LocalStore,
   partition: number,
   found: RecoveredReplica | undefined,
 ): Promise<void> {

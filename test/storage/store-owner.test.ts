@@ -4,12 +4,12 @@
  */
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { breakRule, mendRules } from '../../core/rules.js';
+import { disableRule, enableAllRules } from '../../core/rules.js';
 import { append, entry, promise, sync } from './entries.js';
 import { newFolder, open, removeFolder, submitDone } from './folder.js';
 import type { LogCommand } from '../../core/protocol/log-command.js';
 import { LogFile } from '../../node/storage/log/log-file.js';
-import type { Store } from '../../node/storage/open-store.js';
+import type { LocalStore } from '../../node/storage/open-store.js';
 
 const runOf = (worker: string) => ({ run: { worker, runId: `run of ${worker}` } });
 
@@ -24,7 +24,7 @@ describe('data directory of another worker', () => {
   });
 
   afterEach(() => {
-    mendRules();
+    enableAllRules();
     removeFolder(folder);
   });
 
@@ -37,7 +37,7 @@ describe('data directory of another worker', () => {
   });
 
   it('is taken over when `store-matches-worker` is disabled', async () => {
-    breakRule('store-matches-worker');
+    disableRule('store-matches-worker');
     const store = await open(folder, runOf('worker-1'));
     expect(store.recovered.bootCount).toBe(2);
     await store.close();
@@ -54,7 +54,7 @@ describe('metadata for stale disk detection', () => {
   afterEach(() => removeFolder(folder));
 
   /** Returns the log position before the transactions and after each of them. */
-  async function positions(store: Store, ...transactions: LogCommand[][]): Promise<number[]> {
+  async function positions(store: LocalStore, ...transactions: LogCommand[][]): Promise<number[]> {
     const found = [store.log.position];
     for (const commands of transactions) {
       await submitDone(store, commands);

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { defaultLimits } from '../../core/limits.js';
 import { TableFile } from '../../node/storage/table/table-file.js';
-import { isMuchEmpty, makeAnew, TableRoom } from '../../node/storage/table/table-room.js';
+import { shouldVacuum, rebuildTableFile, TableVacuum } from '../../node/storage/table/table-room.js';
 import { bytesOf, entry, promise, sync, append } from './entries.js';
 import { apply, newFolder, open, removeFolder, submitDone } from './folder.js';
 
@@ -46,7 +46,7 @@ function keysOf(table: TableFile, values: number): string[] {
 }
 
 /** Calls `giveBack` once per simulated second from `fromMs` to `toMs`. */
-function keepHouse(room: TableRoom, fromMs: number, toMs: number, disk = plenty): void {
+function keepHouse(room: TableVacuum, fromMs: number, toMs: number, disk = plenty): void {
   for (let now = fromMs; now <= toMs; now += 1_000) room.giveBack(now, disk);
 }
 
@@ -54,7 +54,7 @@ describe('reclaiming free space in the table file', () => {
   it('shrinks the file after a delay and keeps every row', () => {
     const table = openTable();
     fill(table, 100, 90);
-    const room = new TableRoom(table.database, restMs);
+    const room = new TableVacuum(table.database, restMs);
     keepHouse(room, 0, restMs - 1_000);
     expect(fileMebibytes()).toBeGreaterThan(100);
     keepHouse(room, restMs, 2 * restMs);
@@ -66,7 +66,7 @@ describe('reclaiming free space in the table file', () => {
 
   it('does not reclaim a small amount or a small fraction of the file', () => {
     const isMuch = (empty: number, whole: number, isGivingBack = false) =>
-      isMuchEmpty(empty * mebibyte, whole * mebibyte, isGivingBack);
+      shouldVacuum(empty * mebibyte, whole * mebibyte, isGivingBack);
     expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([
       false,
       true,
@@ -79,7 +79,7 @@ describe('reclaiming free space in the table file', () => {
   it('keeps the sum of free space in the file and on the disk constant', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableRoom(table.database, restMs);
+    const room = new TableVacuum(table.database, restMs);
     const walBytes = () => statSync(`${file}-wal`).size / mebibyte;
     const all = () => emptyMebibytes(table) - fileMebibytes() - walBytes();
     keepHouse(room, 0, restMs - 1_000);
@@ -96,7 +96,7 @@ describe('reclaiming free space in the table file', () => {
   it('waits while the disk has no space for the WAL or is below its reserve', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableRoom(table.database, restMs);
+    const room = new TableVacuum(table.database, restMs);
     keepHouse(room, 0, 3 * restMs, () => ({ freeBytes: mebibyte, reserveBytes: mebibyte }));
     keepHouse(room, 3 * restMs, 6 * restMs, () => ({
       freeBytes: 16 * mebibyte,
@@ -114,7 +114,7 @@ describe('reclaiming free space in the table file', () => {
   it('waits while a reader is active, because the WAL would only grow', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableRoom(table.database, restMs);
+    const room = new TableVacuum(table.database, restMs);
     const reader = new Database(file, { readonly: true });
     reader.exec('BEGIN');
     reader.prepare('SELECT count(*) FROM rows').get();
@@ -171,7 +171,7 @@ describe('table file without incremental vacuum', () => {
   it('is rebuilt with incremental vacuum and the same contents', () => {
     const before = contentsOf();
     expect(canShrink()).toBe(false);
-    makeAnew(file);
+    rebuildTableFile(file);
     expect(existsSync(`${file}-wal`)).toBe(false);
     expect(canShrink()).toBe(true);
     expect(before.rows).toHaveLength(3);
@@ -191,16 +191,16 @@ describe('table file without incremental vacuum', () => {
     table.close();
     expect(fileMebibytes()).toBeGreaterThan(80);
     const before = contentsOf();
-    makeAnew(file);
+    rebuildTableFile(file);
     expect(fileMebibytes()).toBeLessThan(1);
-    makeAnew(file);
+    rebuildTableFile(file);
     expect(contentsOf()).toEqual(before);
   });
 
   it('is not rebuilt while another connection has it open', () => {
     const other = new Database(file, { readonly: true });
     other.prepare('SELECT count(*) FROM rows').get();
-    makeAnew(file);
+    rebuildTableFile(file);
     other.close();
     expect(canShrink()).toBe(false);
     expect(contentsOf().sound).toBe('ok');

@@ -5,11 +5,11 @@
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { TableSnapshot } from '../../node/storage/table/table-snapshot.js';
+import { SharedReadTransaction } from '../../node/storage/table/table-snapshot.js';
 import { append, bytesOf, entries, sync, textOf } from './entries.js';
 import { apply, newFolder, open, removeFolder, submitDone } from './folder.js';
 
-describe('TableSnapshot', () => {
+describe('SharedReadTransaction', () => {
   let folder: string;
   beforeEach(() => {
     folder = newFolder('memory');
@@ -23,7 +23,7 @@ describe('TableSnapshot', () => {
     writer.exec('CREATE TABLE numbers (n INTEGER); INSERT INTO numbers VALUES (1)');
     const reader = new Database(file, { readonly: true });
     const ends: (() => void)[] = [];
-    const snapshot = new TableSnapshot(reader, (run) => ends.push(run));
+    const snapshot = new SharedReadTransaction(reader, (run) => ends.push(run));
     const sum = () => {
       snapshot.begin();
       return reader.prepare('SELECT sum(n) FROM numbers').pluck().get();

@@ -1,26 +1,26 @@
 /** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
-import { filesStayMs, keepNothingMore } from '../../core/backup/retention.js';
+import { deletionGracePeriodMs, emptyRetentionCounts } from '../../core/backup/retention.js';
 import { BackupReader, findBackups, listBackups } from '../../backup/read/backup-reader.js';
 import { survey } from '../../backup/retention/prune-backups.js';
-import { readWhole } from '../../backup/targets/target.js';
-import type { Target } from '../../backup/targets/target.js';
+import { readEntireFile } from '../../backup/targets/target.js';
+import type { BackupTarget } from '../../backup/targets/target.js';
 
 /** Defines the shared test cases. `open` must return an empty target. */
-export function targetCases(open: () => Promise<Target>, workFolder: () => string): void {
+export function targetCases(open: () => Promise<BackupTarget>, workFolder: () => string): void {
   it('stores, reads, lists and deletes files', async () => {
     const target = await open();
     const names = ['a/1', 'a/2', 'a/3', 'a/b/4', 'a/b/5', 'ab/6', 'c/7'];
     for (const name of names) await target.put(name, Buffer.from(`content of ${name}`));
     await target.put('a/2', Buffer.from('another'));
-    expect((await readWhole(target, 'a/2')).toString()).toBe('another');
+    expect((await readEntireFile(target, 'a/2')).toString()).toBe('another');
     expect(await namesIn(target, 'a/')).toEqual(names.slice(0, 5));
     expect(await namesIn(target, 'a')).toEqual(names.slice(0, 6));
     expect(await namesIn(target, 'nothing/')).toEqual([]);
     await target.delete('a/2');
     await target.delete('a/2');
     expect(await namesIn(target, 'a/')).toEqual(['a/1', 'a/3', 'a/b/4', 'a/b/5']);
-    await expect(readWhole(target, 'a/2')).rejects.toMatchObject({ kind: 'missing' });
+    await expect(readEntireFile(target, 'a/2')).rejects.toMatchObject({ kind: 'missing' });
   });
 
   it('reports backups whose manifest is unreadable', async () => {
@@ -43,7 +43,7 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
       if (index < 2) await target.put(`${at(id)}/manifest.json`, Buffer.from(manifestOf(id, index)));
     }
     const look = (wallMs: number, busy = '') =>
-      survey(target, { run: 'r', folder: 'c/life', wallMs, busy, keep: keepNothingMore, logMs: null });
+      survey(target, { run: 'r', folder: 'c/life', wallMs, busy, keep: emptyRetentionCounts, logMs: null });
     const now = Date.now();
     const first = await look(now);
     expect(first).toMatchObject({ reason: '', expired: [ids[0]], backups: [{ id: ids[1] }] });
@@ -54,18 +54,18 @@ export function targetCases(open: () => Promise<Target>, workFolder: () => strin
     expect(await listBackups(target)).toMatchObject([{ manifest: { id: ids[1] } }]);
     expect(await look(now)).toMatchObject({ expired: [], backups: [{ id: ids[1] }] });
     // The third backup has no manifest, and may still be in progress.
-    await look(now + filesStayMs + 60_000, ids[2]);
+    await look(now + deletionGracePeriodMs + 60_000, ids[2]);
     expect(await namesIn(target, 'c/')).toEqual([
       `${at(ids[1] ?? '')}/manifest.json`,
       `${at(ids[1] ?? '')}/p000-1-x.sqlite.gz`,
       `${at(ids[2] ?? '')}/p000-1-x.sqlite.gz`,
     ]);
-    await look(now + filesStayMs + 60_000);
+    await look(now + deletionGracePeriodMs + 60_000);
     expect(await namesIn(target, `${at(ids[2] ?? '')}/`)).toEqual([]);
   });
 }
 
-async function namesIn(target: Target, prefix: string): Promise<string[]> {
+async function namesIn(target: BackupTarget, prefix: string): Promise<string[]> {
   const names: string[] = [];
   for await (const { name } of target.list(prefix)) names.push(name);
   return names.sort();

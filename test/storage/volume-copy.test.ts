@@ -10,10 +10,10 @@ import { createInterface } from 'node:readline';
 import { expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
 import { BackupReader } from '../../backup/read/backup-reader.js';
-import { copyPoint } from '../../backup/read/copy-recovery-point.js';
-import { ClaimTarget, inheritedClusterKeys } from '../../backup/targets/pvc-target.js';
-import { FolderTarget } from '../../backup/targets/directory-target.js';
-import { newKeyLine } from '../../platform/stream/cluster-keys.js';
+import { copyRecoveryPoint } from '../../backup/read/copy-recovery-point.js';
+import { PvcTarget, inheritedClusterKeys } from '../../backup/targets/pvc-target.js';
+import { DirectoryTarget } from '../../backup/targets/directory-target.js';
+import { generateClusterKey } from '../../platform/stream/cluster-keys.js';
 import { textOf } from './entries.js';
 import { LoggedTable } from './logged-table.js';
 
@@ -23,7 +23,7 @@ it('copies a backup from a PVC to a directory', async () => {
   const logged = new LoggedTable(1e6);
   const { source } = logged;
   const keyFile = path.join(source.folder, 'cluster.key');
-  writeFileSync(keyFile, newKeyLine());
+  writeFileSync(keyFile, generateClusterKey());
   const env = { ...process.env, KVORUM_CLUSTER_KEY_FILE: keyFile };
   const listening = ['--host', '127.0.0.1', '--port', '0', '--log-format', 'json'];
   const volume = spawn(process.execPath, [server, '--folder', source.target.description, ...listening], {
@@ -40,9 +40,9 @@ it('copies a backup from a PVC to a directory', async () => {
     const claim = { name: 'nightly', folder: '/', host: '127.0.0.1', port };
     const copy = path.join(source.folder, 'copy');
     const backup = path.basename(source.backupFolder);
-    const catalog = await BackupCatalog.open(new ClaimTarget(claim, inheritedClusterKeys(env)));
-    await copyPoint(catalog, { store: 'c', backup }, new FolderTarget(copy));
-    const reader = await BackupReader.open(new FolderTarget(copy), source.backupFolder, source.folder);
+    const catalog = await BackupCatalog.open(new PvcTarget(claim, inheritedClusterKeys(env)));
+    await copyRecoveryPoint(catalog, { store: 'c', backup }, new DirectoryTarget(copy));
+    const reader = await BackupReader.open(new DirectoryTarget(copy), source.backupFolder, source.folder);
     const restored = await reader.partition(0);
     expect([...restored.rows()].map(({ key }) => textOf(key))).toEqual(['users/42', 'users/43']);
     restored.close();

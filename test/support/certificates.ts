@@ -2,14 +2,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { issue, newAuthority } from '../../platform/tls/own-authority.js';
+import { issueCertificate, createCa } from '../../platform/tls/own-authority.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 
 export const localNames = ['localhost', '127.0.0.1', '::1'];
 
 export class CertificateFolder {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-tls-'));
-  readonly authority = newAuthority('Test', Date.now());
+  readonly authority = createCa('Test', Date.now());
   readonly ca = this.authority.cert;
   readonly caFile = this.write('ca.crt', this.ca);
   readonly files: CertificateFiles = { tlsCert: this.of('tls.crt'), tlsKey: this.of('tls.key') };
@@ -20,7 +20,7 @@ export class CertificateFolder {
 
   /** Replaces the certificate and its private key with newly issued ones. */
   renew(names = localNames): void {
-    const { cert, key } = issue(this.authority, names, Date.now());
+    const { cert, key } = issueCertificate(this.authority, names, Date.now());
     this.write('tls.key', key);
     this.write('tls.crt', cert);
   }

@@ -1,5 +1,5 @@
 /** Valid custom resources that contain every current field of their schema, as input for fuzzing. */
-import { readDefinitions } from '../../operator/kubernetes/custom-resource-definition.js';
+import { readCrds } from '../../operator/kubernetes/custom-resource-definition.js';
 import type { CustomResource } from '../../operator/kubernetes/custom-resource-definition.js';
 import { mergePatch } from './fake-api/fake-objects.js';
 import { schemaOf } from './fake-api/fake-pruning.js';
@@ -15,7 +15,7 @@ interface Schema {
   items?: Schema;
 }
 
-const definitions = readDefinitions();
+const definitions = readCrds();
 
 /** Values for the fields whose generated example would be invalid or would skip code. */
 const overrides: Record<CustomResource, object> = {

@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../core/limits.js';
 import type { TransactionOperation } from '../../core/protocol/transaction.js';
 import { transactionOperation } from '../../node/service/store-operations.js';
-import { StoredKeys } from '../../node/stored-keys.js';
+import { KeyLookup } from '../../node/stored-keys.js';
 
 const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
 const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
@@ -15,7 +15,7 @@ it.each<[TransactionOperation['type'], number]>([
   ['release', 100],
   ['increment', 100],
 ])('keeps the version for %s, and %d bytes of the value', (type, bytes) => {
-  const stored = new StoredKeys({ get: () => row } as never, { context: {} } as never, () => undefined);
+  const stored = new KeyLookup({ get: () => row } as never, { context: {} } as never, () => undefined);
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
   const rows = stored.rowsOf(
     0,

@@ -1,5 +1,5 @@
 /** The lock workload, and the recording of work that is done under a lock or a job claim. */
-import { lookEveryMs } from '../../client/holding.js';
+import { checkIntervalMs } from '../../client/holding.js';
 import { withLock } from '../../client/index.js';
 import type { Actor } from './actor.js';
 import { parseVersion } from './history.js';
@@ -28,7 +28,7 @@ export async function workUnder(
   { key, token, ttl, signal }: { key: string; token: string; ttl: number; signal: AbortSignal },
 ): Promise<Hold | undefined> {
   if (signal.aborted) return undefined;
-  const noticeMs = timerTolerance * lookEveryMs(1_000 * ttl);
+  const noticeMs = timerTolerance * checkIntervalMs(1_000 * ttl);
   const hold = {
     key,
     holder: actor.name,

@@ -1,6 +1,6 @@
 /** The session workload: keys that get a TTL once, and are then renewed, updated and read until they expire. */
 import { renew } from '../../client/index.js';
-import { ask, storeOf, targetOf } from '../../client/json-call.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from '../../client/json-call.js';
 import { rowOf } from './actor.js';
 import type { Actor } from './actor.js';
 import { prefixes } from './keys.js';
@@ -40,8 +40,8 @@ function update(actor: Actor, key: string): Promise<unknown> {
 /** Records the first page of a listing with the remaining TTLs, an option that `list` does not offer. */
 export async function readExpiry(actor: Actor, prefix: string): Promise<void> {
   const start = actor.now();
-  const target = targetOf('/v1/keys', { prefix, values: 'true', includeTtl: 'true' });
-  const page = await ask<ExpiryPage>(storeOf(actor.kv), { method: 'GET', target, field: 'keys' });
+  const target = buildRequestTarget('/v1/keys', { prefix, values: 'true', includeTtl: 'true' });
+  const page = await requestJson<ExpiryPage>(unwrapCollection(actor.kv), { method: 'GET', target, field: 'keys' });
   for (const { key, expiresIn, ...entry } of page.keys) {
     const expiry =
       expiresIn === undefined ? { expires: false } : { expires: true, remainingMs: 1_000 * expiresIn };

@@ -12,14 +12,14 @@ import { connectToPod } from './port-forward.js';
 /**
  * Cluster selection. Defaults come from the kubeconfig, and `cluster` defaults to the namespace's only one.
  */
-export interface PlaceOptions {
+export interface ClusterSelectionOptions {
   context?: string;
   namespace?: string;
   cluster?: string;
 }
 
 /** Connection details of a cluster in Kubernetes. */
-export interface StorePlace {
+export interface ClusterConnection {
   /** Human-readable description. */
   name: string;
   /** One URL per worker pod. */
@@ -44,7 +44,7 @@ export interface WorkerPod extends NamedObject {
 const clustersPath = (namespace: string) =>
   `/apis/kvorum.dev/v1alpha1/namespaces/${namespace}/kvorumclusters`;
 
-export async function findStore(options: PlaceOptions, timeoutMs: number): Promise<StorePlace> {
+export async function findCluster(options: ClusterSelectionOptions, timeoutMs: number): Promise<ClusterConnection> {
   const config = readKubeConfig(options.context);
   const context = config.getCurrentContext();
   const namespace = options.namespace ?? config.getContextObject(context)?.namespace ?? 'default';
@@ -54,11 +54,11 @@ export async function findStore(options: PlaceOptions, timeoutMs: number): Promi
   const cluster = options.cluster ?? theOnly(await list<NamedObject>(clustersPath(space)), place);
   const podsOf = (selector: string) =>
     list<WorkerPod>(`/api/v1/namespaces/${space}/pods?labelSelector=${encodeURIComponent(selector)}`);
-  const endpoints = endpointsOf(await podsOf(selectorOf(cluster)));
-  const controllers = async () => endpointsOf(await podsOf(selectorOf(cluster, 'operator')));
+  const endpoints = endpointsOf(await podsOf(podSelector(cluster)));
+  const controllers = async () => endpointsOf(await podsOf(podSelector(cluster, 'operator')));
   if (endpoints.length === 0) throw absent(`The store ${cluster} has no pods in ${place}`);
   const fetch = podFetch((pod, port) => connectToPod(config, { namespace, pod, port }));
-  const typed = (command: string) => typedFor(options, command);
+  const typed = (command: string) => withSelectionFlags(options, command);
   return { name: `store ${cluster} in ${place}`, endpoints, controllers, fetch, typed };
 }
 
@@ -66,11 +66,11 @@ export async function findStore(options: PlaceOptions, timeoutMs: number): Promi
  * Adds the selection options to a `kvorum` or `kubectl` command. kubectl does not get `--cluster`, which has
  * a different meaning there.
  */
-export function typedFor(options: PlaceOptions, command: string): string {
+export function withSelectionFlags(options: ClusterSelectionOptions, command: string): string {
   const [program = '', ...words] = command.split(' ');
   const isOurs = program === 'kvorum';
   if (!isOurs && program !== 'kubectl') return command;
-  const names = ['context', 'namespace', ...(isOurs ? ['cluster'] : [])] as (keyof PlaceOptions)[];
+  const names = ['context', 'namespace', ...(isOurs ? ['cluster'] : [])] as (keyof ClusterSelectionOptions)[];
   const given = names.flatMap((name) => (options[name] === undefined ? [] : [`--${name}`, options[name]]));
   return [program, ...(isOurs ? ['--kube'] : []), ...given, ...words].join(' ');
 }
@@ -84,7 +84,7 @@ function theOnly(clusters: readonly NamedObject[], place: string): string {
 }
 
 /** Returns the label selector for a cluster's worker pods or operator pods. */
-export function selectorOf(cluster: string, component: 'worker' | 'operator' = 'worker'): string {
+export function podSelector(cluster: string, component: 'worker' | 'operator' = 'worker'): string {
   const labels = { name: 'kvorum', instance: cluster, component };
   return Object.entries(labels)
     .map(([name, value]) => `app.kubernetes.io/${name}=${value}`)

@@ -5,7 +5,7 @@
 import { Agent, request } from 'node:http';
 import type { ClientRequestArgs } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { fetchThrough } from '../http-agent-fetch.js';
+import { createAgentFetch } from '../http-agent-fetch.js';
 import type { AgentFetch } from '../http-agent-fetch.js';
 import { PodConnectionError } from './port-forward.js';
 
@@ -13,7 +13,7 @@ export type ConnectToPod = (pod: string, port: number) => Promise<Duplex>;
 
 export function podFetch(connect: ConnectToPod): AgentFetch {
   const agent = new PodAgent(connect);
-  return fetchThrough(({ hostname, port, pathname, search }, { headers, ...options }) => {
+  return createAgentFetch(({ hostname, port, pathname, search }, { headers, ...options }) => {
     const target = { agent, hostname, port, path: pathname + search };
     // The connection terminates at the pod's loopback address, where other Host values are rejected.
     return request({ ...target, ...options, headers: { ...headers, Host: 'localhost' } });

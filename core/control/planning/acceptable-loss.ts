@@ -8,27 +8,27 @@
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import { hashKey } from '../../ring/hash.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { fenceQuorum, hasIdentity, isLossAccepted, isNamedIn } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { isFit, isPresent } from '../workers/worker-directory.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { fenceQuorum, hasIdentity, isDataLossConfirmed, hostsAnyReplica } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
+import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import { sameConfiguration } from '../reconfiguration/reconfiguration-item.js';
-import { lossOf } from './plan-replacement.js';
-import type { PlanView } from './plan-view.js';
+import { voterLossReason } from './plan-replacement.js';
+import type { PlannerInput } from './plan-view.js';
 
 export interface LostPartition {
   partition: number;
   /** The partition's current configuration in the ring. */
   record: PartitionRecord;
   /** The local stores from which it would be reinitialized, most up-to-date first. */
-  voters: Identity[];
+  voters: ReplicaIdentity[];
   /** Whether none of these stores has any data of the partition. */
   isEmpty: boolean;
 }
 
 /** A data loss that an administrator can confirm. */
-export interface AcceptableLoss {
+export interface UnconfirmedDataLoss {
   /** Confirmation token. It changes whenever the state that it was derived from changes. */
   code: string;
   partitions: LostPartition[];
@@ -43,7 +43,7 @@ export interface AcceptableLoss {
 }
 
 /** Returns the data loss to offer for confirmation, or null if there is none. */
-export function findAcceptableLoss(view: PlanView): AcceptableLoss | null {
+export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss | null {
   const partitions = lostPartitions(view);
   if (partitions.length === 0) return null;
   const away = new Set<WorkerId>();
@@ -56,7 +56,7 @@ export function findAcceptableLoss(view: PlanView): AcceptableLoss | null {
     else if (facts.doubt !== '') older.add(voter.id);
   }
   const names = { away: [...away].sort(), replaced: [...replaced].sort(), older: [...older].sort() };
-  return { code: codeOf(view.workers, partitions), partitions, ...names, strangers: [] };
+  return { code: dataLossToken(view.workers, partitions), partitions, ...names, strangers: [] };
 }
 
 /**
@@ -64,7 +64,7 @@ export function findAcceptableLoss(view: PlanView): AcceptableLoss | null {
  * the partitions that stay unchanged, so if it is a voter of one of those, recovery is offered without that
  * disk or not at all.
  */
-function lostPartitions(view: PlanView): LostPartition[] {
+function lostPartitions(view: PlannerInput): LostPartition[] {
   const { partitions } = view.record;
   let lost = new Set([...partitions.keys()].filter((partition) => isLost(view, partition)));
   for (;;) {
@@ -78,33 +78,33 @@ function lostPartitions(view: PlanView): LostPartition[] {
  * Returns whether the partition is unavailable and cannot recover automatically. Each voter must either be
  * responding or be known never to return with the same identity.
  */
-function isLost(view: PlanView, partition: number): boolean {
+function isLost(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
-  if (record === undefined || (record.epoch === 0 && !isLossAccepted(record))) return false;
+  if (record === undefined || (record.epoch === 0 && !isDataLossConfirmed(record))) return false;
   if (view.unservedBecause(partition) === '') return false;
   const answering = record.voters.filter((voter) => isKnown(view.workers.get(voter.id), voter));
   const others = record.voters.filter((voter) => !answering.includes(voter));
-  if (!others.every((voter) => lossOf(view, voter) !== '')) return false;
-  const trusted = answering.filter((voter) => isPresent(view.workers.get(voter.id), voter));
+  if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
+  const trusted = answering.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
   const { length } = record.voters;
-  const needed = isLossAccepted(record) ? length : fenceQuorum(length);
+  const needed = isDataLossConfirmed(record) ? length : fenceQuorum(length);
   return trusted.length < needed || view.hasLostData(partition);
 }
 
 /** Deduplicates by worker, because each worker has only one vote. */
-function distinct(remains: readonly Remains[]): Identity[] {
+function distinct(remains: readonly Remains[]): ReplicaIdentity[] {
   const stores = new Map(remains.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
   return [...stores.values()];
 }
 
 /** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
-function isKnown(facts: WorkerFacts | undefined, { storeId }: Identity): facts is WorkerFacts {
+function isKnown(facts: WorkerRecord | undefined, { storeId }: ReplicaIdentity): facts is WorkerRecord {
   return (
     facts?.storeId === storeId && facts.liveness === 'alive' && facts.complete && !facts.isOfAnotherCluster
   );
 }
 
-function remainsOf(view: PlanView, partition: number, lost: ReadonlySet<number>): LostPartition | null {
+function remainsOf(view: PlannerInput, partition: number, lost: ReadonlySet<number>): LostPartition | null {
   const record = view.record.partitions[partition];
   if (record === undefined) return null;
   const remains = remainsAmong(view, partition, record.voters);
@@ -129,7 +129,7 @@ function remainsOf(view: PlanView, partition: number, lost: ReadonlySet<number>)
 }
 
 interface Remains extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
-  voter: Identity;
+  voter: ReplicaIdentity;
   doubt: string;
 }
 
@@ -141,7 +141,7 @@ function byContent(a: Remains, b: Remains): number {
   return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
 }
 
-function remainsAmong(view: PlanView, partition: number, stores: readonly Identity[]): Remains[] {
+function remainsAmong(view: PlannerInput, partition: number, stores: readonly ReplicaIdentity[]): Remains[] {
   const remains = stores.flatMap((voter) => {
     const facts = view.workers.get(voter.id);
     const replica = isKnown(facts, voter) ? facts.replicas.get(partition) : undefined;
@@ -153,15 +153,15 @@ function remainsAmong(view: PlanView, partition: number, stores: readonly Identi
 }
 
 /** Returns the stores of this cluster that are not voters, excluding any that may be from another cluster. */
-function membersBeside(view: PlanView, { voters }: PartitionRecord): Identity[] {
+function membersBeside(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
   return view.workers.all().filter((facts) => {
-    return facts.doubt === '' && isNamedIn(view.record, facts) && !hasIdentity(voters, facts);
+    return facts.doubt === '' && hostsAnyReplica(view.record, facts) && !hasIdentity(voters, facts);
   });
 }
 
 function isNeededByNoOther(
   { partitions }: RingRecord,
-  { storeId }: Identity,
+  { storeId }: ReplicaIdentity,
   lost: ReadonlySet<number>,
 ): boolean {
   return partitions.every(
@@ -169,10 +169,10 @@ function isNeededByNoOther(
   );
 }
 
-function freshVoters(view: PlanView, partition: number): Identity[] {
+function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
     const facts = view.workers.get(id);
-    return isFit(facts) && facts?.doubt === '' && facts.storeId !== ''
+    return isEligibleForRole(facts) && facts?.doubt === '' && facts.storeId !== ''
       ? [{ id, storeId: facts.storeId }]
       : [];
   });
@@ -182,13 +182,13 @@ function freshVoters(view: PlanView, partition: number): Identity[] {
  * Computes the confirmation token: a short hash of the partitions, their configurations, the state of each
  * disk, and any additional inputs in `others`.
  */
-export function codeOf(
+export function dataLossToken(
   workers: WorkerDirectory,
   partitions: readonly LostPartition[],
   ...others: string[]
 ): string {
   const facts = partitions.map(({ partition, record, voters }) => {
-    const stores = (list: readonly Identity[]) =>
+    const stores = (list: readonly ReplicaIdentity[]) =>
       list.map(({ id, storeId }) => {
         const found = workers.get(id);
         const replica = found?.replicas.get(partition);
@@ -207,9 +207,9 @@ export function codeOf(
  * was computed. The token is stored as the primary's `storeId`, which distinguishes such a partition from one
  * that has never had a configuration.
  */
-export function withAcceptedLoss(
+export function applyConfirmedDataLoss(
   record: RingRecord,
-  { code, partitions }: AcceptableLoss,
+  { code, partitions }: UnconfirmedDataLoss,
 ): RingRecord | null {
   const next = [...record.partitions];
   for (const { partition, record: seen, voters } of partitions) {
@@ -222,12 +222,12 @@ export function withAcceptedLoss(
 }
 
 /** Returns whether `code` is the confirmation token of exactly this loss. */
-export function isAcceptedBy(loss: AcceptableLoss, code: string): boolean {
-  return code === loss.code || !holds('data-loss-needs-token');
+export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): boolean {
+  return code === loss.code || !isRuleEnabled('data-loss-needs-token');
 }
 
 /** Returns the event to log when a loss has been confirmed. */
-export function acceptanceNote({ code, partitions }: AcceptableLoss) {
+export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
   const first = partitions[0]?.partition ?? 0;
   return {
     message: 'loss accepted',

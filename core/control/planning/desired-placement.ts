@@ -8,15 +8,15 @@
 import { planPlacement } from '../../ring/placement.js';
 import type { PartitionPlacement, PlacementMember } from '../../ring/placement.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { readsFormat } from '../ring/format-gate.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import { isRuleEnabled } from '../../rules.js';
+import { supportsDataFormat } from '../ring/format-gate.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /**
  * Returns whether a worker may host replicas: it is expected to stay, has reported its local store, and has
  * not been down for `replacementDelayMs` or longer.
  */
-export function mayHold(facts: WorkerFacts, replacementDelayMs: number, now: number): boolean {
+export function canHostReplicas(facts: WorkerRecord, replacementDelayMs: number, now: number): boolean {
   if (facts.expected === null || facts.expected.wish === 'remove' || facts.storeId === '') return false;
   return facts.deadAt === null || now - facts.deadAt < replacementDelayMs;
 }
@@ -38,7 +38,7 @@ export class DesiredPlacement {
     for (const facts of workers.all()) {
       if (!canRead(record, facts)) continue;
       const named = facts.expected !== null && this.isNamedUnheard(record, facts, now);
-      if (named || mayHold(facts, this.replacementDelayMs, now)) {
+      if (named || canHostReplicas(facts, this.replacementDelayMs, now)) {
         members.push({ id: facts.id, zone: facts.expected?.zone ?? '' });
       }
     }
@@ -63,7 +63,7 @@ export class DesiredPlacement {
    * Returns whether a worker is a voter in the ring but has not reported yet. It stays eligible meanwhile,
    * because a controller that has just started has not received every worker's heartbeat.
    */
-  private isNamedUnheard(record: RingRecord, facts: WorkerFacts, now: number): boolean {
+  private isNamedUnheard(record: RingRecord, facts: WorkerRecord, now: number): boolean {
     if (facts.storeId !== '' || facts.expected?.wish === 'remove') return false;
     if (facts.deadAt !== null && now - facts.deadAt >= this.replacementDelayMs) return false;
     return record.members[facts.id] !== undefined && record.partitions.some((p) => names(p, facts.id));
@@ -71,9 +71,9 @@ export class DesiredPlacement {
 }
 
 /** Returns false for a worker that cannot read the ring's data format, and true until it has reported. */
-function canRead({ formatVersion }: RingRecord, facts: WorkerFacts): boolean {
-  if (!holds('placement-needs-format-support')) return true;
-  return facts.runId === '' || readsFormat(facts, formatVersion);
+function canRead({ formatVersion }: RingRecord, facts: WorkerRecord): boolean {
+  if (!isRuleEnabled('placement-needs-format-support')) return true;
+  return facts.runId === '' || supportsDataFormat(facts, formatVersion);
 }
 
 function names(record: PartitionRecord, id: WorkerId): boolean {

@@ -1,24 +1,24 @@
 /** The desired cluster topology: the configured values, with defaults derived from the number of workers. */
 import type { Limits } from '../../limits.js';
-import { replicationFactorOf } from '../../ring/replication-factor.js';
-import type { ClusterShape } from '../ring/first-ring.js';
-import type { RingDocument } from '../ring/ring-document.js';
+import { desiredReplicationFactor } from '../../ring/replication-factor.js';
+import type { ClusterTopology } from '../ring/first-ring.js';
+import type { RingUpdater } from '../ring/ring-document.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
-export interface ChosenShape extends Omit<ClusterShape, 'replicationFactor'> {
+export interface ConfiguredTopology extends Omit<ClusterTopology, 'replicationFactor'> {
   /** Configured replication factor, or null to follow the number of workers, up to three. */
   replicationFactor: number | null;
   limits: Limits;
 }
 
-export class DesiredShape implements ClusterShape {
+export class DesiredTopology implements ClusterTopology {
   readonly clusterId: string;
   readonly partitionCount: number;
   readonly limits: Limits;
 
   constructor(
-    private readonly chosen: ChosenShape,
-    private readonly document: Pick<RingDocument, 'record'>,
+    private readonly chosen: ConfiguredTopology,
+    private readonly document: Pick<RingUpdater, 'record'>,
     private readonly workers: WorkerDirectory,
   ) {
     this.clusterId = chosen.clusterId;
@@ -31,7 +31,7 @@ export class DesiredShape implements ClusterShape {
     const staying = this.workers
       .all()
       .filter(({ expected }) => expected !== null && expected.wish !== 'remove');
-    return replicationFactorOf({
+    return desiredReplicationFactor({
       chosen: this.chosen.replicationFactor,
       workers: staying.length,
       before: this.document.record?.replicationFactor ?? 0,

@@ -3,21 +3,21 @@
  * serving.
  */
 import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum, isLossAccepted } from '../../ring/ring-record.js';
-import type { PlanView } from './plan-view.js';
-import { hasQuorum, isCorrupt, leadersInOrder, primaryLoads } from './plan-view.js';
-import { hearingOf, isPrimaryCutOff } from './reachability.js';
-import { planRescue } from './plan-replacement.js';
-import type { Task } from '../task.js';
-import { isPresent } from '../workers/worker-directory.js';
+import { commitQuorum, isDataLossConfirmed } from '../../ring/ring-record.js';
+import type { PlannerInput } from './plan-view.js';
+import { hasQuorum, isCorrupt, rankLeaderCandidates, countPrimariesPerWorker } from './plan-view.js';
+import { countPrimaryReachability, isPrimaryPartitioned } from './reachability.js';
+import { planEmergencyReplacement } from './plan-replacement.js';
+import type { ReconfigurationTask } from '../task.js';
+import { isWorkerUp } from '../workers/worker-directory.js';
 
-export interface FailoverNeeds {
-  tasks: Task[];
+export interface FailoverPlan {
+  tasks: ReconfigurationTask[];
   /** Partitions that need a failover but have too few live voters, with the reason for the failover. */
   withoutQuorum: Map<number, string>;
 }
 
-export interface FailoverMemory {
+export interface FailoverState {
   /** Returns whether the pending attempt is this controller's own failed one, which needs no grace period. */
   isOwnAttempt(partition: number, attempt: number): boolean;
   /** Returns whether the partition is in backoff after a recent failure. */
@@ -33,14 +33,14 @@ const cutOffMs = 1_000;
 /** Maximum time to wait for a primary that its followers can reach but the controller cannot. */
 const awaitedMs = 5_000;
 
-export function planFailovers(view: PlanView, memory: FailoverMemory): FailoverNeeds {
-  const needs: FailoverNeeds = { tasks: [], withoutQuorum: new Map() };
-  const loads = primaryLoads(view);
+export function planFailovers(view: PlannerInput, memory: FailoverState): FailoverPlan {
+  const needs: FailoverPlan = { tasks: [], withoutQuorum: new Map() };
+  const loads = countPrimariesPerWorker(view);
   view.record.partitions.forEach((record, partition) => {
     if (view.isBusy(partition)) return;
     const cause = failoverCause(view, partition, record, memory);
     if (cause === null) return;
-    const replacement = hasQuorum(view, record) ? null : planRescue(view, partition, record);
+    const replacement = hasQuorum(view, record) ? null : planEmergencyReplacement(view, partition, record);
     if (replacement === null && !hasQuorum(view, record) && record.epoch > 0) {
       needs.withoutQuorum.set(partition, cause.reason);
       return;
@@ -64,10 +64,10 @@ interface Cause {
 }
 
 function failoverCause(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverMemory,
+  memory: FailoverState,
 ): Cause | null {
   if (record.epoch === 0)
     return { reason: 'it has no configuration yet', leaveOut: false, keepPrimary: false };
@@ -84,7 +84,7 @@ function failoverCause(
   if (record.attempt > record.epoch || isPromisedHigher(view, partition, record)) {
     return { reason: 'an attempt was left unfinished', leaveOut: false, keepPrimary: true };
   }
-  if (isPrimaryCutOff(view, partition) && view.lastsMs(`cutOff ${partition}`) >= cutOffMs) {
+  if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= cutOffMs) {
     return {
       reason: `its primary ${primary.id} does not reach the others`,
       leaveOut: true,
@@ -96,10 +96,10 @@ function failoverCause(
 
 /** Detects a primary that is up and has the current ring, but can no longer lead in its epoch. */
 function idleCause(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverMemory,
+  memory: FailoverState,
 ): Cause | null {
   const primary = view.workers.get(record.primary.id);
   if (primary?.liveness !== 'alive' || !primary.complete) return null;
@@ -114,20 +114,20 @@ function idleCause(
   };
 }
 
-function isPromisedHigher(view: PlanView, partition: number, record: PartitionRecord): boolean {
+function isPromisedHigher(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
   return record.voters.some((voter) => {
     const facts = view.workers.get(voter.id);
-    if (facts === undefined || !isPresent(facts, voter)) return false;
+    if (facts === undefined || !isWorkerUp(facts, voter)) return false;
     return (facts.replicas.get(partition)?.promisedEpoch ?? 0) > record.epoch;
   });
 }
 
 /** Returns whether another controller's pending attempt is still within its grace period. */
 function isAnothersBusiness(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverMemory,
+  memory: FailoverState,
 ): boolean {
   const unfinished = record.attempt > record.epoch || isPromisedHigher(view, partition, record);
   if (!unfinished || memory.isOwnAttempt(partition, record.attempt)) return false;
@@ -142,24 +142,24 @@ function isAnothersBusiness(
  * and too few followers have since reported the primary as disconnected. It does not apply once a
  * reconfiguration is pending, and the delay is always limited.
  */
-function isAwaited(view: PlanView, record: PartitionRecord): boolean {
+function isAwaited(view: PlannerInput, record: PartitionRecord): boolean {
   const facts = view.workers.get(record.primary.id);
   if (facts?.lostBy !== 'silence' || facts.liveness !== 'dead') return false;
   if (record.attempt > record.epoch) return false;
   const quorum = commitQuorum(record.voters.length);
-  const { hear, deny } = hearingOf(view, record);
+  const { hear, deny } = countPrimaryReachability(view, record);
   if (view.now < facts.awaitedUntil) return record.voters.length - deny >= quorum;
   return view.now - (facts.deadAt ?? -Infinity) < awaitedMs && 1 + hear >= quorum;
 }
 
 function failoverTask(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  cause: Cause & Pick<Task, 'replacement'>,
-  memory: FailoverMemory,
+  cause: Cause & Pick<ReconfigurationTask, 'replacement'>,
+  memory: FailoverState,
   loads: ReadonlyMap<WorkerId, number>,
-): Task | null {
+): ReconfigurationTask | null {
   let initialMembers = null;
   if (record.epoch === 0 && !hasQuorum(view, record)) {
     initialMembers = initialMembersOf(view, partition, record);
@@ -167,7 +167,7 @@ function failoverTask(
   }
   const leftOut = new Set(memory.leftOut(partition));
   if (cause.leaveOut) leftOut.add(record.primary.id);
-  const ordered = leadersInOrder(view, partition, initialMembers ?? record.voters, loads);
+  const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
   const keep = cause.keepPrimary && !isCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;
   const kind = record.epoch === 0 ? 'first' : 'failover';
@@ -179,8 +179,8 @@ function failoverTask(
  * Returns replacement voters for a partition without a configuration, or null if there are too few. Such a
  * partition has never been written to, so it may start on any stores.
  */
-function initialMembersOf(view: PlanView, partition: number, record: PartitionRecord) {
-  if (isLossAccepted(record)) return null;
+function initialMembersOf(view: PlannerInput, partition: number, record: PartitionRecord) {
+  if (isDataLossConfirmed(record)) return null;
   const initialMembers = (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
     const facts = view.workers.get(id);
     if (facts?.liveness !== 'alive' || facts.storeId === '') return [];

@@ -4,27 +4,27 @@
  * it only requires a follower that is in sync.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
-import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { PlanView } from './plan-view.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { PlannerInput } from './plan-view.js';
 import {
   isCorrupt,
   isHealthy,
   isCaughtUp,
-  leadersInOrder,
-  primaryLoads,
-  servingReport,
+  rankLeaderCandidates,
+  countPrimariesPerWorker,
+  servingPrimaryReport,
   shouldPauseWrites,
 } from './plan-view.js';
-import type { Task } from '../task.js';
-import { isFit, isPresent } from '../workers/worker-directory.js';
+import type { ReconfigurationTask } from '../task.js';
+import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
 
 /**
  * Maximum number of partitions whose writes are paused at once. All of them stall if the controller fails at
  * that moment, and a larger batch takes longer.
  */
-export const movesMax = 32;
+export const maxConcurrentHandovers = 32;
 const balancingMovesMax = 8;
 /**
  * Delay before a full disk triggers a handover. Disks that fill up together are reported one by one. A
@@ -35,19 +35,19 @@ const diskFullMs = 1_000;
 /** Longer delay after a disk becomes full, for load-balancing handovers, which are not urgent. */
 const diskFullRestMs = 30_000;
 
-export function planHandovers(view: PlanView, isResting: (partition: number) => boolean): Task[] {
-  const urgent: Task[] = [];
-  const balancing: Task[] = [];
-  const loads = primaryLoads(view);
+export function planHandovers(view: PlannerInput, isResting: (partition: number) => boolean): ReconfigurationTask[] {
+  const urgent: ReconfigurationTask[] = [];
+  const balancing: ReconfigurationTask[] = [];
+  const loads = countPrimariesPerWorker(view);
   view.record.partitions.forEach((record, partition) => {
     if (record.epoch === 0 || record.attempt > record.epoch || view.isBusy(partition)) return;
     if (isResting(partition)) return;
-    const report = servingReport(view, partition);
+    const report = servingPrimaryReport(view, partition);
     if (report === null) return;
     const reason = whyAway(view, partition, record);
     if (reason !== '') {
       const target = bestTarget(view, partition, record, report, loads);
-      if (target === null || urgent.length >= movesMax) return;
+      if (target === null || urgent.length >= maxConcurrentHandovers) return;
       loads.set(target.id, (loads.get(target.id) ?? 0) + 1);
       const task = moveTask(partition, record, target, reason);
       urgent.push(shouldPauseWrites(view, partition) ? task : { ...task, pauseFor: null });
@@ -60,19 +60,19 @@ export function planHandovers(view: PlanView, isResting: (partition: number) => 
 }
 
 /** Returns the reason why the primary must hand over, or '' if it need not. */
-function whyAway(view: PlanView, partition: number, record: PartitionRecord): string {
+function whyAway(view: PlannerInput, partition: number, record: PartitionRecord): string {
   const { id } = record.primary;
   const facts = view.workers.get(id);
   if (facts === undefined) return '';
   if (facts.leaving) return `${id} is stopping`;
   if (facts.expected === null) return `${id} is not wanted any more`;
   if (facts.expected.wish === 'restart') return `${id} is to restart`;
-  if (facts.expected.wish === 'remove' && holds('leader-stays-voter')) return `${id} is to be removed`;
+  if (facts.expected.wish === 'remove' && isRuleEnabled('leader-stays-voter')) return `${id} is to be removed`;
   if (isFullAlone(view, record)) return `the disk of ${id} takes no writes`;
   if (isCorrupt(view, partition, id)) return `its table at ${id} is damaged`;
   const desired = view.desired?.[partition]?.voters;
   const isLastSurplus =
-    holds('leader-stays-voter') &&
+    isRuleEnabled('leader-stays-voter') &&
     !view.unsettled &&
     desired !== undefined &&
     !desired.includes(id) &&
@@ -81,58 +81,58 @@ function whyAway(view: PlanView, partition: number, record: PartitionRecord): st
 }
 
 /** Returns whether the primary's disk is full while a quorum of other voters has space to accept writes. */
-function isFullAlone(view: PlanView, { primary, voters }: PartitionRecord): boolean {
+function isFullAlone(view: PlannerInput, { primary, voters }: PartitionRecord): boolean {
   const facts = view.workers.get(primary.id);
   if (facts?.diskFull !== true || view.now - facts.diskFullSince < diskFullMs) return false;
   return votersWithRoom(view, voters) >= commitQuorum(voters.length);
 }
 
 /** Returns whether the worker's disk became full recently, in which case others may follow. */
-function isNewlyFull(view: PlanView, id: WorkerId): boolean {
+function isNewlyFull(view: PlannerInput, id: WorkerId): boolean {
   const facts = view.workers.get(id);
   return facts?.diskFull === true && view.now - facts.diskFullSince < diskFullRestMs;
 }
 
-function votersWithRoom(view: PlanView, voters: readonly Identity[]): number {
+function votersWithRoom(view: PlannerInput, voters: readonly ReplicaIdentity[]): number {
   return voters.filter((voter) => {
     const facts = view.workers.get(voter.id);
-    return isPresent(facts, voter) && facts?.diskFull === false;
+    return isWorkerUp(facts, voter) && facts?.diskFull === false;
   }).length;
 }
 
 function bestTarget(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
   report: ReplicaReport,
   loads: ReadonlyMap<WorkerId, number>,
-): Identity | null {
+): ReplicaIdentity | null {
   const desired = view.desired?.[partition]?.voters ?? [];
   const caughtUp = record.voters.filter(
     (voter) =>
       voter.id !== record.primary.id &&
-      isPresent(view.workers.get(voter.id), voter) &&
-      isFit(view.workers.get(voter.id)) &&
+      isWorkerUp(view.workers.get(voter.id), voter) &&
+      isEligibleForRole(view.workers.get(voter.id)) &&
       !isCorrupt(view, partition, voter.id) &&
       isCaughtUp(report, voter),
   );
   const staying = caughtUp.filter((voter) => desired.includes(voter.id));
   const candidates = staying.length > 0 ? staying : caughtUp;
-  const [first] = leadersInOrder(view, partition, candidates, loads);
+  const [first] = rankLeaderCandidates(view, partition, candidates, loads);
   return candidates.find((voter) => voter.id === first) ?? null;
 }
 
-function balanceTarget(view: PlanView, partition: number, record: PartitionRecord): Identity | null {
+function balanceTarget(view: PlannerInput, partition: number, record: PartitionRecord): ReplicaIdentity | null {
   const desired = view.desired?.[partition];
   if (desired === undefined || desired.primary === record.primary.id) return null;
   if (record.learners.length > 0 || !isHealthy(view, partition)) return null;
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
   if (votersWithRoom(view, record.voters) < commitQuorum(record.voters.length)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);
-  return target !== undefined && isFit(view.workers.get(target.id)) ? target : null;
+  return target !== undefined && isEligibleForRole(view.workers.get(target.id)) ? target : null;
 }
 
-function moveTask(partition: number, record: PartitionRecord, target: Identity, reason: string): Task {
+function moveTask(partition: number, record: PartitionRecord, target: ReplicaIdentity, reason: string): ReconfigurationTask {
   return {
     partition,
     kind: 'move',

@@ -3,24 +3,24 @@
  * up to date. Once it is in sync, a reconfiguration gives it the vote of the leaving replica. Only one voter
  * per partition is replaced at a time, and only a few partitions concurrently.
  */
-import type { Identity, PartitionRecord } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord } from '../../ring/ring-record.js';
 import { fenceQuorum, hasIdentity, sameIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { PlanView } from './plan-view.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { PlannerInput } from './plan-view.js';
 import {
   hasQuorum,
   isHealthy,
   isCaughtUp,
-  presentVoters,
-  servingReport,
+  liveVoters,
+  servingPrimaryReport,
   shouldPauseWrites,
 } from './plan-view.js';
-import type { LearnerChange, Task } from '../task.js';
-import { isPresent, isSteady, isVouched } from '../workers/worker-directory.js';
+import type { LearnerChange, ReconfigurationTask } from '../task.js';
+import { isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
 
 export interface ReplacementPlan {
   changes: LearnerChange[];
-  tasks: Task[];
+  tasks: ReconfigurationTask[];
 }
 
 /** Time after which a learner whose worker is down is removed. */
@@ -32,7 +32,7 @@ const learnerAwayMs = 5_000;
  * @param pending - Number of learner changes that are queued but not yet in the ring.
  */
 export function planReplacements(
-  view: PlanView,
+  view: PlannerInput,
   isResting: (partition: number) => boolean,
   pending: number,
 ): ReplacementPlan {
@@ -64,8 +64,8 @@ export function planReplacements(
 interface Need {
   reason: string;
   lost: boolean;
-  leaving: Identity | null;
-  joining: Identity | null;
+  leaving: ReplicaIdentity | null;
+  joining: ReplicaIdentity | null;
 }
 
 function urgency(need: Need): number {
@@ -73,7 +73,7 @@ function urgency(need: Need): number {
 }
 
 /** Returns why a voter will not return with the same identity, or '' if it still may. */
-export function lossOf(view: PlanView, voter: Identity): string {
+export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): string {
   const facts = view.workers.get(voter.id);
   if (facts === undefined) return `${voter.id} is unknown`;
   if (facts.storeId !== '' && facts.storeId !== voter.storeId && facts.liveness === 'alive') {
@@ -88,11 +88,11 @@ export function lossOf(view: PlanView, voter: Identity): string {
 }
 
 /** Returns the next change of a partition's voters, or null if none is needed or possible at the moment. */
-function needOf(view: PlanView, partition: number, record: PartitionRecord): Need | null {
+function needOf(view: PlannerInput, partition: number, record: PartitionRecord): Need | null {
   const desired = view.desired?.[partition]?.voters;
-  if (desired === undefined || servingReport(view, partition) === null) return null;
-  const lost = record.voters.find((voter) => lossOf(view, voter) !== '');
-  const reason = lost === undefined ? 'placement' : lossOf(view, lost);
+  if (desired === undefined || servingPrimaryReport(view, partition) === null) return null;
+  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
+  const reason = lost === undefined ? 'placement' : voterLossReason(view, lost);
   if (lost !== undefined && record.voters.length > view.record.replicationFactor) {
     return { reason, lost: true, leaving: lost, joining: null };
   }
@@ -114,32 +114,32 @@ function needOf(view: PlanView, partition: number, record: PartitionRecord): Nee
  * even number of voters is up. A fence quorum has every committed write, so a new replica can replace a lost
  * voter in the same reconfiguration, and is built during the sync. Returns null if that is not possible.
  */
-export function planRescue(view: PlanView, partition: number, record: PartitionRecord): Task['replacement'] {
-  if (presentVoters(view, record).length < fenceQuorum(record.voters.length)) return null;
-  const lost = record.voters.find((voter) => lossOf(view, voter) !== '');
+export function planEmergencyReplacement(view: PlannerInput, partition: number, record: PartitionRecord): ReconfigurationTask['replacement'] {
+  if (liveVoters(view, record).length < fenceQuorum(record.voters.length)) return null;
+  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
   // There is a surplus voter, so the others form a majority without the lost one.
   const isSurplus = record.voters.length > view.record.replicationFactor;
   if (lost !== undefined && isSurplus) return { leaving: lost, joining: null };
   const desired = view.desired?.[partition]?.voters ?? [];
-  const learner = record.learners.find((found) => isPresent(view.workers.get(found.id), found));
+  const learner = record.learners.find((found) => isWorkerUp(view.workers.get(found.id), found));
   const joining = learner ?? joiningWorker(view, record, desired, lost);
   return lost === undefined || joining === null ? null : { leaving: lost, joining };
 }
 
 /** Returns a voter that is not in the desired placement. It is never the primary, which hands over first. */
-function leavingVoter(view: PlanView, record: PartitionRecord, desired: readonly string[]): Identity | null {
-  const mayLeave = (voter: Identity) => voter.id !== record.primary.id || !holds('leader-stays-voter');
+function leavingVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]): ReplicaIdentity | null {
+  const mayLeave = (voter: ReplicaIdentity) => voter.id !== record.primary.id || !isRuleEnabled('leader-stays-voter');
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
-  const absent = surplus.find((voter) => !isPresent(view.workers.get(voter.id), voter));
+  const absent = surplus.find((voter) => !isWorkerUp(view.workers.get(voter.id), voter));
   return absent ?? surplus[0] ?? null;
 }
 
 function joiningWorker(
-  view: PlanView,
+  view: PlannerInput,
   record: PartitionRecord,
   desired: readonly string[],
-  lost: Identity | undefined,
-): Identity | null {
+  lost: ReplicaIdentity | undefined,
+): ReplicaIdentity | null {
   const candidates = desired.filter(
     (id) => !record.voters.some((voter) => voter.id === id) || id === lost?.id,
   );
@@ -148,7 +148,7 @@ function joiningWorker(
   for (const id of ordered) {
     const facts = view.workers.get(id);
     // Only verified stores may join: once listed in the ring, any store is treated as part of this cluster.
-    if (facts === undefined || facts.storeId === '' || !isSteady(facts) || !isVouched(facts)) continue;
+    if (facts === undefined || facts.storeId === '' || !isWorkerStable(facts) || !isLocalStoreVerified(facts)) continue;
     if (facts.retirement !== '') continue;
     const joining = { id, storeId: facts.storeId };
     if (!hasIdentity(record.voters, joining)) return joining;
@@ -157,12 +157,12 @@ function joiningWorker(
 }
 
 function followLearners(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
   plan: ReplacementPlan,
 ): void {
-  const report = servingReport(view, partition);
+  const report = servingPrimaryReport(view, partition);
   // Without a quorum, the change would not pause writes. Wait if a new controller merely lacks heartbeats.
   if (!hasQuorum(view, record) && isUnheard(view, record)) return;
   for (const learner of record.learners) {
@@ -181,21 +181,21 @@ function followLearners(
 }
 
 /** Selects the voter that a learner replaces. `leaving` is null if the partition has too few voters. */
-function whoLeavesFor(view: PlanView, partition: number, record: PartitionRecord, learner: Identity) {
+function whoLeavesFor(view: PlannerInput, partition: number, record: PartitionRecord, learner: ReplicaIdentity) {
   const desired = view.desired?.[partition]?.voters ?? [];
   const former = record.voters.find((voter) => voter.id === learner.id);
-  const lost = former ?? record.voters.find((voter) => lossOf(view, voter) !== '');
-  if (lost !== undefined) return { leaving: lost, reason: lossOf(view, lost) };
+  const lost = former ?? record.voters.find((voter) => voterLossReason(view, voter) !== '');
+  if (lost !== undefined) return { leaving: lost, reason: voterLossReason(view, lost) };
   if (record.voters.length < view.record.replicationFactor)
     return { leaving: null, reason: 'too few voters' };
   return { leaving: leavingVoter(view, record, desired), reason: 'placement' };
 }
 
-function isUnheard(view: PlanView, record: PartitionRecord): boolean {
+function isUnheard(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.some((voter) => view.workers.get(voter.id)?.liveness === 'unknown');
 }
 
-function whyUseless(view: PlanView, partition: number, record: PartitionRecord, learner: Identity): string {
+function whyUseless(view: PlannerInput, partition: number, record: PartitionRecord, learner: ReplicaIdentity): string {
   const facts = view.workers.get(learner.id);
   if (hasIdentity(record.voters, learner)) return 'it is a voter';
   if (facts === undefined) return 'it is unknown';
@@ -212,7 +212,7 @@ function whyUseless(view: PlanView, partition: number, record: PartitionRecord, 
   return leaving === null && full && !waits ? 'nobody has to go' : '';
 }
 
-function replacementTask(view: PlanView, partition: number, record: PartitionRecord, need: Need): Task {
+function replacementTask(view: PlannerInput, partition: number, record: PartitionRecord, need: Need): ReconfigurationTask {
   const { id, storeId } = record.primary;
   return {
     partition,
@@ -229,18 +229,18 @@ function replacementTask(view: PlanView, partition: number, record: PartitionRec
 /**
  * Returns whether a voter may be added: there are too few, or a single voter needs a second to hand over to.
  */
-function mayGrow(view: PlanView, record: PartitionRecord): boolean {
+function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.length < Math.max(2, view.record.replicationFactor);
 }
 
 /** Returns whether a task may start. It must neither remove the primary nor add more voters than desired. */
-export function mayStart(view: PlanView, task: Task): boolean {
+export function canStartTask(view: PlannerInput, task: ReconfigurationTask): boolean {
   const record = view.record.partitions[task.partition];
   const replacement = task.replacement;
   if (record === undefined || replacement === null) return true;
   const { leaving, joining } = replacement;
   const leaves = leaving !== null && sameIdentity(leaving, record.primary);
-  if (leaves && holds('leader-stays-voter')) return false;
+  if (leaves && isRuleEnabled('leader-stays-voter')) return false;
   if (joining === null) return leaving !== null;
   return leaving !== null || mayGrow(view, record);
 }

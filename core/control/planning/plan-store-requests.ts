@@ -4,20 +4,20 @@
  * sent only while a quorum of the other replicas is in sync.
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
-import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { fenceQuorum, hasIdentity, isLossAccepted, sameIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { servingReport } from './plan-view.js';
-import { isPresent, isVouched } from '../workers/worker-directory.js';
-import type { WorkerFacts } from '../workers/worker-directory.js';
-import type { PlanView } from './plan-view.js';
+import type { ReplicaIdentity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
+import { fenceQuorum, hasIdentity, isDataLossConfirmed, sameIdentity } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
+import { servingPrimaryReport } from './plan-view.js';
+import { isWorkerUp, isLocalStoreVerified } from '../workers/worker-directory.js';
+import type { WorkerRecord } from '../workers/worker-directory.js';
+import type { PlannerInput } from './plan-view.js';
 
-export interface StoreRequest {
+export interface StorageCleanupCommand {
   worker: WorkerId;
   request: ControlRequestOf<'remove' | 'compared' | 'giveUp' | 'deletePutAside'>;
 }
 
-export function planStoreRequests(view: PlanView): StoreRequest[] {
+export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] {
   return [...revocation(view), ...deletions(view)];
 }
 
@@ -25,10 +25,10 @@ export function planStoreRequests(view: PlanView): StoreRequest[] {
  * Revokes the vote of a retiring store that no partition needs, after which it is quarantined like any store
  * without a vote. Only one is selected, because each may be dispensable only while the others vote.
  */
-function revocation(view: PlanView): StoreRequest[] {
+function revocation(view: PlannerInput): StorageCleanupCommand[] {
   const facts = view.workers
     .all()
-    .filter((one) => one.retirement !== '' && one.liveness === 'alive' && isVouched(one))
+    .filter((one) => one.retirement !== '' && one.liveness === 'alive' && isLocalStoreVerified(one))
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .find((one) => isDispensable(view, one));
   if (facts === undefined) return [];
@@ -37,11 +37,11 @@ function revocation(view: PlanView): StoreRequest[] {
   return [{ worker: id, request: { type: 'compared', ...request } }];
 }
 
-function deletions(view: PlanView): StoreRequest[] {
+function deletions(view: PlannerInput): StorageCleanupCommand[] {
   return view.workers.all().flatMap((facts) => {
     if (facts.liveness !== 'alive' || facts.store === null) return [];
     // The store has not been verified yet.
-    if (facts.doubt === '' && !isVouched(facts)) return [];
+    if (facts.doubt === '' && !isLocalStoreVerified(facts)) return [];
     const requests =
       facts.doubt === '' ? [removal(view, facts), deletion(view, facts)] : [givingUp(view, facts)];
     return requests.flatMap((request) => (request === null ? [] : [{ worker: facts.id, request }]));
@@ -49,9 +49,9 @@ function deletions(view: PlanView): StoreRequest[] {
 }
 
 function removal(
-  view: PlanView,
-  { id, storeId, runId, replicas }: WorkerFacts,
-): StoreRequest['request'] | null {
+  view: PlannerInput,
+  { id, storeId, runId, replicas }: WorkerRecord,
+): StorageCleanupCommand['request'] | null {
   const items = [...replicas.values()].flatMap((replica) => {
     const { partition, promisedEpoch, syncedEpoch, lastSeq, corrupt } = replica;
     const record = view.record.partitions[partition];
@@ -65,13 +65,13 @@ function removal(
   return items.length === 0 ? null : { type: 'remove', storeId, runId, items };
 }
 
-function givingUp(view: PlanView, facts: WorkerFacts): StoreRequest['request'] | null {
+function givingUp(view: PlannerInput, facts: WorkerRecord): StorageCleanupCommand['request'] | null {
   const { storeId, runId, doubt } = facts;
   return isDispensable(view, facts) ? { type: 'giveUp', storeId, runId, reason: doubt } : null;
 }
 
 /** Checks all partitions, because an outdated ring may omit some that the store belongs to. */
-function isDispensable(view: PlanView, store: Identity): boolean {
+function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
   return view.record.partitions.every((record, partition) => isWholeWithout(view, partition, record, store));
 }
 
@@ -81,16 +81,16 @@ function isDispensable(view: PlanView, store: Identity): boolean {
  * data is never deleted, and after a confirmed data loss that applies to all of them.
  */
 function deletion(
-  view: PlanView,
-  { id, storeId, runId, store }: WorkerFacts,
-): StoreRequest['request'] | null {
+  view: PlannerInput,
+  { id, storeId, runId, store }: WorkerRecord,
+): StorageCleanupCommand['request'] | null {
   const oldest = store?.report.putAside.find(({ isKept }) => !isKept);
   if (oldest === undefined || view.hasLoss) return null;
   const isSpare = view.record.partitions.every((record, partition) => {
     const own = record.voters.find((voter) => voter.id === id) ?? { id, storeId };
-    return servingReport(view, partition) !== null && isWholeWithout(view, partition, record, own);
+    return servingPrimaryReport(view, partition) !== null && isWholeWithout(view, partition, record, own);
   });
-  const mayGo = (store?.report.hasDiskPressure === true && isSpare) || !holds('quarantine-retained');
+  const mayGo = (store?.report.hasDiskPressure === true && isSpare) || !isRuleEnabled('quarantine-retained');
   return mayGo ? { type: 'deletePutAside', storeId, runId, number: oldest.number } : null;
 }
 
@@ -99,19 +99,19 @@ function deletion(
  * attempt. It intersects every commit quorum, so together these voters have every committed write.
  */
 function isWholeWithout(
-  view: PlanView,
+  view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  without: Identity,
+  without: ReplicaIdentity,
 ): boolean {
   const { epoch, voters } = record;
-  if (!holds('discard-needs-quorum')) return true;
+  if (!isRuleEnabled('discard-needs-quorum')) return true;
   // After a confirmed loss, any remaining store may have the most data.
-  if (isLossAccepted(record)) return false;
+  if (isDataLossConfirmed(record)) return false;
   const synced = voters.filter((voter) => {
     const facts = view.workers.get(voter.id);
     // Require compared voters, which would reveal a stale ring that omits voters added since.
-    const isCounted = isPresent(facts, voter) && facts?.complete === true && facts.compared;
+    const isCounted = isWorkerUp(facts, voter) && facts?.complete === true && facts.compared;
     if (sameIdentity(voter, without) || !isCounted) return false;
     // A corrupt replica does not count.
     const replica = facts.replicas.get(partition);

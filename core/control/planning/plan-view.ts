@@ -5,12 +5,12 @@
 import type { ReplicaReport } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
 import type { PartitionPlacement } from '../../ring/placement.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
-import { isFit, isPresent } from '../workers/worker-directory.js';
+import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
-export interface PlanView {
+export interface PlannerInput {
   now: number;
   limits: Limits;
   record: RingRecord;
@@ -48,50 +48,50 @@ export interface PlanView {
  */
 const pauseFailuresMax = 2;
 
-export function shouldPauseWrites(view: PlanView, partition: number): boolean {
+export function shouldPauseWrites(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || view.moveFailures(partition) >= pauseFailuresMax) return false;
   return hasQuorum(view, record);
 }
 
-export function presentVoters(view: PlanView, record: PartitionRecord): Identity[] {
-  return record.voters.filter((voter) => isPresent(view.workers.get(voter.id), voter));
+export function liveVoters(view: PlannerInput, record: PartitionRecord): ReplicaIdentity[] {
+  return record.voters.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
 }
 
 /** Returns whether enough voters are up to fence the partition and to sync a majority. */
-export function hasQuorum(view: PlanView, record: PartitionRecord): boolean {
-  return presentVoters(view, record).length >= commitQuorum(record.voters.length);
+export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
+  return liveVoters(view, record).length >= commitQuorum(record.voters.length);
 }
 
 /** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
-export function servingReport(view: PlanView, partition: number): ReplicaReport | null {
+export function servingPrimaryReport(view: PlannerInput, partition: number): ReplicaReport | null {
   const record = view.record.partitions[partition];
   const facts = record === undefined ? undefined : view.workers.get(record.primary.id);
-  if (record === undefined || !isPresent(facts, record.primary)) return null;
+  if (record === undefined || !isWorkerUp(facts, record.primary)) return null;
   if (facts?.bootCount !== record.primary.bootCount) return null;
   const report = facts.replicas.get(partition);
   return report?.serving === true && report.syncedEpoch === record.epoch ? report : null;
 }
 
-export function isCaughtUp(report: ReplicaReport, identity: Identity): boolean {
+export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): boolean {
   return report.followers.some(
     (entry) => entry.id === identity.id && entry.storeId === identity.storeId && entry.caughtUp,
   );
 }
 
 /** Returns whether the replica's table has a corrupt row. It should not lead until a snapshot replaces it. */
-export function isCorrupt(view: PlanView, partition: number, id: WorkerId): boolean {
+export function isCorrupt(view: PlannerInput, partition: number, id: WorkerId): boolean {
   return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
 }
 
 /** Returns whether every voter is up, free of corruption, and in sync with a serving primary. */
-export function isHealthy(view: PlanView, partition: number): boolean {
+export function isHealthy(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
-  const report = servingReport(view, partition);
+  const report = servingPrimaryReport(view, partition);
   if (record === undefined || report === null) return false;
   return record.voters.every(
     (voter) =>
-      isPresent(view.workers.get(voter.id), voter) &&
+      isWorkerUp(view.workers.get(voter.id), voter) &&
       !isCorrupt(view, partition, voter.id) &&
       (voter.id === record.primary.id || isCaughtUp(report, voter)),
   );
@@ -101,21 +101,21 @@ export function isHealthy(view: PlanView, partition: number): boolean {
  * Orders voters by preference as leader, for breaking ties between equally up-to-date replicas: healthy
  * workers first, then those with the fewest primaries, then the desired primary.
  */
-export function leadersInOrder(
-  view: PlanView,
+export function rankLeaderCandidates(
+  view: PlannerInput,
   partition: number,
-  voters: readonly Identity[],
+  voters: readonly ReplicaIdentity[],
   loads: ReadonlyMap<WorkerId, number>,
 ): WorkerId[] {
   const desired = view.desired?.[partition]?.primary;
-  const isGood = (id: WorkerId) => isFit(view.workers.get(id)) && !isCorrupt(view, partition, id);
+  const isGood = (id: WorkerId) => isEligibleForRole(view.workers.get(id)) && !isCorrupt(view, partition, id);
   const cost = (id: WorkerId) =>
     (isGood(id) ? 0 : 1_000_000) + (id === desired ? -0.5 : 0) + (loads.get(id) ?? 0);
   return voters.map((voter) => voter.id).sort((a, b) => cost(a) - cost(b) || (a < b ? -1 : 1));
 }
 
 /** Returns the number of partitions for which each worker is the primary in the ring. */
-export function primaryLoads(view: PlanView): Map<WorkerId, number> {
+export function countPrimariesPerWorker(view: PlannerInput): Map<WorkerId, number> {
   const loads = new Map<WorkerId, number>();
   for (const { epoch, primary } of view.record.partitions) {
     if (epoch > 0) loads.set(primary.id, (loads.get(primary.id) ?? 0) + 1);

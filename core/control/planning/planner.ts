@@ -3,18 +3,18 @@
  * towards the desired one. The individual planners are pure, and this module executes their plans.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { ControlParts } from '../control-parts.js';
-import type { Task } from '../task.js';
-import { comesFirst, isAtWork } from '../reconfiguration/priority.js';
-import { batchesMax } from '../reconfiguration/reconfigurations.js';
+import type { ControllerComponents } from '../control-parts.js';
+import type { ReconfigurationTask } from '../task.js';
+import { hasFailoverPriority, isReconfigurationActive } from '../reconfiguration/priority.js';
+import { maxConcurrentBatches } from '../reconfiguration/reconfigurations.js';
 import { ConditionTimer } from '../workers/condition-timer.js';
-import { isSteady } from '../workers/worker-directory.js';
+import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
-import { planStoreRequests } from './plan-store-requests.js';
+import { planStorageCleanup } from './plan-store-requests.js';
 import { planHandovers } from './plan-rebalance.js';
-import { mayStart, planReplacements } from './plan-replacement.js';
-import type { PlanView } from './plan-view.js';
+import { canStartTask, planReplacements } from './plan-replacement.js';
+import type { PlannerInput } from './plan-view.js';
 
 const replacementsMax = 8;
 /** How long optional changes are deferred after another controller has changed the ring. */
@@ -28,7 +28,7 @@ export class Planner {
   /** Whether the controller is shutting down, and starts no work that can wait for the next one. */
   finishing = false;
 
-  constructor(private readonly parts: ControlParts) {
+  constructor(private readonly parts: ControllerComponents) {
     this.desired = new DesiredPlacement(parts.limits.replacementDelayMs);
   }
 
@@ -50,33 +50,33 @@ export class Planner {
     edits.acceptLoss(view);
     this.start(needs.tasks, record, now);
     this.improvedAt ??= now;
-    if (!this.finishing && !comesFirst(reconfigurations.batches, this.improvedAt, now))
+    if (!this.finishing && !hasFailoverPriority(reconfigurations.batches, this.improvedAt, now))
       this.improve(view, record, now);
     this.conditions.sweep();
     this.parts.schedule.isQuiet =
-      reconfigurations.batches.length === 0 && this.conditions.isEmpty && view.workers.all().every(isSteady);
+      reconfigurations.batches.length === 0 && this.conditions.isEmpty && view.workers.all().every(isWorkerStable);
     view.workers.forget((id) => record.members[id] !== undefined);
   }
 
   /** Starts the changes that move the placement towards the desired one. Failovers were started earlier. */
-  private improve(view: PlanView, record: RingRecord, now: number): void {
+  private improve(view: PlannerInput, record: RingRecord, now: number): void {
     const { edits, requests, retries, reconfigurations } = this.parts;
     this.improvedAt = now;
-    for (const { worker, request } of planStoreRequests(view)) requests.send(worker, request);
+    for (const { worker, request } of planStorageCleanup(view)) requests.send(worker, request);
     const isResting = (partition: number) =>
       retries.isResting('move', partition, now) || edits.isChanging(partition);
     const replacements = planReplacements(view, isResting, edits.count);
     for (const change of replacements.changes) edits.changeLearner(record, change);
-    const mayBegin = (kind: Task['kind']) =>
-      !isAtWork(reconfigurations.batches, kind) && reconfigurations.batches.length < batchesMax;
+    const mayBegin = (kind: ReconfigurationTask['kind']) =>
+      !isReconfigurationActive(reconfigurations.batches, kind) && reconfigurations.batches.length < maxConcurrentBatches;
     if (mayBegin('move')) this.start(planHandovers(view, isResting), record, now);
     if (mayBegin('replace')) {
-      const startable = replacements.tasks.filter((task) => mayStart(view, task));
+      const startable = replacements.tasks.filter((task) => canStartTask(view, task));
       this.start(startable.slice(0, replacementsMax), record, now);
     }
   }
 
-  private start(tasks: readonly Task[], record: RingRecord, now: number): void {
+  private start(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
     const { document, measured, reconfigurations, schedule, workers } = this.parts;
     const free = reconfigurations.startable(tasks);
     const [first] = free;
@@ -96,7 +96,7 @@ export class Planner {
     reconfigurations.begin(free, record, now);
   }
 
-  view(record: RingRecord, now: number): PlanView {
+  view(record: RingRecord, now: number): PlannerInput {
     const { document, limits, reconfigurations, retries, stores, watch, workers } = this.parts;
     const { othersChanges } = document;
     return {

@@ -4,9 +4,9 @@
  */
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { hasIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { FenceAnswer } from './leader-choice.js';
-import type { Item } from './reconfiguration-item.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { FenceResponse } from './leader-choice.js';
+import type { PartitionReconfiguration } from './reconfiguration-item.js';
 import { sameConfiguration } from './reconfiguration-item.js';
 
 /** Provides the boot count that each worker last reported. */
@@ -18,7 +18,7 @@ export interface BootCounts {
  * Returns whether the configuration that the task was planned for is still current. A task that replaces the
  * initial voters only requires that the partition has no configuration yet.
  */
-export function isAsPlanned(item: Item, current: PartitionRecord): boolean {
+export function isPlannedConfigurationCurrent(item: PartitionReconfiguration, current: PartitionRecord): boolean {
   if (item.task.initialMembers !== null) return current.epoch === 0;
   return sameConfiguration(current, item.base);
 }
@@ -27,12 +27,12 @@ export function isAsPlanned(item: Item, current: PartitionRecord): boolean {
  * Returns the ring with `epoch` as its epoch counter and as the pending attempt of each partition that is
  * still as planned. Returns null if there is no such partition.
  */
-export function withAllocation(record: RingRecord, items: readonly Item[], epoch: number): RingRecord | null {
+export function withAllocatedEpoch(record: RingRecord, items: readonly PartitionReconfiguration[], epoch: number): RingRecord | null {
   const partitions = [...record.partitions];
   let changed = false;
   for (const item of items) {
     const current = partitions[item.task.partition];
-    if (item.state !== 'allocating' || current === undefined || !isAsPlanned(item, current)) continue;
+    if (item.state !== 'allocating' || current === undefined || !isPlannedConfigurationCurrent(item, current)) continue;
     const voters = item.task.initialMembers ?? current.voters;
     partitions[item.task.partition] = { ...current, voters, attempt: epoch };
     changed = true;
@@ -41,15 +41,15 @@ export function withAllocation(record: RingRecord, items: readonly Item[], epoch
 }
 
 /** Returns whether the partition is unchanged since it was fenced. The rest of the ring may have changed. */
-export function mayCommit(item: Item, current: PartitionRecord, epoch: number): boolean {
-  if (!holds('commit-checks-attempt')) return current.epoch < epoch;
+export function canCommitConfiguration(item: PartitionReconfiguration, current: PartitionRecord, epoch: number): boolean {
+  if (!isRuleEnabled('commit-checks-attempt')) return current.epoch < epoch;
   return current.attempt === epoch && sameConfiguration(current, item.base);
 }
 
 /** Returns the ring with the new configurations that may be committed, or null if there are none. */
-export function withCommits(
+export function withCommittedConfigurations(
   record: RingRecord,
-  items: readonly Item[],
+  items: readonly PartitionReconfiguration[],
   epoch: number,
   reported: BootCounts,
 ): RingRecord | null {
@@ -57,16 +57,16 @@ export function withCommits(
   let changed = false;
   for (const item of items) {
     const current = partitions[item.task.partition];
-    if (current === undefined || item.chosen === null || !mayCommit(item, current, epoch)) continue;
+    if (current === undefined || item.chosen === null || !canCommitConfiguration(item, current, epoch)) continue;
     partitions[item.task.partition] = configuration(item, item.chosen, epoch);
     changed = true;
   }
   if (!changed) return null;
-  if (holds('boot-count-in-record')) return { ...record, partitions };
+  if (isRuleEnabled('boot-count-in-record')) return { ...record, partitions };
   return { ...record, partitions: withReportedBootCounts(partitions, reported) };
 }
 
-function configuration(item: Item, chosen: FenceAnswer, epoch: number): PartitionRecord {
+function configuration(item: PartitionReconfiguration, chosen: FenceResponse, epoch: number): PartitionRecord {
   const primary = { id: chosen.id, storeId: chosen.storeId, bootCount: item.leaderBootCount };
   const learners = item.base.learners.filter((learner) => !hasIdentity(item.voters, learner));
   return { epoch, attempt: epoch, primary, voters: item.voters, learners };

@@ -9,14 +9,14 @@
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { fenceQuorum, isLossAccepted } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { fenceQuorum, isDataLossConfirmed } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
 
 type Fenced = WorkerReportOf<'fenced'>;
 type FencedItem = Fenced['items'][number];
 
 /** One voter's fence response for one partition. */
-export interface FenceAnswer extends Omit<FencedItem, 'partition'> {
+export interface FenceResponse extends Omit<FencedItem, 'partition'> {
   id: WorkerId;
   storeId: string;
   bootCount: number;
@@ -24,11 +24,11 @@ export interface FenceAnswer extends Omit<FencedItem, 'partition'> {
   peerRuns: Fenced['peerRuns'];
 }
 
-export interface ChoiceFacts {
+export interface LeaderSelectionInput {
   epoch: number;
   /** The configuration that was fenced. */
   record: PartitionRecord;
-  answers: readonly FenceAnswer[];
+  answers: readonly FenceResponse[];
   /**
    * Workers that failed to sync their peers in an earlier attempt. They are not chosen if there is a quorum
    * without them.
@@ -38,16 +38,16 @@ export interface ChoiceFacts {
   preferred: readonly WorkerId[];
 }
 
-export type Choice =
-  | { type: 'chosen'; answer: FenceAnswer }
+export type LeaderSelection =
+  | { type: 'chosen'; answer: FenceResponse }
   | { type: 'noQuorum'; present: number; needed: number; absences: string; lostData: boolean }
   /** Local stores have lost committed entries, so an administrator must intervene. */
   | { type: 'lostCommitted'; lastSeq: number; commitSeq: number };
 
-export function chooseLeader(facts: ChoiceFacts): Choice {
+export function selectLeader(facts: LeaderSelectionInput): LeaderSelection {
   const { record, leftOut } = facts;
-  const counted = countedAnswers(facts);
-  const quorum = holds('fence-before-selection') ? neededAnswers(record) : 1;
+  const counted = eligibleResponses(facts);
+  const quorum = isRuleEnabled('fence-before-selection') ? requiredResponseCount(record) : 1;
   if (counted.length < quorum) {
     const lostData = facts.answers.some((answer) => hasLostData(answer, facts));
     return { type: 'noQuorum', present: counted.length, needed: quorum, absences: absences(facts), lostData };
@@ -57,14 +57,14 @@ export function chooseLeader(facts: ChoiceFacts): Choice {
   const chosen = greatest(candidates, facts);
   const named = facts.answers.filter((answer) => isNamed(answer, record));
   const commitSeq = Math.max(...named.map((answer) => answer.commitSeq));
-  if (chosen.lastSeq < commitSeq && !isLossAccepted(record) && holds('leader-has-known-commits')) {
+  if (chosen.lastSeq < commitSeq && !isDataLossConfirmed(record) && isRuleEnabled('leader-has-known-commits')) {
     return { type: 'lostCommitted', lastSeq: chosen.lastSeq, commitSeq };
   }
   return { type: 'chosen', answer: chosen };
 }
 
 /** Returns a human-readable explanation of why no leader was chosen. */
-export function whyNobody(choice: Exclude<Choice, { type: 'chosen' }>): string {
+export function explainNoLeader(choice: Exclude<LeaderSelection, { type: 'chosen' }>): string {
   if (choice.type === 'noQuorum') {
     return `${choice.present} of ${choice.needed} stores that must answer did (${choice.absences})`;
   }
@@ -75,17 +75,17 @@ export function whyNobody(choice: Exclude<Choice, { type: 'chosen' }>): string {
  * Returns the number of responses required: a fence quorum or, after a confirmed data loss, all remaining
  * voters, because no majority can be relied on.
  */
-export function neededAnswers(record: PartitionRecord): number {
-  return isLossAccepted(record) ? record.voters.length : fenceQuorum(record.voters.length);
+export function requiredResponseCount(record: PartitionRecord): number {
+  return isDataLossConfirmed(record) ? record.voters.length : fenceQuorum(record.voters.length);
 }
 
 /** Returns the responses that count towards the quorum. */
-export function countedAnswers(facts: ChoiceFacts): FenceAnswer[] {
+export function eligibleResponses(facts: LeaderSelectionInput): FenceResponse[] {
   return facts.answers.filter((answer) => whyNotCounted(answer, facts) === '');
 }
 
 /** Returns a human-readable list of the voters that do not count towards the quorum, with the reasons. */
-function absences(facts: ChoiceFacts): string {
+function absences(facts: LeaderSelectionInput): string {
   const reasons = facts.record.voters.flatMap(({ id }) => {
     const answer = facts.answers.find((found) => found.id === id);
     const reason = answer === undefined ? 'no answer' : whyNotCounted(answer, facts);
@@ -94,36 +94,36 @@ function absences(facts: ChoiceFacts): string {
   return reasons.join('; ');
 }
 
-function whyNotCounted(answer: FenceAnswer, facts: ChoiceFacts): string {
+function whyNotCounted(answer: FenceResponse, facts: LeaderSelectionInput): string {
   if (!isNamed(answer, facts.record)) return 'another store';
   if (answer.promisedEpoch !== facts.epoch) return `promised epoch ${answer.promisedEpoch} instead`;
   return lossIn(answer, facts);
 }
 
-function hasLostData(answer: FenceAnswer, facts: ChoiceFacts): boolean {
+function hasLostData(answer: FenceResponse, facts: LeaderSelectionInput): boolean {
   return isNamed(answer, facts.record) && lossIn(answer, facts) !== '';
 }
 
 /**
  * Describes the data loss detected on the responding store. Returns '' if there is none or it was confirmed.
  */
-function lossIn(answer: FenceAnswer, { answers, record }: ChoiceFacts): string {
-  if (isLossAccepted(record)) return '';
+function lossIn(answer: FenceResponse, { answers, record }: LeaderSelectionInput): string {
+  if (isDataLossConfirmed(record)) return '';
   const named = answers.filter((other) => isNamed(other, record));
   if (isOlderImage(answer, named)) return 'its disk is an older image';
-  if (holds('lost-acks-detected') && lostAcks(answer, named)) return 'its disk lost what it had acknowledged';
+  if (isRuleEnabled('lost-acks-detected') && lostAcks(answer, named)) return 'its disk lost what it had acknowledged';
   return '';
 }
 
-function isNamed(answer: FenceAnswer, record: PartitionRecord): boolean {
-  const idCounts = !holds('fence-store-ids') || !holds('store-id-in-record');
-  const counted = holds('voters-only') ? record.voters : [...record.voters, ...record.learners];
+function isNamed(answer: FenceResponse, record: PartitionRecord): boolean {
+  const idCounts = !isRuleEnabled('fence-store-ids') || !isRuleEnabled('store-id-in-record');
+  const counted = isRuleEnabled('voters-only') ? record.voters : [...record.voters, ...record.learners];
   return counted.some((voter) => voter.id === answer.id && (voter.storeId === answer.storeId || idCounts));
 }
 
 /** Detects a stale disk: a peer knows a later boot of this store, or a different boot with the same count. */
-function isOlderImage(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean {
-  if (!holds('boot-count-not-reused')) return false;
+function isOlderImage(answer: FenceResponse, others: readonly FenceResponse[]): boolean {
+  if (!isRuleEnabled('boot-count-not-reused')) return false;
   return others.some((other) =>
     other.peerRuns.some(
       (run) =>
@@ -141,7 +141,7 @@ function isOlderImage(answer: FenceAnswer, others: readonly FenceAnswer[]): bool
  * the log is never truncated within it, so on a correct disk (`syncedEpoch`, `lastSeq`) never falls below an
  * acknowledged position.
  */
-function lostAcks(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean {
+function lostAcks(answer: FenceResponse, others: readonly FenceResponse[]): boolean {
   return others.some((other) =>
     other.acks.some(
       (ack) =>
@@ -153,10 +153,10 @@ function lostAcks(answer: FenceAnswer, others: readonly FenceAnswer[]): boolean 
   );
 }
 
-function greatest(answers: readonly FenceAnswer[], facts: ChoiceFacts): FenceAnswer {
+function greatest(answers: readonly FenceResponse[], facts: LeaderSelectionInput): FenceResponse {
   const ranked = [...answers].sort(
     (a, b) =>
-      (holds('select-greatest-synced') ? b.syncedEpoch - a.syncedEpoch : 0) ||
+      (isRuleEnabled('select-greatest-synced') ? b.syncedEpoch - a.syncedEpoch : 0) ||
       b.lastSeq - a.lastSeq ||
       rank(a, facts) - rank(b, facts),
   );
@@ -165,7 +165,7 @@ function greatest(answers: readonly FenceAnswer[], facts: ChoiceFacts): FenceAns
   return first;
 }
 
-function rank(answer: FenceAnswer, facts: ChoiceFacts): number {
+function rank(answer: FenceResponse, facts: LeaderSelectionInput): number {
   const place = facts.preferred.indexOf(answer.id);
   return (facts.leftOut.has(answer.id) ? 1_000 : 0) + (place < 0 ? 500 : place);
 }

@@ -1,8 +1,8 @@
 /** Decides which reconfigurations may start while others are in progress. */
-import type { Task } from '../task.js';
+import type { ReconfigurationTask } from '../task.js';
 
 interface Batch {
-  kind: Task['kind'] | null;
+  kind: ReconfigurationTask['kind'] | null;
   startedAt: number;
 }
 
@@ -13,7 +13,7 @@ interface Batch {
 const firstMs = 3_000;
 const waitMsMax = 10_000;
 
-export function isAtWork(batches: readonly Batch[], kind: Task['kind']): boolean {
+export function isReconfigurationActive(batches: readonly Batch[], kind: ReconfigurationTask['kind']): boolean {
   return batches.some((batch) => batch.kind === kind);
 }
 
@@ -22,7 +22,7 @@ export function isAtWork(batches: readonly Batch[], kind: Task['kind']): boolean
  * ring update and for CPU time on the workers being fenced. Continuous failovers delay them by at most
  * `waitMsMax` after `plannedAt`, the time of the last search for planned changes.
  */
-export function comesFirst(batches: readonly Batch[], plannedAt: number, now: number): boolean {
+export function hasFailoverPriority(batches: readonly Batch[], plannedAt: number, now: number): boolean {
   if (now - plannedAt >= waitMsMax) return false;
   return batches.some(({ kind, startedAt }) => kind === 'failover' && now - startedAt < firstMs);
 }

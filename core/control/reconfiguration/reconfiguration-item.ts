@@ -1,9 +1,9 @@
 /** The state of one partition during a reconfiguration, and the task that it carries out. */
-import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum, hasIdentity, sameIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { Task } from '../task.js';
-import type { FenceAnswer } from './leader-choice.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReconfigurationTask } from '../task.js';
+import type { FenceResponse } from './leader-choice.js';
 
 /**
  * State transitions:
@@ -11,21 +11,21 @@ import type { FenceAnswer } from './leader-choice.js';
  *   pausing -> allocating -> fencing -> syncing -> ready -> committing -> done
  *      \____________\___________\__________\__________\___________\----> failed
  */
-export type ItemState =
+export type ReconfigurationState =
   'pausing' | 'allocating' | 'fencing' | 'syncing' | 'ready' | 'committing' | 'done' | 'failed';
 
-export interface Item {
-  task: Task;
-  state: ItemState;
+export interface PartitionReconfiguration {
+  task: ReconfigurationTask;
+  state: ReconfigurationState;
   /** The configuration being replaced, as of the ring version that allocated the epoch. */
   base: PartitionRecord;
-  answers: Map<WorkerId, FenceAnswer>;
+  answers: Map<WorkerId, FenceResponse>;
   /** Workers that have responded to the fence, even if their response omitted this partition. */
   answered: Set<WorkerId>;
   quorumAt: number | null;
-  chosen: FenceAnswer | null;
-  voters: Identity[];
-  synced: Identity[];
+  chosen: FenceResponse | null;
+  voters: ReplicaIdentity[];
+  synced: ReplicaIdentity[];
   progress: number;
   /** Boot count of the leader, as it reported it. */
   leaderBootCount: number;
@@ -35,7 +35,7 @@ export interface Item {
   lostData: boolean;
 }
 
-export function newItem(task: Task, base: PartitionRecord): Item {
+export function createPartitionReconfiguration(task: ReconfigurationTask, base: PartitionRecord): PartitionReconfiguration {
   return {
     task,
     state: task.pauseFor === null ? 'allocating' : 'pausing',
@@ -54,7 +54,7 @@ export function newItem(task: Task, base: PartitionRecord): Item {
   };
 }
 
-export function hasEnded(item: Item): boolean {
+export function isReconfigurationFinished(item: PartitionReconfiguration): boolean {
   return item.state === 'done' || item.state === 'failed';
 }
 
@@ -69,7 +69,7 @@ export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boole
   );
 }
 
-function sameIdentities(a: readonly Identity[], b: readonly Identity[]): boolean {
+function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
   return a.length === b.length && a.every((identity) => hasIdentity(b, identity));
 }
 
@@ -77,18 +77,18 @@ function sameIdentities(a: readonly Identity[], b: readonly Identity[]): boolean
  * Returns the voters of the new configuration. If the replacement would remove the chosen leader, the voters
  * stay unchanged this time.
  */
-export function nextVoters(item: Item, chosen: Identity): Identity[] {
+export function nextVoters(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
   const { task, base } = item;
   const plain = base.voters.map(({ id, storeId }) => ({ id, storeId }));
   if (task.replacement === null) return plain;
   const { leaving, joining } = task.replacement;
   const voters = plain.filter((voter) => leaving === null || !sameIdentity(voter, leaving));
   if (joining !== null && !voters.some((voter) => voter.id === joining.id)) voters.push(joining);
-  return hasIdentity(voters, chosen) || !holds('leader-stays-voter') ? voters : plain;
+  return hasIdentity(voters, chosen) || !isRuleEnabled('leader-stays-voter') ? voters : plain;
 }
 
 /** Records the leader's sync progress, and returns whether it has advanced. */
-export function progressed(item: Item, answer: { synced: readonly Identity[]; progress: number }): boolean {
+export function recordSyncProgress(item: PartitionReconfiguration, answer: { synced: readonly ReplicaIdentity[]; progress: number }): boolean {
   const before = item.synced.length;
   for (const identity of answer.synced) {
     if (isVoterOf(item.voters, identity) && !hasIdentity(item.synced, identity)) item.synced.push(identity);
@@ -98,17 +98,17 @@ export function progressed(item: Item, answer: { synced: readonly Identity[]; pr
   return further;
 }
 
-function isVoterOf(voters: readonly Identity[], identity: Identity): boolean {
+function isVoterOf(voters: readonly ReplicaIdentity[], identity: ReplicaIdentity): boolean {
   if (hasIdentity(voters, identity)) return true;
-  return !holds('store-id-in-record') && voters.some((voter) => voter.id === identity.id);
+  return !isRuleEnabled('store-id-in-record') && voters.some((voter) => voter.id === identity.id);
 }
 
 /** Returns whether a majority of the new voters is synced, including the leader and every joining voter. */
-export function isSynced(item: Item): boolean {
+export function isMajoritySynced(item: PartitionReconfiguration): boolean {
   const { base, chosen, synced, voters } = item;
   if (chosen === null) return false;
   const leads = synced.some((identity) => sameIdentity(identity, chosen));
-  if (!leads && holds('leader-stays-voter')) return false;
+  if (!leads && isRuleEnabled('leader-stays-voter')) return false;
   const newcomers = voters.filter((voter) => !hasIdentity(base.voters, voter));
   if (!newcomers.every((newcomer) => hasIdentity(synced, newcomer))) return false;
   return synced.length >= commitQuorum(voters.length);

@@ -1,15 +1,15 @@
 /** Builds the requests of a reconfiguration, batching all partitions into one message per worker. */
 import type { ControlRequest, ControlRequestOf } from '../../protocol/control-message.js';
-import type { Identity, WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { Item } from './reconfiguration-item.js';
+import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { PartitionReconfiguration } from './reconfiguration-item.js';
 
-export interface Addressed {
+export interface AddressedRequest {
   worker: WorkerId;
   request: ControlRequest;
 }
 
-export function pauseRequests(items: readonly Item[], requestId: number): Addressed[] {
+export function buildPauseRequests(items: readonly PartitionReconfiguration[], requestId: number): AddressedRequest[] {
   const byPrimary = new Map<WorkerId, ControlRequestOf<'pauseWrites'>>();
   for (const { task, base } of items) {
     if (task.pauseFor === null) continue;
@@ -26,14 +26,14 @@ export function pauseRequests(items: readonly Item[], requestId: number): Addres
  * A voter is skipped until its promises have been compared with the ring. The new epoch is higher than all
  * earlier ones, so promising it would erase the evidence that the persisted ring is an outdated copy.
  */
-export function fenceRequests(
-  items: readonly Item[],
+export function buildFenceRequests(
+  items: readonly PartitionReconfiguration[],
   head: { requestId: number; ringVersion: number; epoch: number },
-  stores: { isCompared(identity: Identity): boolean },
-): Addressed[] {
+  stores: { isCompared(identity: ReplicaIdentity): boolean },
+): AddressedRequest[] {
   const byWorker = new Map<WorkerId, ControlRequestOf<'fence'>>();
   for (const { task, base, answers } of items) {
-    const fenced = holds('voters-only') ? base.voters : [...base.voters, ...base.learners];
+    const fenced = isRuleEnabled('voters-only') ? base.voters : [...base.voters, ...base.learners];
     for (const voter of fenced) {
       const { id } = voter;
       if (answers.has(id) || !stores.isCompared(voter)) continue;
@@ -45,10 +45,10 @@ export function fenceRequests(
   return addressed(byWorker);
 }
 
-export function leadRequests(
-  items: readonly Item[],
+export function buildLeadRequests(
+  items: readonly PartitionReconfiguration[],
   head: { requestId: number; epoch: number },
-): Addressed[] {
+): AddressedRequest[] {
   const byStore = new Map<string, { worker: WorkerId; request: ControlRequestOf<'lead'> }>();
   for (const { task, chosen, voters } of items) {
     if (chosen === null) continue;
@@ -61,6 +61,6 @@ export function leadRequests(
   return [...byStore.values()];
 }
 
-function addressed(requests: ReadonlyMap<WorkerId, ControlRequest>): Addressed[] {
+function addressed(requests: ReadonlyMap<WorkerId, ControlRequest>): AddressedRequest[] {
   return [...requests].map(([worker, request]) => ({ worker, request }));
 }

@@ -7,28 +7,28 @@
  */
 import type { ControlRequest, WorkerReportOf } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
-import type { Identity, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { hasIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { chooseLeader, countedAnswers, neededAnswers, whyNobody } from './leader-choice.js';
-import { isAsPlanned, mayCommit, withAllocation, withCommits } from './configuration-change.js';
-import type { FenceAnswer } from './leader-choice.js';
-import { fenceRequests, pauseRequests, leadRequests } from './reconfiguration-request.js';
-import type { Addressed } from './reconfiguration-request.js';
-import type { Task, TaskOutcome } from '../task.js';
-import type { Item } from './reconfiguration-item.js';
-import { hasEnded, isSynced, newItem, nextVoters, progressed } from './reconfiguration-item.js';
-import type { ChangeOutcome, RingDocument } from '../ring/ring-document.js';
+import { isRuleEnabled } from '../../rules.js';
+import { selectLeader, eligibleResponses, requiredResponseCount, explainNoLeader } from './leader-choice.js';
+import { isPlannedConfigurationCurrent, canCommitConfiguration, withAllocatedEpoch, withCommittedConfigurations } from './configuration-change.js';
+import type { FenceResponse } from './leader-choice.js';
+import { buildFenceRequests, buildPauseRequests, buildLeadRequests } from './reconfiguration-request.js';
+import type { AddressedRequest } from './reconfiguration-request.js';
+import type { ReconfigurationTask, ReconfigurationOutcome } from '../task.js';
+import type { PartitionReconfiguration } from './reconfiguration-item.js';
+import { isReconfigurationFinished, isMajoritySynced, createPartitionReconfiguration, nextVoters, recordSyncProgress } from './reconfiguration-item.js';
+import type { RingChangeOutcome, RingUpdater } from '../ring/ring-document.js';
 
 /** The controller services that a reconfiguration uses. */
-export interface Dependencies {
+export interface ReconfigurationDependencies {
   limits: Limits;
-  document: RingDocument;
+  document: RingUpdater;
   /** Sends a request, directly or relayed by another worker. */
   send(worker: WorkerId, request: ControlRequest): void;
   /** Returns whether the worker is believed to be alive with this local store. */
-  present(identity: Identity): boolean;
-  isCompared(identity: Identity): boolean;
+  present(identity: ReplicaIdentity): boolean;
+  isCompared(identity: ReplicaIdentity): boolean;
   /** Returns the boot count that the worker last reported. */
   bootCountOf(worker: WorkerId): number;
   /**
@@ -36,7 +36,7 @@ export interface Dependencies {
    */
   timeoutFactor(partition: number): number;
   nextRequestId(): number;
-  taskEnded(outcome: TaskOutcome, now: number): void;
+  taskEnded(outcome: ReconfigurationOutcome, now: number): void;
   committed(now: number): void;
 }
 
@@ -44,7 +44,7 @@ const resendMs = 200;
 const allocationsMax = 4;
 
 export class Reconfiguration {
-  readonly items = new Map<number, Item>();
+  readonly items = new Map<number, PartitionReconfiguration>();
   private epoch = 0;
   private fenceId = 0;
   private leadId = 0;
@@ -59,30 +59,30 @@ export class Reconfiguration {
   private commitAt: number | null = null;
 
   constructor(
-    tasks: readonly Task[],
+    tasks: readonly ReconfigurationTask[],
     record: RingRecord,
-    private readonly dependencies: Dependencies,
+    private readonly dependencies: ReconfigurationDependencies,
     now: number,
   ) {
     this.startedAt = now;
     for (const task of tasks) {
       const base = record.partitions[task.partition];
-      if (base !== undefined) this.items.set(task.partition, newItem(task, base));
+      if (base !== undefined) this.items.set(task.partition, createPartitionReconfiguration(task, base));
     }
     this.startPause(now);
   }
 
-  get kind(): Task['kind'] | null {
+  get kind(): ReconfigurationTask['kind'] | null {
     return this.list()[0]?.task.kind ?? null;
   }
 
   isAtWorkOn(partition: number): boolean {
     const item = this.items.get(partition);
-    return item !== undefined && !hasEnded(item);
+    return item !== undefined && !isReconfigurationFinished(item);
   }
 
   get finished(): boolean {
-    return this.list().every(hasEnded);
+    return this.list().every(isReconfigurationFinished);
   }
 
   tick(now: number): void {
@@ -104,7 +104,7 @@ export class Reconfiguration {
     const items = this.inState('pausing');
     this.pauseId = this.dependencies.nextRequestId();
     for (const item of items) item.deadline = now + this.dependencies.limits.writePauseTimeoutMs + resendMs;
-    this.sendAll(pauseRequests(items, this.pauseId));
+    this.sendAll(buildPauseRequests(items, this.pauseId));
   }
 
   writesPaused(worker: WorkerId, report: WorkerReportOf<'writesPaused'>, now: number): void {
@@ -144,18 +144,18 @@ export class Reconfiguration {
       allocates: true,
       apply: (record) => {
         tried = this.dependencies.document.epochs.next(record.epochCounter);
-        return withAllocation(record, items, tried);
+        return withAllocatedEpoch(record, items, tried);
       },
       done: (outcome, record, now) => this.allocated(outcome, tried, record, now),
     });
   }
 
-  private allocated(outcome: ChangeOutcome, epoch: number, record: RingRecord, now: number): void {
+  private allocated(outcome: RingChangeOutcome, epoch: number, record: RingRecord, now: number): void {
     this.allocating = false;
     this.allocations += 1;
     for (const item of this.inState('allocating')) {
       const current = record.partitions[item.task.partition];
-      if (current === undefined || !isAsPlanned(item, current)) {
+      if (current === undefined || !isPlannedConfigurationCurrent(item, current)) {
         this.fail(item, 'another controller changed the partition', now);
       } else if (outcome === 'swapped') {
         item.base = current;
@@ -179,7 +179,7 @@ export class Reconfiguration {
     this.fencesSentAt = now;
     // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
     const { fenceId: requestId, epoch } = this;
-    this.sendAll(fenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies));
+    this.sendAll(buildFenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies));
   }
 
   fenced(worker: WorkerId, report: WorkerReportOf<'fenced'>, now: number): void {
@@ -203,12 +203,12 @@ export class Reconfiguration {
     for (const item of this.inState('fencing')) {
       const answers = [...item.answers.values()];
       const facts = { epoch: this.epoch, record: item.base, answers, ...item.task };
-      const counted = countedAnswers(facts);
-      if (counted.length >= neededAnswers(item.base)) item.quorumAt ??= now;
+      const counted = eligibleResponses(facts);
+      if (counted.length >= requiredResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.answered.has(voter.id));
       const late = this.isLate(item, now);
       const complete = missing.every((voter) => !this.dependencies.present(voter));
-      const hasty = !holds('fence-before-selection') && answers.length > 0;
+      const hasty = !isRuleEnabled('fence-before-selection') && answers.length > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0) {
         this.choose(item, facts, now);
       }
@@ -216,7 +216,7 @@ export class Reconfiguration {
   }
 
   /** Returns whether to stop waiting for more voters. A planned change keeps waiting for its live target. */
-  private isLate(item: Item, now: number): boolean {
+  private isLate(item: PartitionReconfiguration, now: number): boolean {
     const { quorumAt, task, base, answered } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
       return false;
@@ -227,18 +227,18 @@ export class Reconfiguration {
     );
   }
 
-  private choose(item: Item, facts: Parameters<typeof chooseLeader>[0], now: number): void {
-    const choice = chooseLeader(facts);
+  private choose(item: PartitionReconfiguration, facts: Parameters<typeof selectLeader>[0], now: number): void {
+    const choice = selectLeader(facts);
     if (choice.type === 'chosen') return this.startSync(item, choice.answer, now);
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
-    this.fail(item, whyNobody(choice), now);
+    this.fail(item, explainNoLeader(choice), now);
   }
 
-  private startSync(item: Item, chosen: FenceAnswer, now: number): void {
+  private startSync(item: PartitionReconfiguration, chosen: FenceResponse, now: number): void {
     item.chosen = chosen;
     item.voters = nextVoters(item, chosen);
     item.leaderBootCount = chosen.bootCount;
-    item.state = holds('sync-before-commit') ? 'syncing' : 'ready';
+    item.state = isRuleEnabled('sync-before-commit') ? 'syncing' : 'ready';
     this.giveTime(item, now);
     this.leadDue = true;
   }
@@ -251,7 +251,7 @@ export class Reconfiguration {
     this.leadDue = false;
     this.leadsSentAt = now;
     if (this.leadId === 0) this.leadId = this.dependencies.nextRequestId();
-    this.sendAll(leadRequests(items, { requestId: this.leadId, epoch: this.epoch }));
+    this.sendAll(buildLeadRequests(items, { requestId: this.leadId, epoch: this.epoch }));
   }
 
   leading(worker: WorkerId, report: WorkerReportOf<'leading'>, now: number): void {
@@ -274,22 +274,22 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  private noteProgress(item: Item, answer: WorkerReportOf<'leading'>['items'][number], now: number): void {
+  private noteProgress(item: PartitionReconfiguration, answer: WorkerReportOf<'leading'>['items'][number], now: number): void {
     const syncedBefore = item.synced.length;
-    if (progressed(item, answer)) this.giveTime(item, now);
+    if (recordSyncProgress(item, answer)) this.giveTime(item, now);
     if (item.synced.length > syncedBefore) this.giveTimeToOthersOf(item, now);
-    if (isSynced(item)) {
+    if (isMajoritySynced(item)) {
       item.state = 'ready';
       this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
     }
   }
 
-  private giveTime(item: Item, now: number): void {
+  private giveTime(item: PartitionReconfiguration, now: number): void {
     item.deadline = now + this.stretched(item, this.dependencies.limits.syncStallTimeoutMs);
   }
 
   /** Extends the deadlines of the leader's other partitions, which it syncs sequentially as disks allow. */
-  private giveTimeToOthersOf({ chosen }: Item, now: number): void {
+  private giveTimeToOthersOf({ chosen }: PartitionReconfiguration, now: number): void {
     for (const other of this.inState('syncing')) {
       if (other.chosen?.id === chosen?.id) this.giveTime(other, now);
     }
@@ -312,7 +312,7 @@ export class Reconfiguration {
   private commitReady(now: number): void {
     const ready = this.inState('ready');
     if (ready.length === 0 || this.inState('committing').length > 0) return;
-    const open = this.list().filter((item) => !hasEnded(item));
+    const open = this.list().filter((item) => !isReconfigurationFinished(item));
     this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
     if (ready.length < open.length && now < this.commitAt) return;
     this.commitAt = null;
@@ -320,20 +320,20 @@ export class Reconfiguration {
     this.queueCommit(ready);
   }
 
-  private queueCommit(items: Item[]): void {
+  private queueCommit(items: PartitionReconfiguration[]): void {
     this.dependencies.document.queue({
-      apply: (record) => withCommits(record, items, this.epoch, this.dependencies),
+      apply: (record) => withCommittedConfigurations(record, items, this.epoch, this.dependencies),
       done: (outcome, record, now) => this.committed(outcome, items, record, now),
     });
   }
 
-  private committed(outcome: ChangeOutcome, items: readonly Item[], record: RingRecord, now: number): void {
-    const again: Item[] = [];
+  private committed(outcome: RingChangeOutcome, items: readonly PartitionReconfiguration[], record: RingRecord, now: number): void {
+    const again: PartitionReconfiguration[] = [];
     for (const item of items) {
       const current = record.partitions[item.task.partition];
       if (item.state !== 'committing' || current === undefined) continue;
       if (current.epoch === this.epoch) this.finish(item, now);
-      else if (outcome !== 'void' && mayCommit(item, current, this.epoch)) again.push(item);
+      else if (outcome !== 'void' && canCommitConfiguration(item, current, this.epoch)) again.push(item);
       else this.fail(item, 'another controller changed the partition', now);
     }
     if (again.length > 0) this.queueCommit(again);
@@ -341,7 +341,7 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  private finish(item: Item, now: number): void {
+  private finish(item: PartitionReconfiguration, now: number): void {
     item.state = 'done';
     const { task, chosen, voters } = item;
     const joining = task.replacement?.joining ?? null;
@@ -354,8 +354,8 @@ export class Reconfiguration {
     this.dependencies.taskEnded({ task, done: true, achieved, ...ending }, now);
   }
 
-  private fail(item: Item, reason: string, now: number): void {
-    if (hasEnded(item) || this.choosesAgain(item, now)) return;
+  private fail(item: PartitionReconfiguration, reason: string, now: number): void {
+    if (isReconfigurationFinished(item) || this.choosesAgain(item, now)) return;
     const failedLeader = item.state === 'syncing' ? (item.chosen?.id ?? null) : null;
     item.state = 'failed';
     item.reason = reason;
@@ -371,8 +371,8 @@ export class Reconfiguration {
   }
 
   /** Mutation testing only (`one-leader-per-epoch` disabled): reuses the epoch to choose another leader. */
-  private choosesAgain(item: Item, now: number): boolean {
-    if (holds('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null) return false;
+  private choosesAgain(item: PartitionReconfiguration, now: number): boolean {
+    if (isRuleEnabled('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null) return false;
     const leftOut = new Set([...item.task.leftOut, item.chosen.id]);
     if (leftOut.size > 1) return false;
     item.task = { ...item.task, leftOut };
@@ -384,19 +384,19 @@ export class Reconfiguration {
     return true;
   }
 
-  private stretched(item: Item, durationMs: number): number {
+  private stretched(item: PartitionReconfiguration, durationMs: number): number {
     return durationMs * this.dependencies.timeoutFactor(item.task.partition);
   }
 
-  private sendAll(requests: readonly Addressed[]): void {
+  private sendAll(requests: readonly AddressedRequest[]): void {
     for (const { worker, request } of requests) this.dependencies.send(worker, request);
   }
 
-  private list(): Item[] {
+  private list(): PartitionReconfiguration[] {
     return [...this.items.values()];
   }
 
-  private inState(state: Item['state']): Item[] {
+  private inState(state: PartitionReconfiguration['state']): PartitionReconfiguration[] {
     return this.list().filter((item) => item.state === state);
   }
 }

@@ -1,30 +1,30 @@
 /** The reconfigurations in progress. Limits which tasks may start, and routes worker responses to them. */
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import type { Task } from '../task.js';
+import type { ReconfigurationTask } from '../task.js';
 import { Reconfiguration } from './reconfiguration.js';
-import type { Dependencies } from './reconfiguration.js';
+import type { ReconfigurationDependencies } from './reconfiguration.js';
 
 /** Maximum number of concurrent batches for starting planned changes. Failovers may use twice as many. */
-export const batchesMax = 8;
+export const maxConcurrentBatches = 8;
 const batchItemsMax = 1_024;
 
-export class Reconfigurations {
+export class ActiveReconfigurations {
   batches: readonly Reconfiguration[] = [];
 
-  constructor(private readonly dependencies: Dependencies) {}
+  constructor(private readonly dependencies: ReconfigurationDependencies) {}
 
   isAtWorkOn(partition: number): boolean {
     return this.batches.some((batch) => batch.isAtWorkOn(partition));
   }
 
   /** Returns the tasks that can start now, as one batch. */
-  startable(tasks: readonly Task[]): Task[] {
-    if (this.batches.length >= 2 * batchesMax) return [];
+  startable(tasks: readonly ReconfigurationTask[]): ReconfigurationTask[] {
+    if (this.batches.length >= 2 * maxConcurrentBatches) return [];
     return tasks.filter((task) => !this.isAtWorkOn(task.partition)).slice(0, batchItemsMax);
   }
 
-  begin(tasks: readonly Task[], record: RingRecord, now: number): void {
+  begin(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
     const batch = new Reconfiguration(tasks, record, this.dependencies, now);
     this.batches = [...this.batches, batch];
     batch.tick(now);

@@ -3,7 +3,7 @@
  * pending attempts that this controller is responsible for finishing.
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import type { Task, TaskOutcome } from '../task.js';
+import type { ReconfigurationTask, ReconfigurationOutcome } from '../task.js';
 
 type Lane = 'failover' | 'move';
 
@@ -18,11 +18,11 @@ const timeoutFactorMax = 8;
 const graceMs = 1_500;
 const graceSpreadMs = 1_000;
 
-function laneOf(task: Task): Lane {
+function laneOf(task: ReconfigurationTask): Lane {
   return task.kind === 'first' || task.kind === 'failover' ? 'failover' : 'move';
 }
 
-export class RetryMemory {
+export class RetryBackoff {
   /**
    * Grace period in which another controller's attempt is not interfered with. It differs between
    * controllers, so that two of them do not preempt each other forever.
@@ -86,7 +86,7 @@ export class RetryMemory {
     return this.left.get(partition) ?? new Set();
   }
 
-  taskEnded(outcome: TaskOutcome, now: number): void {
+  taskEnded(outcome: ReconfigurationOutcome, now: number): void {
     const { task, done, achieved, epoch, failedLeader } = outcome;
     const { partition } = task;
     if (done) {

@@ -6,13 +6,13 @@
  * as the latest, and partitions that may have had a later configuration are reinitialized from the remaining
  * disks. All other partitions stay unchanged.
  */
-import { codeOf } from '../planning/acceptable-loss.js';
-import type { AcceptableLoss, LostPartition } from '../planning/acceptable-loss.js';
+import { dataLossToken } from '../planning/acceptable-loss.js';
+import type { UnconfirmedDataLoss, LostPartition } from '../planning/acceptable-loss.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
-import type { Adoption, RingHolder } from './ring-adoption.js';
+import type { RingRecoveryPlan, RingRecoveryResponse } from './ring-adoption.js';
 
-export interface AbsenceFacts {
+export interface UnsafeRingRecoveryInput {
   workers: WorkerDirectory;
   now: number;
   /** Monotonic time at which the persisted ring was found to be missing. */
@@ -24,11 +24,11 @@ export interface AbsenceFacts {
  * Returns the data loss to offer for confirmation. Returns null if no disk is missing, if a missing disk may
  * still return, or if no worker has a ring.
  */
-export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): AcceptableLoss | null {
+export function findRingRecoveryDataLoss(adoption: RingRecoveryPlan, facts: UnsafeRingRecoveryInput): UnconfirmedDataLoss | null {
   const { ring, missing, doubtful, holders, others } = adoption;
   if (ring === null || missing.length === 0) return null;
   const isThere = (id: WorkerId) => facts.workers.get(id)?.liveness === 'alive';
-  const isAmong = (list: readonly RingHolder[]) => (id: WorkerId) => list.some((holder) => holder.id === id);
+  const isAmong = (list: readonly RingRecoveryResponse[]) => (id: WorkerId) => list.some((holder) => holder.id === id);
   const away = missing.filter((id) => !isThere(id));
   const replaced = missing.filter((id) => isThere(id) && isAmong(holders)(id));
   const strangers = missing.filter((id) => isThere(id) && isAmong(others)(id));
@@ -36,7 +36,7 @@ export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): Accep
   if (away.length + replaced.length + strangers.length < missing.length) return null;
   if (!away.every((id) => isGone(id, facts))) return null;
   const partitions = doubtful.flatMap((partition) => beginningOf(ring, partition, holders) ?? []);
-  const code = codeOf(facts.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
+  const code = dataLossToken(facts.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
   return { code, partitions, away, replaced, older: [], strangers };
 }
 
@@ -44,7 +44,7 @@ export function findAdoptionLoss(adoption: Adoption, facts: AbsenceFacts): Accep
  * Returns whether a worker has been down for `replacementDelayMs`. A worker that the platform does not list
  * cannot be located, so its delay counts from `since`.
  */
-function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: AbsenceFacts): boolean {
+function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: UnsafeRingRecoveryInput): boolean {
   const deadAt = workers.get(id)?.deadAt ?? null;
   return now - Math.max(since, deadAt ?? since) >= replacementDelayMs;
 }
@@ -56,7 +56,7 @@ function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: Absen
 function beginningOf(
   ring: RingRecord,
   partition: number,
-  holders: readonly RingHolder[],
+  holders: readonly RingRecoveryResponse[],
 ): LostPartition | null {
   const record = ring.partitions[partition];
   if (record === undefined) return null;

@@ -5,19 +5,19 @@
  * used no epoch beyond the clock of its time. A controller that takes over therefore starts counting at the
  * clock's value, and then allocates epochs no faster than the clock advances.
  *
- * The clock may be wrong. If it is more than `leadMax` behind the counter, the controller does not wait for
- * it, but continues at the clock's value plus a multiple of the epoch wrap size (`turn`). A clock that was
+ * The clock may be wrong. If it is more than `maxEpochsAheadOfClock` behind the counter, the controller does not wait for
+ * it, but continues at the clock's value plus a multiple of the epoch wrap size (`epochWrapSize`). A clock that was
  * never set is ignored, and epochs simply increase.
  */
-import { clockValue, epochsMax, epochsPerSecond, isPossibleEpoch, turn } from '../../ring/epoch-values.js';
+import { wallClockToEpoch, epochsMax, epochsPerSecond, isEpochInRange, epochWrapSize } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 
 /** Number of epochs by which failovers may run ahead of the clock. Planned changes get `plannedLeadMax`. */
-export const leadMax = 1_024;
+export const maxEpochsAheadOfClock = 1_024;
 const plannedLeadMax = epochsPerSecond;
 /** Assumed maximum by which the counters of a lost ring exceeded the highest values that any worker saw. */
-export const unheardMax = 64;
+export const maxUnobservedEpochs = 64;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
@@ -26,11 +26,11 @@ type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
  * clock's value plus the smallest multiple of the epoch wrap size that leaves it at most `behindMax` below
  * `least`, but never less than `least`.
  */
-export function raisedCounter(least: number, wall: number, behindMax: number): number {
-  const clock = clockValue(wall);
-  if (clock === 0 || !holds('epochs-follow-clock')) return least;
-  const turns = Math.max(0, Math.ceil((least - behindMax - clock) / turn));
-  const raised = clock + turns * turn;
+export function initialEpochCounter(least: number, wall: number, behindMax: number): number {
+  const clock = wallClockToEpoch(wall);
+  if (clock === 0 || !isRuleEnabled('epochs-follow-clock')) return least;
+  const turns = Math.max(0, Math.ceil((least - behindMax - clock) / epochWrapSize));
+  const raised = clock + turns * epochWrapSize;
   return raised < epochsMax ? Math.max(least, raised) : least;
 }
 
@@ -39,7 +39,7 @@ export function raisedCounter(least: number, wall: number, behindMax: number): n
  * may have kept running until now, and may have been ahead of the clock.
  */
 export function restoredEpoch(highest: number, wall: number): number {
-  return raisedCounter(highest, wall, leadMax) + leadMax;
+  return initialEpochCounter(highest, wall, maxEpochsAheadOfClock) + maxEpochsAheadOfClock;
 }
 
 /** Allocates epochs for one controller, at a rate limited by the clock. */
@@ -72,7 +72,7 @@ export class EpochClock {
   isFree(counter: number, isPlanned: boolean): boolean {
     const { epoch, now } = this.beginning(counter);
     const passed = ((this.now - now) / 1_000) * epochsPerSecond;
-    return this.next(counter) - epoch <= passed + (isPlanned ? plannedLeadMax : leadMax);
+    return this.next(counter) - epoch <= passed + (isPlanned ? plannedLeadMax : maxEpochsAheadOfClock);
   }
 
   /**
@@ -80,7 +80,7 @@ export class EpochClock {
    * size higher than before, so counting must be restarted afterwards.
    */
   countersAbove(seen: Counters): Counters {
-    const above = (highest: number) => raisedCounter(highest === 0 ? 0 : highest + unheardMax, this.wall, 0);
+    const above = (highest: number) => initialEpochCounter(highest === 0 ? 0 : highest + maxUnobservedEpochs, this.wall, 0);
     return { version: above(seen.version) + 1, epochCounter: above(seen.epochCounter) };
   }
 
@@ -99,13 +99,13 @@ export class EpochClock {
    */
   isBelievable(worker: WorkerId, highest: number, known: Counters | null): boolean {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);
-    if (isPossibleEpoch(highest, counted, known === null ? 0 : this.wall)) return true;
+    if (isEpochInRange(highest, counted, known === null ? 0 : this.wall)) return true;
     this.doubtedTellers.add(worker);
     return highest < epochsMax && this.doubtedTellers.size > 1;
   }
 
   private beginning(counter: number): { epoch: number; now: number } {
-    const epoch = raisedCounter(counter, this.wall, leadMax);
+    const epoch = initialEpochCounter(counter, this.wall, maxEpochsAheadOfClock);
     this.begun ??= { from: counter, epoch, now: this.now };
     return this.begun;
   }

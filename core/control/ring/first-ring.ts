@@ -6,20 +6,20 @@
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
-import { newestFormat, oldestFormat } from '../../ring/data-format.js';
+import { latestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { Member, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { allReadNewestFormat } from './format-gate.js';
-import { memberOf } from './membership.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import { allSupportLatestFormat } from './format-gate.js';
+import { findMember } from './membership.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-export interface ClusterShape {
+export interface ClusterTopology {
   clusterId: string;
   partitionCount: number;
   replicationFactor: number;
 }
 
 /** The highest ring version and promised epoch that any worker has reported. */
-export interface HighestSeen {
+export interface HighestReportedCounters {
   version: number;
   epoch: number;
 }
@@ -34,16 +34,16 @@ export type BootstrapStep =
 /** How long to wait for the remaining workers once a majority is up, so the first placement includes them. */
 const lateWorkersMs = 3_000;
 
-export class FirstRing {
+export class RingBootstrap {
   private majoritySince: number | null = null;
 
   constructor(
-    private readonly shape: ClusterShape,
+    private readonly shape: ClusterTopology,
     private readonly limits: Limits,
   ) {}
 
   /** Returns the next bootstrap step. Call it while the ring store reports that there is no ring. */
-  step(workers: WorkerDirectory, seen: HighestSeen, now: number): BootstrapStep {
+  step(workers: WorkerDirectory, seen: HighestReportedCounters, now: number): BootstrapStep {
     const expected = workers.all().filter((facts) => facts.expected !== null);
     const known = expected.filter((facts) => facts.complete && facts.liveness === 'alive');
     if (workers.all().some(hasData)) return { type: 'recover' };
@@ -65,30 +65,30 @@ export class FirstRing {
         awaited: `the last ${expected.length - known.length} of ${expected.length} workers, for a moment`,
       };
     }
-    const record = firstRing(this.shape, seen, expected, known);
-    const formatVersion = allReadNewestFormat(record, workers) ? newestFormat() : oldestFormat;
+    const record = buildInitialRing(this.shape, seen, expected, known);
+    const formatVersion = allSupportLatestFormat(record, workers) ? latestFormat() : oldestFormat;
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }
 
 /** Returns whether the worker has a ring or any log entries. */
-export function hasData(facts: WorkerFacts): boolean {
+export function hasData(facts: WorkerRecord): boolean {
   return facts.ringVersion > 0 || [...facts.replicas.values()].some((replica) => replica.lastSeq > 0);
 }
 
 /**
  * Builds the initial ring. All `expected` workers become members, but only the `known` ones get partitions.
  */
-export function firstRing(
-  shape: ClusterShape,
-  seen: HighestSeen,
-  expected: readonly WorkerFacts[],
-  known: readonly WorkerFacts[],
+export function buildInitialRing(
+  shape: ClusterTopology,
+  seen: HighestReportedCounters,
+  expected: readonly WorkerRecord[],
+  known: readonly WorkerRecord[],
 ): RingRecord {
   const { clusterId, partitionCount, replicationFactor } = shape;
   const members: Record<WorkerId, Member> = {};
   for (const { id, expected: expectation } of expected) {
-    if (expectation !== null) members[id] = memberOf(expectation);
+    if (expectation !== null) members[id] = findMember(expectation);
   }
   const stores = new Map(known.map((facts) => [facts.id, facts.storeId]));
   const placement = planPlacement({
@@ -123,7 +123,7 @@ export function firstRing(
  * to the ring of a new cluster, empty or restored, in which no partition has served yet. Returns 0 for a ring
  * that was recovered from the workers.
  */
-export function epochsBefore({ epochCounter, partitions }: RingRecord): number {
+export function staleEpochThreshold({ epochCounter, partitions }: RingRecord): number {
   const isNew = partitions.every(({ attempt }) => attempt === 0);
   const isRestored = partitions.every(
     ({ epoch, primary }) => epoch === epochCounter && primary.bootCount === 0,

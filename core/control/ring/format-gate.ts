@@ -3,39 +3,39 @@
  * impossible. After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every
  * worker is up. A new cluster starts with the latest format.
  */
-import { isAble } from '../../protocol/run-id.js';
-import { newestFormat, oldestFormat } from '../../ring/data-format.js';
+import { hasCapability } from '../../protocol/run-id.js';
+import { latestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /** Returns whether a worker is known to read a data format. Every worker reads the oldest one. */
-export function readsFormat({ runId }: WorkerFacts, format: number): boolean {
-  return format <= oldestFormat || isAble(runId, `format${format}`);
+export function supportsDataFormat({ runId }: WorkerRecord, format: number): boolean {
+  return format <= oldestFormat || hasCapability(runId, `format${format}`);
 }
 
 /** Returns the latest data format that all of the given workers read. */
-export function commonFormat(workers: readonly WorkerFacts[]): number {
-  const isCommon = (format: number) => workers.every((facts) => readsFormat(facts, format));
-  let format = newestFormat();
+export function commonDataFormat(workers: readonly WorkerRecord[]): number {
+  const isCommon = (format: number) => workers.every((facts) => supportsDataFormat(facts, format));
+  let format = latestFormat();
   while (!isCommon(format)) format -= 1;
   return format;
 }
 
 /** Returns whether every member and every expected worker is up and reads the latest format. */
-export function allReadNewestFormat(record: Pick<RingRecord, 'members'>, workers: WorkerDirectory): boolean {
-  if (!holds('format-gate-needs-all-workers')) return true;
+export function allSupportLatestFormat(record: Pick<RingRecord, 'members'>, workers: WorkerDirectory): boolean {
+  if (!isRuleEnabled('format-gate-needs-all-workers')) return true;
   const expected = workers.all().filter((facts) => facts.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
   return [...ids].every((id) => {
     const facts = workers.get(id);
-    return facts?.liveness === 'alive' && readsFormat(facts, newestFormat());
+    return facts?.liveness === 'alive' && supportsDataFormat(facts, latestFormat());
   });
 }
 
 /** Returns whether a worker has reported that it does not read the latest format. */
-function isUnable(facts: WorkerFacts): boolean {
-  return facts.runId !== '' && !readsFormat(facts, newestFormat());
+function isUnable(facts: WorkerRecord): boolean {
+  return facts.runId !== '' && !supportsDataFormat(facts, latestFormat());
 }
 
 export class FormatGate {
@@ -49,13 +49,13 @@ export class FormatGate {
 
   /** Returns whether the format should be raised now. Call it in every planning pass. */
   isDue(record: RingRecord, now: number): boolean {
-    if (record.formatVersion >= newestFormat()) return false;
+    if (record.formatVersion >= latestFormat()) return false;
     if (this.workers.all().some(isUnable)) {
       this.readSince = null;
       return false;
     }
     this.readSince ??= now;
     const isOver = now - this.readSince >= this.rollbackWindowMs;
-    return isOver && allReadNewestFormat(record, this.workers);
+    return isOver && allSupportLatestFormat(record, this.workers);
   }
 }

@@ -3,11 +3,11 @@
  * updating it never changes the identities of a partition's replicas.
  */
 import type { Member, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { PeerAddress, WorkerExpectation } from '../control-event.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { PeerAddress, ExpectedWorker } from '../control-event.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-export function memberOf(expectation: WorkerExpectation): Member {
+export function findMember(expectation: ExpectedWorker): Member {
   const { host, peerPort, clientPort, zone, wish } = expectation;
   return { host, peerPort, clientPort, zone, state: wish === 'remove' ? 'draining' : 'active' };
 }
@@ -42,7 +42,7 @@ function sameMember(a: Member | undefined, b: Member): boolean {
 /** Returns whether the ring has the current address of every expected worker. */
 export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
   const expected = workers.all().flatMap((facts) => (facts.expected === null ? [] : [facts.expected]));
-  const isThere = ({ id, host, peerPort }: WorkerExpectation) => {
+  const isThere = ({ id, host, peerPort }: ExpectedWorker) => {
     const member = record.members[id];
     return member?.host === host && member.peerPort === peerPort;
   };
@@ -63,18 +63,18 @@ export function withMembers(
   let changed = record.replicationFactor !== replicationFactor;
   for (const facts of workers.all()) {
     if (facts.expected === null) continue;
-    const member = memberOf(facts.expected);
+    const member = findMember(facts.expected);
     changed ||= !sameMember(record.members[facts.id], member);
     members[facts.id] = member;
   }
   let named: Set<WorkerId> | null = null;
   for (const [id, member] of Object.entries(record.members)) {
     if (members[id] !== undefined) continue;
-    named ??= namedWorkers(record);
+    named ??= replicaHostingWorkers(record);
     if (named.has(id)) members[id] = member;
     else changed = true;
   }
-  const identified = holds('registration-keeps-identities') ? null : withReportedStores(record, workers);
+  const identified = isRuleEnabled('registration-keeps-identities') ? null : withReportedStores(record, workers);
   if (identified !== null) return { ...identified, members, replicationFactor };
   return changed ? { ...record, members, replicationFactor } : null;
 }
@@ -83,13 +83,13 @@ export function withMembers(
  * Returns whether a worker that has just made contact counts as recovered. That excludes the time before the
  * first ring, and workers that are new to both the ring and this controller.
  */
-export function isBack(facts: WorkerFacts, record: RingRecord | null): boolean {
+export function hasRecovered(facts: WorkerRecord, record: RingRecord | null): boolean {
   if (facts.deadAt === null || record === null) return false;
-  return facts.missed || namedWorkers(record).has(facts.id);
+  return facts.missed || replicaHostingWorkers(record).has(facts.id);
 }
 
 /** Returns the workers that are a voter or learner of any partition. */
-export function namedWorkers(record: RingRecord): Set<WorkerId> {
+export function replicaHostingWorkers(record: RingRecord): Set<WorkerId> {
   const named = new Set<WorkerId>();
   for (const { voters, learners } of record.partitions) {
     for (const { id } of voters) named.add(id);

@@ -1,11 +1,11 @@
-/** Interface through which `RingDocument` reads and updates the metadata that is persisted with the ring. */
-import type { RingNotes } from '../../ring/ring-notes.js';
+/** Interface through which `RingUpdater` reads and updates the metadata that is persisted with the ring. */
+import type { RingMetadata } from '../../ring/ring-notes.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { WorkerFacts } from '../workers/worker-directory.js';
+import type { WorkerRecord } from '../workers/worker-directory.js';
 
-export interface NotesKeeper {
-  inherit(notes: RingNotes | null): void;
-  notes(record: RingRecord): RingNotes;
+export interface RingMetadataProvider {
+  inherit(notes: RingMetadata | null): void;
+  notes(record: RingRecord): RingMetadata;
   /**
    * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other
    * deployment IDs that its local stores come from.
@@ -13,5 +13,5 @@ export interface NotesKeeper {
   beginLife(homes: readonly string[], epochsAbove: number): void;
   saved(now: number): void;
   /** Returns whether this worker's state can be trusted as evidence that the ring is outdated. */
-  isProof(worker: WorkerFacts, record: RingRecord): boolean;
+  isProof(worker: WorkerRecord, record: RingRecord): boolean;
 }

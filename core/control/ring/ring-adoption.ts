@@ -22,24 +22,24 @@
  * another deployment count only once all workers have responded and none was last used in this deployment.
  */
 import type { ReplicaReport } from '../../protocol/control-message.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum, hasIdentity, isNamedIn } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { commitQuorum, hasIdentity, hostsAnyReplica } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
 
-export type HeldReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch' | 'lastSeq' | 'corrupt'>;
+export type ReportedReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch' | 'lastSeq' | 'corrupt'>;
 
 /** A worker that has responded since the persisted ring was found to be missing. */
-export interface RingHolder extends Identity {
+export interface RingRecoveryResponse extends ReplicaIdentity {
   ring: RingRecord | null;
   /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
   home: string;
   /** Whether the store may be a stale disk, which has lost some of its promises. */
   isDoubted: boolean;
-  replicas: ReadonlyMap<number, HeldReplica>;
+  replicas: ReadonlyMap<number, ReportedReplica>;
 }
 
-export interface AdoptionFacts {
-  holders: readonly RingHolder[];
+export interface RingRecoveryInput {
+  holders: readonly RingRecoveryResponse[];
   /** Workers that the platform lists. */
   expected: readonly WorkerId[];
   home: string;
@@ -47,7 +47,7 @@ export interface AdoptionFacts {
   outdated: RingRecord | null;
 }
 
-export interface Adoption {
+export interface RingRecoveryPlan {
   /** The latest ring, or null if no worker has one. */
   ring: RingRecord | null;
   /** Workers that must still respond before the ring can be adopted. Empty if it can be adopted now. */
@@ -55,24 +55,24 @@ export interface Adoption {
   /** Previous deployment IDs of the stores, if the cluster was moved. */
   homes: string[];
   /** Workers whose stores belong to this ring, or have no ring. */
-  holders: readonly RingHolder[];
+  holders: readonly RingRecoveryResponse[];
   /** Workers whose stores belong to a different ring. */
-  others: readonly RingHolder[];
+  others: readonly RingRecoveryResponse[];
   /** Partitions that may have had a later configuration, unknown to the responding workers. */
   doubtful: number[];
 }
 
 /** Selects the ring to adopt, and determines whose responses are still needed. */
-export function planAdoption({ holders, expected, home, outdated }: AdoptionFacts): Adoption {
+export function planRingRecovery({ holders, expected, home, outdated }: RingRecoveryInput): RingRecoveryPlan {
   const unheard = expected.filter((id) => !holders.some((holder) => holder.id === id));
-  const isElsewhere = (holder: RingHolder) => home !== '' && holder.home !== '' && holder.home !== home;
+  const isElsewhere = (holder: RingRecoveryResponse) => home !== '' && holder.home !== '' && holder.home !== home;
   const isMoved = holders.some(isElsewhere) && !holders.some((holder) => home !== '' && holder.home === home);
   const counted = isMoved ? holders : holders.filter((holder) => !isElsewhere(holder));
   const known = newestFirst(counted, outdated);
   const homes = isMoved
     ? [...new Set(holders.map((holder) => holder.home))].filter((each) => each !== '')
     : [];
-  let best: Adoption | null = null;
+  let best: RingRecoveryPlan | null = null;
   for (const candidate of known) {
     const ring = withNewest(candidate, known);
     const own = counted.filter((holder) => holder.ring !== null && isRelated(holder.ring, ring));
@@ -89,12 +89,12 @@ export function planAdoption({ holders, expected, home, outdated }: AdoptionFact
   return best ?? { ring: null, missing: unheard, homes, doubtful: [], holders: [], others: [] };
 }
 
-function lostVoters({ partitions }: RingRecord, holders: readonly RingHolder[]): WorkerId[] {
+function lostVoters({ partitions }: RingRecord, holders: readonly RingRecoveryResponse[]): WorkerId[] {
   const voters = partitions.flatMap((partition) => partition.voters);
   return voters.filter((voter) => !hasIdentity(holders, voter)).map(({ id }) => id);
 }
 
-function newestFirst(holders: readonly RingHolder[], outdated: RingRecord | null): RingRecord[] {
+function newestFirst(holders: readonly RingRecoveryResponse[], outdated: RingRecord | null): RingRecord[] {
   const rings = [...holders.map(({ ring }) => ring), outdated].filter((ring) => ring !== null);
   const found: RingRecord[] = [];
   for (const ring of rings.sort((a, b) => b.version - a.version)) {
@@ -126,7 +126,7 @@ function withNewest(ring: RingRecord, known: readonly RingRecord[]): RingRecord 
 
 function doubtfulPartitions(
   ring: RingRecord,
-  holders: readonly RingHolder[],
+  holders: readonly RingRecoveryResponse[],
   expected: readonly WorkerId[],
 ): number[] {
   const named = ring.partitions.flatMap(({ voters, learners }) => [...voters, ...learners]);
@@ -135,7 +135,7 @@ function doubtfulPartitions(
     const { epoch, voters } = record;
     const calm = holders.filter(({ replicas, isDoubted }) => {
       const promised = replicas.get(partition)?.promisedEpoch ?? 0;
-      return !isDoubted && (promised <= epoch || !holds('ring-recovery-checks-promises'));
+      return !isDoubted && (promised <= epoch || !isRuleEnabled('ring-recovery-checks-promises'));
     });
     if (epoch === 0) return false;
     const agreeing = voters.filter((voter) => hasIdentity(calm, voter));
@@ -159,11 +159,11 @@ function doubtfulPartitions(
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
   ring: RingRecord,
-  { calm, workers }: { calm: readonly RingHolder[]; workers: ReadonlySet<WorkerId> },
+  { calm, workers }: { calm: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId> },
 ): boolean {
   if (voters.length % 2 === 0 || voters.length > ring.replicationFactor) return false;
   const others = [...workers].filter((id) => !voters.some((voter) => voter.id === id));
-  return others.every((id) => calm.some((holder) => holder.id === id && isNamedIn(ring, holder)));
+  return others.every((id) => calm.some((holder) => holder.id === id && hostsAnyReplica(ring, holder)));
 }
 
 /**
@@ -173,16 +173,16 @@ function hasKeptItsVoters(
 function isNobodySyncedAbove(
   { epoch, voters }: PartitionRecord,
   ring: RingRecord,
-  known: { holders: readonly RingHolder[]; workers: ReadonlySet<WorkerId>; partition: number },
+  known: { holders: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId>; partition: number },
 ): boolean {
   const { holders, workers, partition } = known;
   if (voters.length < 2 || ring.replicationFactor < 2) return false;
   const remembering = holders.filter((holder) => {
-    return !holder.isDoubted && isNamedIn(ring, holder) && holder.replicas.get(partition)?.corrupt !== true;
+    return !holder.isDoubted && hostsAnyReplica(ring, holder) && holder.replicas.get(partition)?.corrupt !== true;
   });
   if (remembering.length < workers.size - 1) return false;
   return holders.every(({ replicas }) => {
     const synced = replicas.get(partition)?.syncedEpoch ?? 0;
-    return synced <= epoch || !holds('ring-recovery-checks-synced-epochs');
+    return synced <= epoch || !isRuleEnabled('ring-recovery-checks-synced-epochs');
   });
 }

@@ -10,26 +10,26 @@
  *               +---------------------+  conflict, unknown outcome, timeout, or a worker has a newer ring
  */
 import type { Limits } from '../../limits.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { WorkerFacts } from '../workers/worker-directory.js';
-import type { Emit, LoadOutcome, SwapOutcome } from '../control-event.js';
+import type { WorkerRecord } from '../workers/worker-directory.js';
+import type { EffectEmitter, RingLoadOutcome, RingUpdateOutcome } from '../control-event.js';
 import { EpochClock } from './epoch-clock.js';
-import { epochsBefore } from './first-ring.js';
-import type { NotesKeeper } from './notes-keeper.js';
+import { staleEpochThreshold } from './first-ring.js';
+import type { RingMetadataProvider } from './notes-keeper.js';
 
 /**
  * Outcome of a queued change. `void` means that it had nothing to do. After `conflict` or `unknown`, the
  * callback receives the ring as it was read again.
  */
-export type ChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
+export type RingChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
 
 export interface RingChange {
   /** Whether the change allocates an epoch. */
   allocates?: boolean;
   /** Returns the changed ring, or null if the change's precondition is not met. Must not mutate `record`. */
   apply(record: RingRecord): RingRecord | null;
-  done(outcome: ChangeOutcome, record: RingRecord, now: number): void;
+  done(outcome: RingChangeOutcome, record: RingRecord, now: number): void;
 }
 
 interface Swap {
@@ -54,7 +54,7 @@ const rereadMs = 10_000;
 const doubtsMax = 3;
 const doubtMs = 700;
 
-export class RingDocument {
+export class RingUpdater {
   record: RingRecord | null = null;
   /** Whether the ring store has no ring, or only an outdated copy. */
   absent = false;
@@ -76,7 +76,7 @@ export class RingDocument {
   private readAt = 0;
   private confirmedAt = -Infinity;
   private swapping: Swap | null = null;
-  private failed: { changes: RingChange[]; outcome: ChangeOutcome } | null = null;
+  private failed: { changes: RingChange[]; outcome: RingChangeOutcome } | null = null;
   private readonly waiting: RingChange[] = [];
   /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
@@ -92,14 +92,14 @@ export class RingDocument {
   private doubts = 0;
   /** The last worker that reported an out-of-range epoch. */
   private impossible = '';
-  private creating: ((outcome: ChangeOutcome) => void) | null = null;
+  private creating: ((outcome: RingChangeOutcome) => void) | null = null;
   private timeoutFactor = 1;
 
   constructor(
     private readonly clusterId: string,
     private readonly limits: Limits,
-    private readonly keeper: NotesKeeper,
-    private readonly emit: Emit,
+    private readonly keeper: RingMetadataProvider,
+    private readonly emit: EffectEmitter,
   ) {}
 
   /** Start time of the read or swap that confirmed the current ring. The ring includes all earlier writes. */
@@ -126,21 +126,21 @@ export class RingDocument {
     record: RingRecord,
     homes: readonly string[],
     now: number,
-    done: (outcome: ChangeOutcome) => void,
+    done: (outcome: RingChangeOutcome) => void,
   ): void {
     if (!this.absent || !this.quiet) return;
     this.creating = done;
-    this.keeper.beginLife(homes, epochsBefore(record));
+    this.keeper.beginLife(homes, staleEpochThreshold(record));
     this.startSwap(this.revision, record, [], now);
   }
 
   /** Compares the worker's known ring version and promises with the ring. */
-  sawReplicas(worker: WorkerFacts, now: number): void {
+  sawReplicas(worker: WorkerRecord, now: number): void {
     const isProof = this.sawPromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
     if (isProof && worker.complete) this.compared(worker);
   }
 
-  private compared(worker: WorkerFacts): void {
+  private compared(worker: WorkerRecord): void {
     worker.compared = true;
     this.heard = true;
   }
@@ -156,7 +156,7 @@ export class RingDocument {
    * Records a worker's highest promise. A promise above the ring's counter is ignored until the worker has
    * sent a heartbeat, because it is not yet known whether the worker comes from a clone of the cluster.
    */
-  sawHighestPromise(worker: WorkerFacts, promisedEpoch: number, now: number): void {
+  sawHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
     if (this.sawPromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
   }
@@ -168,7 +168,7 @@ export class RingDocument {
    * @returns Whether the report can serve as evidence that the persisted ring is outdated.
    */
   sawPromises(
-    worker: WorkerFacts,
+    worker: WorkerRecord,
     version: number,
     promises: readonly { promisedEpoch: number }[],
     now: number,
@@ -240,7 +240,7 @@ export class RingDocument {
     this.swapWaiting(this.record, now);
   }
 
-  loaded(token: number, outcome: LoadOutcome, now: number): void {
+  loaded(token: number, outcome: RingLoadOutcome, now: number): void {
     if (this.loading?.token !== token) return;
     this.loading = null;
     if (outcome.status === 'failed') {
@@ -276,7 +276,7 @@ export class RingDocument {
     this.pump(now);
   }
 
-  swapped(token: number, outcome: SwapOutcome, now: number): void {
+  swapped(token: number, outcome: RingUpdateOutcome, now: number): void {
     const swap = this.swapping;
     if (swap?.token !== token) return;
     if (outcome.status !== 'swapped') {
@@ -343,7 +343,7 @@ export class RingDocument {
     const swap = this.swapping;
     if (swap === null) return;
     this.swapping = null;
-    const careless = outcome === 'unknown' && !holds('epoch-allocation-confirmed');
+    const careless = outcome === 'unknown' && !isRuleEnabled('epoch-allocation-confirmed');
     const assumed = careless ? swap.changes.filter((change) => change.allocates === true) : [];
     for (const change of assumed) change.done('swapped', swap.record, now);
     this.failed = { changes: swap.changes.filter((change) => !assumed.includes(change)), outcome };
@@ -359,7 +359,7 @@ export class RingDocument {
     this.finish(failed.changes, failed.outcome, now);
   }
 
-  private finish(changes: RingChange[], outcome: ChangeOutcome, now: number): void {
+  private finish(changes: RingChange[], outcome: RingChangeOutcome, now: number): void {
     const { creating, record } = this;
     this.creating = null;
     creating?.(outcome);

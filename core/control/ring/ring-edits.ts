@@ -1,23 +1,23 @@
 /**
  * Ring changes that do not create a configuration, such as worker addresses, the desired replication factor
- * and learners. Each is queued on the `RingDocument`, and applied only if its precondition still holds.
+ * and learners. Each is queued on the `RingUpdater`, and applied only if its precondition still holds.
  */
 import type { LogFields } from '../../log-event.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import { newestFormat } from '../../ring/data-format.js';
+import { latestFormat } from '../../ring/data-format.js';
 import { hasIdentity, minRollbackVersion, sameIdentity } from '../../ring/ring-record.js';
-import type { ClusterShape } from './first-ring.js';
-import { allReadNewestFormat } from './format-gate.js';
+import type { ClusterTopology } from './first-ring.js';
+import { allSupportLatestFormat } from './format-gate.js';
 import { withMembers } from './membership.js';
 import {
-  acceptanceNote,
-  findAcceptableLoss,
-  isAcceptedBy,
-  withAcceptedLoss,
+  dataLossConfirmedEvent,
+  findUnconfirmedDataLoss,
+  matchesDataLossToken,
+  applyConfirmedDataLoss,
 } from '../planning/acceptable-loss.js';
-import type { PlanView } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 import type { LearnerChange } from '../task.js';
-import type { RingDocument } from './ring-document.js';
+import type { RingUpdater } from './ring-document.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 interface Dependencies {
@@ -35,8 +35,8 @@ export class RingEdits {
   private isAllowing = false;
 
   constructor(
-    private readonly shape: Pick<ClusterShape, 'replicationFactor'>,
-    private readonly document: RingDocument,
+    private readonly shape: Pick<ClusterTopology, 'replicationFactor'>,
+    private readonly document: RingUpdater,
     private readonly workers: WorkerDirectory,
     private readonly dependencies: Dependencies,
   ) {}
@@ -65,17 +65,17 @@ export class RingEdits {
   }
 
   /** Reinitializes the lost partitions if an administrator has confirmed exactly the current data loss. */
-  acceptLoss(view: PlanView): void {
-    const loss = this.isAccepting ? null : findAcceptableLoss(view);
-    if (loss === null || !isAcceptedBy(loss, this.dependencies.acceptedLoss())) return;
+  acceptLoss(view: PlannerInput): void {
+    const loss = this.isAccepting ? null : findUnconfirmedDataLoss(view);
+    if (loss === null || !matchesDataLossToken(loss, this.dependencies.acceptedLoss())) return;
     this.isAccepting = true;
     this.document.takeForNewest();
     this.document.queue({
-      apply: (current) => withAcceptedLoss(current, loss),
+      apply: (current) => applyConfirmedDataLoss(current, loss),
       done: (outcome, _record, now) => {
         this.isAccepting = false;
         if (outcome !== 'swapped') return;
-        const { message, fields } = acceptanceNote(loss);
+        const { message, fields } = dataLossConfirmedEvent(loss);
         this.dependencies.note(message, fields);
         this.dependencies.changed(now);
       },
@@ -88,14 +88,14 @@ export class RingEdits {
     this.isAllowing = true;
     this.document.queue({
       apply: (current) =>
-        current.formatVersion < newestFormat() && allReadNewestFormat(current, this.workers)
-          ? { ...current, formatVersion: newestFormat() }
+        current.formatVersion < latestFormat() && allSupportLatestFormat(current, this.workers)
+          ? { ...current, formatVersion: latestFormat() }
           : null,
       done: (outcome, record, now) => {
         this.isAllowing = false;
         if (outcome !== 'swapped') return;
         this.dependencies.note('new data format', {
-          format: newestFormat(),
+          format: latestFormat(),
           minRollbackVersion: minRollbackVersion(record),
         });
         this.dependencies.changed(now);

@@ -12,23 +12,23 @@
  * ring was created with its data. Each step follows from the workers' reports, so another controller can
  * resume the restore.
  */
-import { parseInstant } from '../../backup/restorable.js';
+import { parseRecoveryPoint } from '../../backup/restorable.js';
 import {
   isPermanentFailure,
-  isSameOrder,
+  isSameRestoreCommand,
   parseRestoreFailure,
   type RestoreFailure,
 } from '../../backup/restore-message.js';
-import type { FoundBackup, RestoreOrder, RestoreReport } from '../../backup/restore-message.js';
-import { clockValue, epochsPerSecond } from '../../ring/epoch-values.js';
+import type { FoundBackup, RestoreCommand, RestoreReport } from '../../backup/restore-message.js';
+import { wallClockToEpoch, epochsPerSecond } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { Emit } from '../control-event.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { EffectEmitter } from '../control-event.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import { restoredEpoch } from './epoch-clock.js';
-import { commonFormat } from './format-gate.js';
-import { firstRing } from './first-ring.js';
-import type { ClusterShape } from './first-ring.js';
+import { commonDataFormat } from './format-gate.js';
+import { buildInitialRing } from './first-ring.js';
+import type { ClusterTopology } from './first-ring.js';
 
 export type RestoreStep =
   { type: 'wait'; awaited: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
@@ -38,7 +38,7 @@ interface Plan {
   epoch: number;
   /** The planned ring. It lists the workers, but not yet their new stores. */
   ring: RingRecord;
-  orders: ReadonlyMap<WorkerId, RestoreOrder>;
+  orders: ReadonlyMap<WorkerId, RestoreCommand>;
   /** Comma-separated IDs of the workers that the plan was computed for. */
   workers: string;
 }
@@ -54,18 +54,18 @@ const clockSlackMs = 60_000;
 /** A restore that started longer ago is restarted, because the original cluster may have run on since. */
 const epochsPerDay = 86_400 * epochsPerSecond;
 
-export class RingFromBackup {
+export class RestoredRingBuilder {
   private readonly answers = new Map<WorkerId, Answer>();
   private plan: Plan | null = null;
   private askedAt = -Infinity;
   private requestId = 0;
 
   constructor(
-    /** The restore source: a `WantedRestore` as JSON. */
+    /** The restore source: a `RestoreSpec` as JSON. */
     private readonly wanted: string,
-    private readonly shape: ClusterShape,
+    private readonly shape: ClusterTopology,
     private readonly workers: WorkerDirectory,
-    private readonly emit: Emit,
+    private readonly emit: EffectEmitter,
   ) {}
 
   answered(worker: WorkerId, report: RestoreReport): void {
@@ -99,7 +99,7 @@ export class RingFromBackup {
     return this.proceed(plan, expected);
   }
 
-  private ask(workers: readonly WorkerFacts[], now: number): void {
+  private ask(workers: readonly WorkerRecord[], now: number): void {
     if (now - this.askedAt < askEveryMs) return;
     this.askedAt = now;
     this.requestId += 1;
@@ -116,7 +116,7 @@ export class RingFromBackup {
   }
 
   /** Returns the worker's latest response, or null if its current boot has not responded. */
-  private answerOf({ id, runId }: WorkerFacts): Answer | null {
+  private answerOf({ id, runId }: WorkerRecord): Answer | null {
     const answer = this.answers.get(id);
     return answer?.runId === runId ? answer : null;
   }
@@ -126,9 +126,9 @@ export class RingFromBackup {
    * ordered it, and the newer of two wins. Returns a status message instead if there can be no plan yet, for
    * example because the clock must be fixed.
    */
-  private planFor(expected: readonly WorkerFacts[], answers: readonly Answer[], wall: number): Plan | string {
+  private planFor(expected: readonly WorkerRecord[], answers: readonly Answer[], wall: number): Plan | string {
     const workers = expected.map(({ id }) => id).join();
-    const recently = clockValue(wall) - epochsPerDay;
+    const recently = wallClockToEpoch(wall) - epochsPerDay;
     const begun = answers
       .filter(({ made }) => made !== null && made.epoch > recently)
       .sort((a, b) => (b.made?.epoch ?? 0) - (a.made?.epoch ?? 0))[0];
@@ -142,8 +142,8 @@ export class RingFromBackup {
     const epoch = begun?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
     const { clusterId, replicationFactor } = this.shape;
     const shape = { clusterId, replicationFactor, partitionCount: backup.partitionCount };
-    const ring = firstRing(shape, { version: epoch, epoch }, expected, expected);
-    const orders = new Map<WorkerId, RestoreOrder>();
+    const ring = buildInitialRing(shape, { version: epoch, epoch }, expected, expected);
+    const orders = new Map<WorkerId, RestoreCommand>();
     for (const { id } of expected) {
       const partitions = ring.partitions.flatMap(({ voters }, partition) =>
         voters.some((voter) => voter.id === id) ? [partition] : [],
@@ -153,7 +153,7 @@ export class RingFromBackup {
     return { backup, epoch, ring, orders, workers };
   }
 
-  private proceed(plan: Plan, expected: readonly WorkerFacts[]): RestoreStep {
+  private proceed(plan: Plan, expected: readonly WorkerRecord[]): RestoreStep {
     const stores = new Map<WorkerId, string>();
     let loaded = 0;
     let wanted = 0;
@@ -161,21 +161,21 @@ export class RingFromBackup {
       const order = plan.orders.get(facts.id);
       const { made = null, found = null } = this.answerOf(facts) ?? {};
       wanted += order?.partitions.length ?? 0;
-      if (order === undefined || made === null || !isSameOrder(order, made)) continue;
+      if (order === undefined || made === null || !isSameRestoreCommand(order, made)) continue;
       if (found?.folder !== order.folder) continue;
       loaded += made.loaded;
       if (made.storeId !== '') stores.set(facts.id, made.storeId);
     }
-    if (!holds('restored-before-ring')) {
+    if (!isRuleEnabled('restored-before-ring')) {
       for (const { id, storeId } of expected) if (!stores.has(id)) stores.set(id, storeId);
     }
     if (stores.size < expected.length) {
       const share = Math.floor((100 * loaded) / Math.max(1, wanted));
       return wait(
-        `the backup of ${parseInstant(plan.backup.folder).folder.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
+        `the backup of ${parseRecoveryPoint(plan.backup.folder).folder.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
       );
     }
-    return { type: 'create', record: { ...ringOf(plan, stores), formatVersion: commonFormat(expected) } };
+    return { type: 'create', record: { ...ringOf(plan, stores), formatVersion: commonDataFormat(expected) } };
   }
 }
 
@@ -195,6 +195,6 @@ function wait(awaited: string): RestoreStep {
   return { type: 'wait', awaited };
 }
 
-function namesOf(workers: readonly WorkerFacts[]): string {
+function namesOf(workers: readonly WorkerRecord[]): string {
   return workers.length === 0 ? 'workers' : workers.map(({ id }) => id).join(', ');
 }

@@ -6,13 +6,13 @@ import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import type { Limits } from '../../limits.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { acceptanceNote } from '../planning/acceptable-loss.js';
-import type { AcceptableLoss } from '../planning/acceptable-loss.js';
-import { FirstRing, hasData } from './first-ring.js';
-import type { ClusterShape } from './first-ring.js';
-import type { Emit } from '../control-event.js';
-import type { RingDocument } from './ring-document.js';
-import { RingFromBackup } from './ring-from-backup.js';
+import { dataLossConfirmedEvent } from '../planning/acceptable-loss.js';
+import type { UnconfirmedDataLoss } from '../planning/acceptable-loss.js';
+import { RingBootstrap, hasData } from './first-ring.js';
+import type { ClusterTopology } from './first-ring.js';
+import type { EffectEmitter } from '../control-event.js';
+import type { RingUpdater } from './ring-document.js';
+import { RestoredRingBuilder } from './ring-from-backup.js';
 import { RingRecovery } from './ring-recovery.js';
 import type { RecoveryStep } from './ring-recovery.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
@@ -22,34 +22,34 @@ type Adopted = Pick<Extract<RecoveryStep, { type: 'adopt' }>, 'homes' | 'accepte
 const noneAdopted: Adopted = { homes: [], accepted: null };
 
 interface OriginOptions {
-  shape: ClusterShape;
+  shape: ClusterTopology;
   home: string;
   limits: Limits;
   /** Returns the token that confirms data loss, or '' if none is set. */
   acceptedLoss: () => string;
-  /** A `WantedRestore` as JSON from which to restore a new cluster, or '' to start empty. */
+  /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
   restore: string;
 }
 
-export class RingOrigin {
-  private readonly bootstrap: FirstRing;
+export class RingInitializer {
+  private readonly bootstrap: RingBootstrap;
   private recovery: RingRecovery;
-  readonly fromBackup: RingFromBackup | null;
+  readonly fromBackup: RestoredRingBuilder | null;
   /** The error that blocked the restore in the latest step, if any. */
   restoreFailure: RestoreFailure | undefined;
   private losses = 0;
 
   constructor(
     private readonly options: OriginOptions,
-    private readonly document: RingDocument,
+    private readonly document: RingUpdater,
     private readonly workers: WorkerDirectory,
     private readonly created: (now: number) => void,
-    private readonly emit: Emit,
+    private readonly emit: EffectEmitter,
   ) {
-    this.bootstrap = new FirstRing(options.shape, options.limits);
+    this.bootstrap = new RingBootstrap(options.shape, options.limits);
     this.recovery = this.nextRecovery();
     const { restore, shape } = options;
-    this.fromBackup = restore === '' ? null : new RingFromBackup(restore, shape, workers, emit);
+    this.fromBackup = restore === '' ? null : new RestoredRingBuilder(restore, shape, workers, emit);
   }
 
   /** Starts a fresh recovery, because worker responses are valid for only one loss of the ring. */
@@ -62,7 +62,7 @@ export class RingOrigin {
   }
 
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
-  get loss(): AcceptableLoss | null {
+  get loss(): UnconfirmedDataLoss | null {
     return this.document.absent ? this.recovery.loss : null;
   }
 
@@ -108,7 +108,7 @@ export class RingOrigin {
         message: 'ring created',
         fields: { event: 'ring_created', version, epochCounter },
       });
-      if (accepted !== null) this.emit({ type: 'note', ...acceptanceNote(accepted) });
+      if (accepted !== null) this.emit({ type: 'note', ...dataLossConfirmedEvent(accepted) });
       this.found();
       this.created(now);
     });

@@ -5,16 +5,16 @@
 import type { WorkerReportOf } from '../../protocol/control-message.js';
 import { WireError } from '../../protocol/wire.js';
 import { decodeRing } from '../../protocol/ring-payload.js';
-import { highestCount, isPossibleEpoch } from '../../ring/epoch-values.js';
+import { highestRingCounter, isEpochInRange } from '../../ring/epoch-values.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import type { ClusterShape, HighestSeen } from './first-ring.js';
-import type { Emit } from '../control-event.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
-import { isAcceptedBy, withAcceptedLoss } from '../planning/acceptable-loss.js';
-import type { AcceptableLoss } from '../planning/acceptable-loss.js';
-import { findAdoptionLoss } from './adoption-loss.js';
-import { planAdoption } from './ring-adoption.js';
-import type { Adoption, RingHolder } from './ring-adoption.js';
+import type { ClusterTopology, HighestReportedCounters } from './first-ring.js';
+import type { EffectEmitter } from '../control-event.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
+import { matchesDataLossToken, applyConfirmedDataLoss } from '../planning/acceptable-loss.js';
+import type { UnconfirmedDataLoss } from '../planning/acceptable-loss.js';
+import { findRingRecoveryDataLoss } from './adoption-loss.js';
+import { planRingRecovery } from './ring-adoption.js';
+import type { RingRecoveryPlan, RingRecoveryResponse } from './ring-adoption.js';
 
 export type RecoveryStep =
   | { type: 'wait'; awaited: string }
@@ -22,21 +22,21 @@ export type RecoveryStep =
    * Adopt this ring. Its version and epoch counter are the highest seen anywhere. `homes` lists the previous
    * deployment IDs of its stores, and `accepted` is the confirmed data loss, if any.
    */
-  | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: AcceptableLoss | null };
+  | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: UnconfirmedDataLoss | null };
 
 export interface RecoveryOptions {
-  shape: ClusterShape;
+  shape: ClusterTopology;
   home: string;
   replacementDelayMs: number;
   /** Returns the token that confirms data loss, or '' if none is set. */
   acceptedLoss: () => string;
 }
 
-interface Answer extends Pick<RingHolder, 'id' | 'storeId' | 'ring'> {
+interface Answer extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
   /** Number of complete reports received before this response. Only a later one has the current promises. */
   reportsBefore: number;
-  replicas: RingHolder['replicas'] | null;
+  replicas: RingRecoveryResponse['replicas'] | null;
 }
 
 const askAgainMs = 1_000;
@@ -47,14 +47,14 @@ export class RingRecovery {
   private unreadable = '';
   private since: number | null = null;
   /** The data loss that an administrator can confirm. Null if nothing is missing or it may still return. */
-  loss: AcceptableLoss | null = null;
+  loss: UnconfirmedDataLoss | null = null;
 
   constructor(
     private readonly own: RecoveryOptions,
     private readonly workers: WorkerDirectory,
     /** Unique per recovery, because responses are valid for only one loss of the ring. */
     private readonly requestId: number,
-    private readonly emit: Emit,
+    private readonly emit: EffectEmitter,
   ) {}
 
   get isUnderWay(): boolean {
@@ -67,7 +67,7 @@ export class RingRecovery {
     const reportsBefore = this.workers.get(worker)?.completeReports ?? 0;
     try {
       const ring = payload === null ? null : decodeRing(payload);
-      const isOwn = ring?.clusterId === this.own.shape.clusterId && isPossible(highestCount(ring));
+      const isOwn = ring?.clusterId === this.own.shape.clusterId && isPossible(highestRingCounter(ring));
       const epoch = isPossible(highestEpoch) ? highestEpoch : 0;
       const answer = { id: worker, storeId, highestEpoch: epoch, reportsBefore, replicas: null };
       this.answers.set(worker, { ...answer, ring: isOwn ? ring : null });
@@ -83,7 +83,7 @@ export class RingRecovery {
    * @param outdated - The outdated copy in the ring store, or null if the ring is missing.
    * @param seen - The highest version and epoch in any worker report.
    */
-  step(outdated: RingRecord | null, seen: HighestSeen, now: number): RecoveryStep {
+  step(outdated: RingRecord | null, seen: HighestReportedCounters, now: number): RecoveryStep {
     const expected = this.workers.all().filter((facts) => facts.expected !== null);
     for (const answer of this.answers.values()) this.takeReplicas(answer);
     this.ask(
@@ -94,33 +94,33 @@ export class RingRecovery {
     const holders = [...this.answers.values()].flatMap((answer) => this.holderOf(answer));
     const ids = expected.map(({ id }) => id);
     const { home } = this.own;
-    const adoption = planAdoption({ holders, expected: ids, home, outdated });
+    const adoption = planRingRecovery({ holders, expected: ids, home, outdated });
     const { ring, missing, homes } = adoption;
     this.loss = this.lossIn(adoption, now);
     const { loss } = this;
-    const accepted = loss !== null && isAcceptedBy(loss, this.own.acceptedLoss()) ? loss : null;
+    const accepted = loss !== null && matchesDataLossToken(loss, this.own.acceptedLoss()) ? loss : null;
     if (missing.length > 0 && accepted === null) return { type: 'wait', awaited: sentence(missing) };
     if (ring === null) return this.withoutRing();
-    const begun = accepted === null ? ring : (withAcceptedLoss(ring, accepted) ?? ring);
+    const begun = accepted === null ? ring : (applyConfirmedDataLoss(ring, accepted) ?? ring);
     return { type: 'adopt', record: this.adopted(begun, outdated, seen), homes, accepted };
   }
 
-  private lossIn(adoption: Adoption, now: number): AcceptableLoss | null {
+  private lossIn(adoption: RingRecoveryPlan, now: number): UnconfirmedDataLoss | null {
     this.since ??= now;
     const { workers, since } = this;
     const { replacementDelayMs } = this.own;
-    return findAdoptionLoss(adoption, { workers, now, since, replacementDelayMs });
+    return findRingRecoveryDataLoss(adoption, { workers, now, since, replacementDelayMs });
   }
 
-  /** Converts a response to a `RingHolder`. The result is empty until its store and replicas are reported. */
-  private holderOf({ id, storeId, ring, replicas }: Answer): RingHolder[] {
+  /** Converts a response to a `RingRecoveryResponse`. The result is empty until its store and replicas are reported. */
+  private holderOf({ id, storeId, ring, replicas }: Answer): RingRecoveryResponse[] {
     const facts = this.workers.get(id);
     if (replicas === null || facts?.storeId !== storeId || facts.store === null) return [];
     const { home } = facts.store.report;
     return [{ id, storeId, ring, replicas, home, isDoubted: facts.doubt !== '' }];
   }
 
-  private isTold({ id }: WorkerFacts): boolean {
+  private isTold({ id }: WorkerRecord): boolean {
     const answer = this.answers.get(id);
     return answer !== undefined && this.holderOf(answer).length > 0;
   }
@@ -135,7 +135,7 @@ export class RingRecovery {
     if (facts.completeReports > answer.reportsBefore) answer.replicas = new Map(facts.replicas);
   }
 
-  private ask(workers: readonly WorkerFacts[], now: number): void {
+  private ask(workers: readonly WorkerRecord[], now: number): void {
     if (now - this.askedAt < askAgainMs) return;
     this.askedAt = now;
     for (const { id } of workers) {
@@ -157,7 +157,7 @@ export class RingRecovery {
     };
   }
 
-  private adopted(newest: RingRecord, outdated: RingRecord | null, seen: HighestSeen): RingRecord {
+  private adopted(newest: RingRecord, outdated: RingRecord | null, seen: HighestReportedCounters): RingRecord {
     const { version, epochCounter } = outdated ?? newest;
     const epochs = [...this.answers.values()].map((answer) => answer.highestEpoch);
     return {
@@ -170,7 +170,7 @@ export class RingRecovery {
 
 /** Without a ring, an epoch can be validated only against the absolute upper bound. */
 function isPossible(epoch: number): boolean {
-  return isPossibleEpoch(epoch, 0, 0);
+  return isEpochInRange(epoch, 0, 0);
 }
 
 function sentence(ids: readonly WorkerId[]): string {

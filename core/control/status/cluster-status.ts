@@ -6,18 +6,18 @@ import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
-import { putAsideTotals } from '../../protocol/put-aside.js';
-import type { PutAsideTotals } from '../../protocol/put-aside.js';
-import { isLossAccepted, minRollbackVersion } from '../../ring/ring-record.js';
+import { quarantineTotals } from '../../protocol/put-aside.js';
+import type { QuarantineTotals } from '../../protocol/put-aside.js';
+import { isDataLossConfirmed, minRollbackVersion } from '../../ring/ring-record.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { isWhole } from './settling-partitions.js';
-import { lossOf } from '../planning/plan-replacement.js';
+import { isFullyReplicated } from './settling-partitions.js';
+import { voterLossReason } from '../planning/plan-replacement.js';
 import { hasQuorum, isHealthy } from '../planning/plan-view.js';
-import { findAcceptableLoss } from '../planning/acceptable-loss.js';
-import type { AcceptableLoss, LostPartition } from '../planning/acceptable-loss.js';
-import type { PlanView } from '../planning/plan-view.js';
+import { findUnconfirmedDataLoss } from '../planning/acceptable-loss.js';
+import type { UnconfirmedDataLoss, LostPartition } from '../planning/acceptable-loss.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 import type { ControllerView } from './controller-view.js';
-import type { WorkerDirectory, WorkerFacts } from '../workers/worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 export interface WorkerStatus {
   id: WorkerId;
@@ -32,7 +32,7 @@ export interface WorkerStatus {
   learners: number;
   diskFull: boolean;
   /** Quarantined local stores on this worker. */
-  quarantine: PutAsideTotals;
+  quarantine: QuarantineTotals;
 }
 
 export interface PartitionCounts {
@@ -51,7 +51,7 @@ export interface PartitionCounts {
 }
 
 /** Data loss that no remaining disk can repair, and that an administrator must decide on. */
-export interface LossStatus {
+export interface DataLossStatus {
   /** Token that confirms exactly this loss. */
   token: string;
   partitions: number[];
@@ -77,7 +77,7 @@ export interface ClusterStatus {
   waitingFor: string | null;
   workers: WorkerStatus[];
   partitions: PartitionCounts;
-  unconfirmedDataLoss: LossStatus | null;
+  unconfirmedDataLoss: DataLossStatus | null;
   /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
   minRollbackVersion: string | null;
   /** The configuration that running workers reject. Omitted if there is none. */
@@ -111,12 +111,12 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
       ringVersion: facts?.ringVersion ?? 0,
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
       diskFull: facts?.diskFull ?? false,
-      quarantine: putAsideTotals(facts?.store?.report.putAside ?? []),
+      quarantine: quarantineTotals(facts?.store?.report.putAside ?? []),
     };
   });
 }
 
-function stateWord(facts: WorkerFacts | undefined, hasRing: boolean): WorkerStatus['state'] {
+function stateWord(facts: WorkerRecord | undefined, hasRing: boolean): WorkerStatus['state'] {
   if (facts === undefined || facts.liveness === 'unknown') return 'starting';
   // Before the first ring, a worker that has never sent a heartbeat is still starting.
   if (facts.liveness === 'dead') return hasRing || facts.missed ? 'unreachable' : 'starting';
@@ -144,7 +144,7 @@ function countRoles(record: RingRecord | null) {
 /** Replication state of a partition. It is independent of whether the partition is moving. */
 export type PartitionState = 'fullyReplicated' | 'underReplicated' | 'withoutQuorum';
 
-export function partitionState(view: PlanView, partition: number): PartitionState {
+export function partitionState(view: PlannerInput, partition: number): PartitionState {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0 || !hasQuorum(view, record)) return 'withoutQuorum';
   if (view.unservedBecause(partition) !== '') return 'withoutQuorum';
@@ -153,16 +153,16 @@ export function partitionState(view: PlanView, partition: number): PartitionStat
 }
 
 /** Returns the number of voters that still have the partition, including those that are briefly down. */
-function copiesOf(view: PlanView, record: PartitionRecord): number {
-  return record.voters.filter((voter) => lossOf(view, voter) === '').length;
+function copiesOf(view: PlannerInput, record: PartitionRecord): number {
+  return record.voters.filter((voter) => voterLossReason(view, voter) === '').length;
 }
 
 /** Returns whether the partition is being reconfigured or is building a new replica. */
-export function isMoving(view: PlanView, partition: number): boolean {
+export function isMoving(view: PlannerInput, partition: number): boolean {
   return view.isBusy(partition) || (view.record.partitions[partition]?.learners.length ?? 0) > 0;
 }
 
-export const noPartitions: Readonly<PartitionCounts> = {
+export const emptyPartitionCounts: Readonly<PartitionCounts> = {
   total: 0,
   fullyReplicated: 0,
   underReplicated: 0,
@@ -176,22 +176,22 @@ export const noPartitions: Readonly<PartitionCounts> = {
  * Counts partitions by state. `fullyReplicated`, `underReplicated` and `withoutQuorum` are mutually
  * exclusive, and the other counts overlap with them.
  */
-function partitionCounts(view: PlanView): PartitionCounts {
-  const counts = { ...noPartitions };
+function partitionCounts(view: PlannerInput): PartitionCounts {
+  const counts = { ...emptyPartitionCounts };
   for (const [partition, record] of view.record.partitions.entries()) {
     counts.total += 1;
     if (record.epoch > 0 && copiesOf(view, record) < safeReplicationFactor) counts.lowReplicationFactor += 1;
     if (isMoving(view, partition)) counts.moving += 1;
     const state = partitionState(view, partition);
     counts[state] += 1;
-    const settles = state === 'underReplicated' && isWhole(view, partition) && view.isSettling(partition);
+    const settles = state === 'underReplicated' && isFullyReplicated(view, partition) && view.isSettling(partition);
     if (settles) counts.settling += 1;
   }
   return counts;
 }
 
 /** Describes what unavailable partitions are waiting for. `names` lists the unreachable workers. */
-function awaitedQuorum(view: PlanView, names: string): string {
+function awaitedQuorum(view: PlannerInput, names: string): string {
   const awaited: string[] = [];
   if (view.record.partitions.some((record) => !hasQuorum(view, record))) {
     awaited.push(`a majority of their stores${names === '' ? '' : `: ${names} missing`}`);
@@ -205,7 +205,7 @@ function awaitedQuorum(view: PlanView, names: string): string {
   return awaited.join('; ');
 }
 
-function lossStatus(loss: AcceptableLoss | null): LossStatus | null {
+function lossStatus(loss: UnconfirmedDataLoss | null): DataLossStatus | null {
   if (loss === null) return null;
   const numbers = (lost: readonly LostPartition[]) => lost.map(({ partition }) => partition);
   const emptyPartitions = numbers(loss.partitions.filter(({ isEmpty }) => isEmpty));
@@ -213,13 +213,13 @@ function lossStatus(loss: AcceptableLoss | null): LossStatus | null {
 }
 
 /** Adds the option of confirming a data loss to the description of what the controller is waiting for. */
-function withLossConfirmation(waitingFor: string | null, loss: LossStatus | null): string | null {
+function withLossConfirmation(waitingFor: string | null, loss: DataLossStatus | null): string | null {
   if (loss === null) return waitingFor;
   const confirmation = `an administrator to confirm the data loss: ${loss.message}`;
   return waitingFor === null ? confirmation : `${waitingFor}; or ${confirmation}`;
 }
 
-function lossText({ code, partitions, away, replaced, older, strangers }: AcceptableLoss): string {
+function lossText({ code, partitions, away, replaced, older, strangers }: UnconfirmedDataLoss): string {
   const empty = partitions.filter(({ isEmpty }) => isEmpty).length;
   const said = (names: readonly WorkerId[], what: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${what}`];
@@ -230,41 +230,41 @@ function lossText({ code, partitions, away, replaced, older, strangers }: Accept
     ...said(strangers, 'with disks of another cluster'),
   ];
   const cause = causes.length === 0 ? 'disks hold less than they had acknowledged' : causes.join('; ');
-  const begun = empty === 0 ? '' : `, and ${partitionsText(empty)} would begin empty`;
+  const begun = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would begin empty`;
   return (
-    `writes of ${partitionsText(partitions.length)} that no disk here holds would be lost${begun} (${cause}); ` +
+    `writes of ${formatPartitionCount(partitions.length)} that no disk here holds would be lost${begun} (${cause}); ` +
     `to confirm, use the token ${code}`
   );
 }
 
 function phaseOf(
-  view: PlanView,
+  view: PlannerInput,
   counts: PartitionCounts,
   workers: readonly WorkerStatus[],
 ): Pick<ClusterStatus, 'phase' | 'message' | 'waitingFor'> {
   const { record } = view;
   const lost = workers.filter((worker) => worker.state === 'unreachable' || worker.state === 'suspected');
   const names = lost.map((worker) => worker.id).join(', ');
-  if (record.partitions.some((partition) => partition.epoch === 0 && !isLossAccepted(partition))) {
+  if (record.partitions.some((partition) => partition.epoch === 0 && !isDataLossConfirmed(partition))) {
     return { phase: 'starting', message: 'initializing', waitingFor: 'a primary of every partition' };
   }
   if (counts.withoutQuorum > 0) {
     return {
       phase: 'unavailable',
-      message: `${partitionsText(counts.withoutQuorum)} without quorum`,
+      message: `${formatPartitionCount(counts.withoutQuorum)} without quorum`,
       waitingFor: awaitedQuorum(view, names),
     };
   }
   const lacking = counts.underReplicated - counts.settling;
   if (lacking > 0) {
     const waitingFor = names === '' ? 'replicas to catch up' : `${names} to return or to be replaced`;
-    return { phase: 'degraded', message: `${partitionsText(lacking)} under-replicated`, waitingFor };
+    return { phase: 'degraded', message: `${formatPartitionCount(lacking)} under-replicated`, waitingFor };
   }
   // All configured replicas exist, but there may be too few to be safe.
   const phase = counts.lowReplicationFactor > 0 ? 'degraded' : 'ready';
   const moving = Math.max(counts.moving, counts.settling);
   if (moving > 0)
-    return { phase, message: `moving ${partitionsText(moving)}`, waitingFor: 'the moves to finish' };
+    return { phase, message: `moving ${formatPartitionCount(moving)}`, waitingFor: 'the moves to finish' };
   const draining = workers.filter((worker) => worker.state === 'draining' && worker.replicas > 0);
   if (draining.length > 0) {
     const ids = draining.map((worker) => worker.id).join(', ');
@@ -275,7 +275,7 @@ function phaseOf(
 }
 
 /** Formats a count as `1 partition` or `2 partitions`. */
-export function partitionsText(count: number): string {
+export function formatPartitionCount(count: number): string {
   return count === 1 ? '1 partition' : `${count} partitions`;
 }
 
@@ -283,7 +283,7 @@ function fewCopiesPhase(copies: number): string {
   return `only ${copies === 1 ? '1 copy' : `${copies} copies`} of each partition`;
 }
 
-export function statusOf(controllerView: ControllerView): ClusterStatus {
+export function buildClusterStatus(controllerView: ControllerView): ClusterStatus {
   const { view } = controllerView;
   if (view === null) return statusWithoutRing(controllerView);
   const { record } = view;
@@ -291,7 +291,7 @@ export function statusOf(controllerView: ControllerView): ClusterStatus {
   const partitions = partitionCounts(view);
   const { version: ringVersion, epochCounter, partitionCount, replicationFactor } = record;
   const summary = phaseOf(view, partitions, workers);
-  const unconfirmedDataLoss = lossStatus(findAcceptableLoss(view));
+  const unconfirmedDataLoss = lossStatus(findUnconfirmedDataLoss(view));
   summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
   const shape = { ringVersion, epochCounter, partitionCount, replicationFactor };
   const status = {
@@ -318,7 +318,7 @@ function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
     message: halted === '' ? 'initializing' : 'halted',
     waitingFor: halted === '' ? withLossConfirmation(awaited, unconfirmedDataLoss) : halted,
     workers: workerStatuses(record, workers),
-    partitions: noPartitions,
+    partitions: emptyPartitionCounts,
     unconfirmedDataLoss,
     minRollbackVersion: record === null ? null : minRollbackVersion(record),
     ...rejectionsOf(workers),

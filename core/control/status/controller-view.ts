@@ -4,8 +4,8 @@
  */
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { AcceptableLoss } from '../planning/acceptable-loss.js';
-import type { PlanView } from '../planning/plan-view.js';
+import type { UnconfirmedDataLoss } from '../planning/acceptable-loss.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
@@ -23,7 +23,7 @@ export interface ControllerView {
   /** Timeline number. It increases with each confirmed data loss, and is 0 if there was none. */
   branch: number;
   /** The planner input, or null if there is no usable ring. */
-  view: PlanView | null;
+  view: PlannerInput | null;
   workers: WorkerDirectory;
   /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */
   halted: string;
@@ -32,6 +32,6 @@ export interface ControllerView {
   /** The error that prevents restoring the cluster from a backup, if any. */
   restoreFailure?: RestoreFailure;
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
-  loss: AcceptableLoss | null;
+  loss: UnconfirmedDataLoss | null;
   batches: readonly Reconfiguration[];
 }

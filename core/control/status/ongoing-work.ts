@@ -2,23 +2,23 @@
  * Summarizes work in progress for display: reconfigurations, replicas being built, and dead workers whose
  * replicas will be rebuilt elsewhere, each with its progress.
  */
-import type { WorkSnapshot } from '../../snapshot/cluster-snapshot.js';
+import type { OperationSnapshot } from '../../snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { PlanView } from '../planning/plan-view.js';
-import { servingReport } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
+import { servingPrimaryReport } from '../planning/plan-view.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
-import { hasEnded } from '../reconfiguration/reconfiguration-item.js';
-import { isFit } from '../workers/worker-directory.js';
+import { isReconfigurationFinished } from '../reconfiguration/reconfiguration-item.js';
+import { isEligibleForRole } from '../workers/worker-directory.js';
 
-export function ongoingWork(view: PlanView, batches: readonly Reconfiguration[]): WorkSnapshot[] {
+export function listActiveOperations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
   return [...reconfigurations(view, batches), ...copies(view), ...absences(view)];
 }
 
 const nothingKnown = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
 
 /** Merges batches of the same kind, so that the user sees one failover however many batches it has. */
-function reconfigurations(view: PlanView, batches: readonly Reconfiguration[]): WorkSnapshot[] {
-  const works = new Map<string, WorkSnapshot>();
+function reconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
+  const works = new Map<string, OperationSnapshot>();
   for (const batch of batches) {
     if (batch.kind === null) continue;
     const items = [...batch.items.values()];
@@ -29,18 +29,18 @@ function reconfigurations(view: PlanView, batches: readonly Reconfiguration[]): 
       kind: batch.kind,
       worker: '',
       partitions: (known?.partitions ?? 0) + items.length,
-      done: (known?.done ?? 0) + items.filter(hasEnded).length,
+      done: (known?.done ?? 0) + items.filter(isReconfigurationFinished).length,
       elapsedMs: Math.max(known?.elapsedMs ?? 0, elapsedMs),
     });
   }
   return [...works.values()];
 }
 
-function copies(view: PlanView): WorkSnapshot[] {
-  const works = new Map<WorkerId, WorkSnapshot>();
+function copies(view: PlannerInput): OperationSnapshot[] {
+  const works = new Map<WorkerId, OperationSnapshot>();
   view.record.partitions.forEach(({ learners }, partition) => {
     for (const { id, storeId } of learners) {
-      const follower = servingReport(view, partition)?.followers.find(
+      const follower = servingPrimaryReport(view, partition)?.followers.find(
         (entry) => entry.id === id && entry.storeId === storeId,
       );
       const known = works.get(id) ?? { ...nothingKnown, kind: 'copy', worker: id, partitions: 0 };
@@ -55,10 +55,10 @@ function copies(view: PlanView): WorkSnapshot[] {
   return [...works.values()];
 }
 
-function absences(view: PlanView): WorkSnapshot[] {
+function absences(view: PlannerInput): OperationSnapshot[] {
   const { replacementDelayMs } = view.limits;
-  const fit = view.workers.all().filter(isFit).length;
-  const works: WorkSnapshot[] = [];
+  const fit = view.workers.all().filter(isEligibleForRole).length;
+  const works: OperationSnapshot[] = [];
   for (const { id, deadAt, liveness } of view.workers.all()) {
     if (liveness !== 'dead' || deadAt === null) continue;
     const partitions = view.record.partitions.filter(({ voters }) => voters.some((voter) => voter.id === id));

@@ -3,23 +3,23 @@
  * once produces one line instead of 64.
  */
 import type { LogFields } from '../../log-event.js';
-import type { TaskOutcome } from '../task.js';
+import type { ReconfigurationOutcome } from '../task.js';
 
-export interface OutcomeEvent {
+export interface ReconfigurationEvent {
   message: string;
   fields: LogFields;
 }
 
 interface Together {
-  outcome: TaskOutcome;
+  outcome: ReconfigurationOutcome;
   partitions: number[];
   tookMs: number;
 }
 
-export class OutcomeEvents {
+export class ReconfigurationEventBatcher {
   private readonly groups = new Map<string, Together>();
 
-  add(outcome: TaskOutcome): void {
+  add(outcome: ReconfigurationOutcome): void {
     const { task, done, reason, epoch, tookMs } = outcome;
     const key = [task.kind, done, epoch, done ? '' : reason].join(' ');
     const group = this.groups.get(key) ?? { outcome, partitions: [], tookMs: 0 };
@@ -29,13 +29,13 @@ export class OutcomeEvents {
   }
 
   /** Returns the events since the last call. `tookMs` is the duration of the slowest partition. */
-  take(): OutcomeEvent[] {
-    const notes = [...this.groups.values()].map(({ outcome, partitions, tookMs }): OutcomeEvent => {
+  take(): ReconfigurationEvent[] {
+    const notes = [...this.groups.values()].map(({ outcome, partitions, tookMs }): ReconfigurationEvent => {
       const { task, done, reason, epoch } = outcome;
       const fields = {
         kind: task.kind,
         count: partitions.length,
-        partitions: rangesText(partitions),
+        partitions: formatNumberRanges(partitions),
         epoch,
         tookMs: Math.round(tookMs),
       };
@@ -55,7 +55,7 @@ export class OutcomeEvents {
 }
 
 /** Formats numbers as sorted ranges, such as `0-2,5,8-9`. */
-export function rangesText(numbers: readonly number[]): string {
+export function formatNumberRanges(numbers: readonly number[]): string {
   const sorted = [...numbers].sort((a, b) => a - b);
   const ranges: string[] = [];
   for (let start = 0; start < sorted.length;) {

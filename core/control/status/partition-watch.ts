@@ -3,23 +3,23 @@
  * unavailable, and which are merely not yet reported in sync. It also determines for which partitions unsafe
  * recovery is offered.
  */
-import type { PlanView } from '../planning/plan-view.js';
-import type { TaskOutcome } from '../task.js';
-import { OutcomeEvents } from './outcome-events.js';
-import type { OutcomeEvent } from './outcome-events.js';
-import { SettlingPartitions } from './settling-partitions.js';
-import { UnservedPartitions } from './unserved-partitions.js';
+import type { PlannerInput } from '../planning/plan-view.js';
+import type { ReconfigurationOutcome } from '../task.js';
+import { ReconfigurationEventBatcher } from './outcome-events.js';
+import type { ReconfigurationEvent } from './outcome-events.js';
+import { SettlingPartitionTracker } from './settling-partitions.js';
+import { UnavailablePartitionTracker } from './unserved-partitions.js';
 
-export interface QuorumNote {
+export interface QuorumEvent {
   message: string;
   fields: { event: 'quorum_lost'; count: number; reason: string };
 }
 
-export class PartitionWatch {
-  private readonly settling = new SettlingPartitions();
-  private readonly unserved = new UnservedPartitions();
-  private readonly outcomeEvents = new OutcomeEvents();
-  private quorumNotes: QuorumNote[] = [];
+export class PartitionHealthTracker {
+  private readonly settling = new SettlingPartitionTracker();
+  private readonly unserved = new UnavailablePartitionTracker();
+  private readonly outcomeEvents = new ReconfigurationEventBatcher();
+  private quorumNotes: QuorumEvent[] = [];
   private withoutQuorum = 0;
 
   /**
@@ -27,7 +27,7 @@ export class PartitionWatch {
    *
    * @param absent - The partitions that lack a majority, with the reason.
    */
-  look(view: PlanView, absent: ReadonlyMap<number, string>): void {
+  look(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
     this.settling.look(view);
     this.unserved.look(view);
     const reasons = new Map(absent);
@@ -45,7 +45,7 @@ export class PartitionWatch {
     this.withoutQuorum = reasons.size;
   }
 
-  taskEnded(outcome: TaskOutcome): void {
+  taskEnded(outcome: ReconfigurationOutcome): void {
     this.unserved.taskEnded(outcome);
     this.outcomeEvents.add(outcome);
   }
@@ -67,7 +67,7 @@ export class PartitionWatch {
   }
 
   /** Returns the events to log since the last call. */
-  take(): (QuorumNote | OutcomeEvent)[] {
+  take(): (QuorumEvent | ReconfigurationEvent)[] {
     return [...this.quorumNotes.splice(0), ...this.outcomeEvents.take()];
   }
 }

@@ -1,8 +1,8 @@
 /** Counts the replicas that must still be created or moved to reach the desired placement, for display. */
-import type { PlanView } from '../planning/plan-view.js';
-import { lossOf } from '../planning/plan-replacement.js';
+import type { PlannerInput } from '../planning/plan-view.js';
+import { voterLossReason } from '../planning/plan-replacement.js';
 
-export interface Repairs {
+export interface RepairBacklog {
   /** Replicas to be rebuilt, because their worker or store is gone or the partition has too few. */
   missing: number;
   /** Intact replicas that the desired placement puts on another worker. */
@@ -12,10 +12,10 @@ export interface Repairs {
   corrupt: number;
 }
 
-export function repairsOf(view: PlanView): Repairs {
+export function countRepairBacklog(view: PlannerInput): RepairBacklog {
   const repairs = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
   view.record.partitions.forEach(({ voters, learners }, partition) => {
-    const lost = voters.filter((voter) => lossOf(view, voter) !== '');
+    const lost = voters.filter((voter) => voterLossReason(view, voter) !== '');
     const kept = voters.filter((voter) => !lost.includes(voter));
     const desired = view.desired?.[partition]?.voters ?? [];
     const absent = desired.filter((id) => !kept.some((voter) => voter.id === id)).length;

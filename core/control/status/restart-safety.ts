@@ -3,16 +3,16 @@
  * administrators check it before maintenance. Only one worker may be down at a time, and only while the rest
  * of the cluster is healthy.
  */
-import type { RestartSnapshot } from '../../snapshot/cluster-snapshot.js';
+import type { RestartSafetySnapshot } from '../../snapshot/cluster-snapshot.js';
 import { commitQuorum } from '../../ring/ring-record.js';
-import type { Identity, WorkerId } from '../../ring/ring-record.js';
-import { hasQuorum, isCaughtUp, presentVoters, servingReport } from '../planning/plan-view.js';
-import type { PlanView } from '../planning/plan-view.js';
-import { partitionsText, statusOf } from './cluster-status.js';
+import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
+import { hasQuorum, isCaughtUp, liveVoters, servingPrimaryReport } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
+import { formatPartitionCount, buildClusterStatus } from './cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from './cluster-status.js';
 import type { ControllerView } from './controller-view.js';
 
-export interface RestartSafety extends RestartSnapshot {
+export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;
 }
 
@@ -22,7 +22,7 @@ type Known = Pick<WorkerStatus, 'id' | 'state'>;
 const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
 /** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
-export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated: boolean): string {
+export function describeRestartBlocker(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first heartbeat of ${id}`;
     if (state === 'suspected' || awayStates.has(state)) return `${id}, which is ${state}`;
@@ -33,7 +33,7 @@ export function awaitedBeforeRestart(others: readonly Known[], isFullyReplicated
 /** Returns the restart safety of every known worker. */
 export function restartSafety(
   controllerView: ControllerView,
-  { workers, partitions }: ClusterStatus = statusOf(controllerView),
+  { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
 ): RestartSafety[] {
   const { view } = controllerView;
   const needed = view === null ? new Map<WorkerId, number>() : partitionsInNeed(view);
@@ -41,7 +41,7 @@ export function restartSafety(
   return workers.map(({ id, state }) => {
     if (awayStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
     const others = workers.filter((other) => other.id !== id);
-    const awaited = awaitedBeforeRestart(others, isFullyReplicated);
+    const awaited = describeRestartBlocker(others, isFullyReplicated);
     const withoutQuorum = needed.get(id) ?? 0;
     const reason = reasonOf(awaited, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
@@ -49,17 +49,17 @@ export function restartSafety(
 }
 
 function reasonOf(awaited: string, withoutQuorum: number): string {
-  const lost = `${partitionsText(withoutQuorum)} would be without a quorum`;
+  const lost = `${formatPartitionCount(withoutQuorum)} would be without a quorum`;
   if (awaited === '') return withoutQuorum === 0 ? '' : `${lost}: there are too few copies`;
   return withoutQuorum === 0 ? `wait for ${awaited}` : `wait for ${awaited}; ${lost}`;
 }
 
 /** Counts, for each worker, the available partitions that would lose their quorum without it. */
-function partitionsInNeed(view: PlanView): Map<WorkerId, number> {
+function partitionsInNeed(view: PlannerInput): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
   view.record.partitions.forEach((record, partition) => {
     if (record.epoch === 0 || !hasQuorum(view, record) || view.unservedBecause(partition) !== '') return;
-    const inSync = presentVoters(view, record).filter((voter) => isInSync(view, partition, voter));
+    const inSync = liveVoters(view, record).filter((voter) => isInSync(view, partition, voter));
     if (inSync.length > commitQuorum(record.voters.length)) return;
     for (const { id } of inSync) needed.set(id, (needed.get(id) ?? 0) + 1);
   });
@@ -67,8 +67,8 @@ function partitionsInNeed(view: PlanView): Map<WorkerId, number> {
 }
 
 /** Assumes that a voter is in sync right after a change, when the primary has not yet reported on it. */
-function isInSync(view: PlanView, partition: number, voter: Identity): boolean {
-  const report = servingReport(view, partition);
+function isInSync(view: PlannerInput, partition: number, voter: ReplicaIdentity): boolean {
+  const report = servingPrimaryReport(view, partition);
   if (report === null || view.isSettling(partition)) return true;
   return voter.id === view.record.partitions[partition]?.primary.id || isCaughtUp(report, voter);
 }

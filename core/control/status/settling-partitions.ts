@@ -5,13 +5,13 @@
  * replica is a few messages behind, which is not worth reporting. After a replica was lost, the partition
  * really is under-replicated.
  */
-import { isCorrupt, isHealthy, presentVoters, servingReport } from '../planning/plan-view.js';
-import type { PlanView } from '../planning/plan-view.js';
+import { isCorrupt, isHealthy, liveVoters, servingPrimaryReport } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 
 /** Grace period, in heartbeats. It covers the wait for the next heartbeat, plus a lost one. */
 const settleHeartbeats = 3;
 
-export class SettlingPartitions {
+export class SettlingPartitionTracker {
   /**
    * Time since which each partition has not been in sync. -Infinity means that a replica has been missing
    * since then, so there is no grace period.
@@ -22,13 +22,13 @@ export class SettlingPartitions {
   private settleMs = 0;
 
   /** Updates the state. Call it in every planning pass. */
-  look(view: PlanView): void {
+  look(view: PlannerInput): void {
     this.settleMs = settleHeartbeats * view.limits.heartbeatIntervalMs;
     for (const partition of view.record.partitions.keys()) {
       if (isHealthy(view, partition)) this.unevenSince.delete(partition);
-      else if (!isWhole(view, partition)) this.unevenSince.set(partition, -Infinity);
+      else if (!isFullyReplicated(view, partition)) this.unevenSince.set(partition, -Infinity);
       else if (!this.unevenSince.has(partition)) this.unevenSince.set(partition, view.now);
-      if (view.isBusy(partition) || servingReport(view, partition) !== null)
+      if (view.isBusy(partition) || servingPrimaryReport(view, partition) !== null)
         this.silentSince.delete(partition);
       else if (!this.silentSince.has(partition)) this.silentSince.set(partition, view.now);
     }
@@ -48,10 +48,10 @@ export class SettlingPartitions {
 }
 
 /** Returns whether the partition has the full number of voters, all up and none with a corrupt table. */
-export function isWhole(view: PlanView, partition: number): boolean {
+export function isFullyReplicated(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0) return false;
   if (record.voters.length < view.record.replicationFactor) return false;
-  if (presentVoters(view, record).length < record.voters.length) return false;
+  if (liveVoters(view, record).length < record.voters.length) return false;
   return record.voters.every(({ id }) => !isCorrupt(view, partition, id));
 }

@@ -3,31 +3,31 @@
  * machine does not track: disks, write latency and events.
  */
 import type {
-  ClusterHead,
+  ClusterSummary,
   ClusterSnapshot,
-  Condition,
+  ClusterHealth,
   PartitionSnapshot,
-  RestartSnapshot,
+  RestartSafetySnapshot,
   WorkerSnapshot,
 } from '../../snapshot/cluster-snapshot.js';
 import { formatPartition } from '../../snapshot/partition-text.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
-import type { Identity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
-import { isMoving, partitionState, partitionsText, statusOf } from './cluster-status.js';
+import { isMoving, partitionState, formatPartitionCount, buildClusterStatus } from './cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from './cluster-status.js';
-import { presentVoters, servingReport } from '../planning/plan-view.js';
-import type { PlanView } from '../planning/plan-view.js';
+import { liveVoters, servingPrimaryReport } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 import type { ControllerView } from './controller-view.js';
-import { ongoingWork } from './ongoing-work.js';
+import { listActiveOperations } from './ongoing-work.js';
 import { restartSafety } from './restart-safety.js';
 
 export type ControlSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
-  head: Omit<ClusterHead, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
+  head: Omit<ClusterSummary, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
 };
 
-export function snapshotOf(controllerView: ControllerView): ControlSnapshot {
-  const status = statusOf(controllerView);
+export function buildStatusSnapshot(controllerView: ControllerView): ControlSnapshot {
+  const status = buildClusterStatus(controllerView);
   const { view } = controllerView;
   const partitions = view === null ? [] : partitionSnapshots(controllerView, view, status.workers);
   const lags = view === null ? new Map<WorkerId, Lag>() : lagsOf(view);
@@ -46,7 +46,7 @@ export function snapshotOf(controllerView: ControllerView): ControlSnapshot {
     workers,
     ages,
     partitions: partitions.map(formatPartition),
-    works: view === null ? [] : ongoingWork(view, controllerView.batches),
+    works: view === null ? [] : listActiveOperations(view, controllerView.batches),
   };
 }
 
@@ -68,7 +68,7 @@ function headOf(
   };
   const has = (...states: PartitionSnapshot['state'][]) =>
     partitions.some((partition) => states.includes(partition.state));
-  let condition: Condition = 'healthy';
+  let condition: ClusterHealth = 'healthy';
   if (controllerView.halted !== '') condition = 'stopped';
   else if (partitions.length === 0 || has('new')) condition = 'starting';
   else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
@@ -81,11 +81,11 @@ function headOf(
 /** Overrides the status message where the snapshot has more specific information. */
 function wordsOf(
   partitions: PartitionSnapshot[],
-  condition: Condition,
+  condition: ClusterHealth,
 ): { message?: string; waitingFor?: string } {
   const leaderless = partitions.filter(({ state }) => state === 'leaderless').length;
   if (condition === 'unavailable' && !partitions.some(({ state }) => state === 'noQuorum')) {
-    return { message: `failing over ${partitionsText(leaderless)}`, waitingFor: 'new primaries' };
+    return { message: `failing over ${formatPartitionCount(leaderless)}`, waitingFor: 'new primaries' };
   }
   const unheard = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
   return unheard ? listening : {};
@@ -100,10 +100,10 @@ interface Lag {
 }
 
 /** Returns the replication lag of each worker, as reported by the serving primaries. */
-function lagsOf(view: PlanView): Map<WorkerId, Lag> {
+function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
   const lags = new Map<WorkerId, Lag>();
   for (const partition of view.record.partitions.keys()) {
-    for (const { id, caughtUp, lag } of servingReport(view, partition)?.followers ?? []) {
+    for (const { id, caughtUp, lag } of servingPrimaryReport(view, partition)?.followers ?? []) {
       const known = lags.get(id) ?? { behind: 0, entries: 0 };
       lags.set(id, {
         behind: known.behind + (caughtUp ? 0 : 1),
@@ -114,12 +114,12 @@ function lagsOf(view: PlanView): Map<WorkerId, Lag> {
   return lags;
 }
 
-const notKnown: RestartSnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
+const notKnown: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
 
 function workerSnapshot(
   status: WorkerStatus,
   lag: Lag | undefined,
-  restart: RestartSnapshot,
+  restart: RestartSafetySnapshot,
 ): WorkerSnapshot {
   const { id, url, zone, state, bootCount, primaries, replicas, learners, diskFull } = status;
   return {
@@ -134,11 +134,11 @@ function workerSnapshot(
 
 function partitionSnapshots(
   { batches }: ControllerView,
-  view: PlanView,
+  view: PlannerInput,
   workers: readonly WorkerStatus[],
 ): PartitionSnapshot[] {
   const indexes = new Map(workers.map(({ id }, index) => [id, index]));
-  const indexOf = ({ id }: Identity) => indexes.get(id) ?? -1;
+  const indexOf = ({ id }: ReplicaIdentity) => indexes.get(id) ?? -1;
   const planned = batches.filter(({ kind }) => kind === 'move' || kind === 'replace');
   return view.record.partitions.map((record, partition) => ({
     state: planned.some((batch) => batch.isAtWorkOn(partition))
@@ -156,24 +156,24 @@ function partitionSnapshots(
  * Returns the state of a partition in a planned change. The primary briefly pauses writes, which does not
  * count as a failure as long as all voters are up.
  */
-function stateWhilePaused(view: PlanView, record: PartitionRecord): PartitionSnapshot['state'] {
-  const present = presentVoters(view, record).length;
+function stateWhilePaused(view: PlannerInput, record: PartitionRecord): PartitionSnapshot['state'] {
+  const present = liveVoters(view, record).length;
   const { length } = record.voters;
   if (present < commitQuorum(length)) return 'noQuorum';
   if (present < length || present < view.record.replicationFactor) return 'under';
   return length < safeReplicationFactor ? 'few' : 'full';
 }
 
-function stateOf(view: PlanView, record: PartitionRecord, partition: number): PartitionSnapshot['state'] {
+function stateOf(view: PlannerInput, record: PartitionRecord, partition: number): PartitionSnapshot['state'] {
   if (record.epoch === 0) return 'new';
   const quorum = commitQuorum(record.voters.length);
-  const present = presentVoters(view, record).length;
+  const present = liveVoters(view, record).length;
   const unheard = record.voters.filter(({ id }) => isUnheard(view, id)).length;
   if (present < quorum) return present + unheard >= quorum ? 'unheard' : 'noQuorum';
   if (view.unservedBecause(partition) !== '') return 'noQuorum';
-  if (servingReport(view, partition) === null) {
+  if (servingPrimaryReport(view, partition) === null) {
     if (isUnheard(view, record.primary.id)) return 'unheard';
-    const isLed = presentVoters(view, record).some(({ id }) => id === record.primary.id);
+    const isLed = liveVoters(view, record).some(({ id }) => id === record.primary.id);
     return isLed && view.isAboutToServe(partition) ? stateWhilePaused(view, record) : 'leaderless';
   }
   if (unheard > 0) return 'unheard';
@@ -184,7 +184,7 @@ function stateOf(view: PlanView, record: PartitionRecord, partition: number): Pa
 /**
  * Returns whether the worker's state is unknown, because this controller has no complete report from it yet.
  */
-function isUnheard(view: PlanView, id: WorkerId): boolean {
+function isUnheard(view: PlannerInput, id: WorkerId): boolean {
   const facts = view.workers.get(id);
   if (facts === undefined || facts.liveness === 'unknown') return true;
   return facts.liveness !== 'dead' && !facts.complete;

@@ -3,25 +3,25 @@
  * primary, or the primary cannot reach a majority. Clients receive 503, so this is reported like a lost
  * quorum, except during a normal failover, which finishes before an administrator could react.
  */
-import { servingReport } from '../planning/plan-view.js';
-import type { PlanView } from '../planning/plan-view.js';
+import { servingPrimaryReport } from '../planning/plan-view.js';
+import type { PlannerInput } from '../planning/plan-view.js';
 import { reachesQuorum } from '../planning/reachability.js';
-import type { TaskOutcome } from '../task.js';
+import type { ReconfigurationOutcome } from '../task.js';
 
 /** Delay before reporting. A failover takes one to two seconds once the failure is confirmed. */
 const failoverMs = 10_000;
 /** Shorter delay after a failed failover, whose reason is known. A transient failure is retried by then. */
 const failedFailoverMs = 3_000;
 
-export class UnservedPartitions {
+export class UnavailablePartitionTracker {
   private readonly since = new Map<number, number>();
   /** Reason why the last reconfiguration of each partition failed. */
-  private readonly failures = new Map<number, Pick<TaskOutcome, 'reason' | 'lostData'>>();
+  private readonly failures = new Map<number, Pick<ReconfigurationOutcome, 'reason' | 'lostData'>>();
 
   /** Updates the state. Call it in every planning pass. */
-  look(view: PlanView): void {
+  look(view: PlannerInput): void {
     view.record.partitions.forEach((record, partition) => {
-      if (servingReport(view, partition) === null || !reachesQuorum(view, record)) {
+      if (servingPrimaryReport(view, partition) === null || !reachesQuorum(view, record)) {
         if (!this.since.has(partition)) this.since.set(partition, view.now);
       } else {
         this.since.delete(partition);
@@ -30,7 +30,7 @@ export class UnservedPartitions {
     });
   }
 
-  taskEnded({ task, done, reason, lostData }: TaskOutcome): void {
+  taskEnded({ task, done, reason, lostData }: ReconfigurationOutcome): void {
     if (done) this.failures.delete(task.partition);
     else this.failures.set(task.partition, { reason, lostData });
   }

@@ -2,12 +2,12 @@
  * The controller's stats. They are used only for metrics, never for decisions, and can be carried over from
  * one controller state machine to the next.
  */
-import { Distribution, durationBuckets } from '../../distribution.js';
+import { BucketHistogram, durationBuckets } from '../../distribution.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import type { Task, TaskKind, TaskOutcome } from '../task.js';
-import type { WorkerDirectory, WorkerFacts } from './worker-directory.js';
+import type { ReconfigurationTask, ReconfigurationKind, ReconfigurationOutcome } from '../task.js';
+import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
-export const orderKinds = ['first', 'failover', 'move', 'replace'] as const satisfies readonly TaskKind[];
+export const commandKinds = ['first', 'failover', 'move', 'replace'] as const satisfies readonly ReconfigurationKind[];
 const runsMax = 1_024;
 const msPerSecond = 1_000;
 
@@ -17,11 +17,11 @@ interface EndedRun {
   at: number;
 }
 
-export class ControlMeasurements {
+export class ControllerStats {
   /** Failover duration in seconds, measured from the last contact with the old primary. */
-  readonly failover = new Distribution(durationBuckets);
+  readonly failover = new BucketHistogram(durationBuckets);
   /** Reconfiguration duration in seconds, measured from the start of the task. */
-  readonly reconfiguration = perKind(() => new Distribution(durationBuckets));
+  readonly reconfiguration = perKind(() => new BucketHistogram(durationBuckets));
   readonly done = perKind(() => 0);
   readonly failed = perKind(() => 0);
   missingPlaced = 0;
@@ -33,13 +33,13 @@ export class ControlMeasurements {
   /** Time since which each partition that is failing over has had no primary. */
   private readonly downSince = new Map<number, number>();
 
-  streamEnded({ id, storeId, bootCount }: WorkerFacts, now: number): void {
+  streamEnded({ id, storeId, bootCount }: WorkerRecord, now: number): void {
     if (this.ended.size >= runsMax) this.ended.clear();
     this.ended.set(id, { storeId, bootCount, at: now });
   }
 
   /** Records the start of tasks. `record` is the ring that they were planned on. */
-  tasksBegan(tasks: readonly Task[], record: RingRecord, workers: WorkerDirectory, now: number): void {
+  tasksBegan(tasks: readonly ReconfigurationTask[], record: RingRecord, workers: WorkerDirectory, now: number): void {
     for (const { kind, partition } of tasks) {
       const primary = record.partitions[partition]?.primary;
       if (kind !== 'failover' || primary === undefined || this.downSince.has(partition)) continue;
@@ -51,7 +51,7 @@ export class ControlMeasurements {
     }
   }
 
-  taskEnded({ task, done, tookMs }: TaskOutcome, now: number): void {
+  taskEnded({ task, done, tookMs }: ReconfigurationOutcome, now: number): void {
     const { kind, partition, replacement, reason } = task;
     const counts = done ? this.done : this.failed;
     counts[kind] += 1;
@@ -66,6 +66,6 @@ export class ControlMeasurements {
   }
 }
 
-function perKind<T>(make: () => T): Record<TaskKind, T> {
+function perKind<T>(make: () => T): Record<ReconfigurationKind, T> {
   return { first: make(), failover: make(), move: make(), replace: make() };
 }

@@ -13,11 +13,11 @@
  * a healthy primary would itself cause an outage.
  */
 import type { Limits } from '../../limits.js';
-import { ControlMeasurements } from './control-measurements.js';
+import { ControllerStats } from './control-measurements.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { Emit, ProbeOutcome } from '../control-event.js';
-import { heard } from './worker-directory.js';
-import type { WorkerDirectory, WorkerFacts } from './worker-directory.js';
+import type { EffectEmitter, ProbeOutcome } from '../control-event.js';
+import { recordContact } from './worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
 interface Suspicion {
   token: number | null;
@@ -40,12 +40,12 @@ export class FailureDetector {
   constructor(
     private readonly limits: Limits,
     private readonly workers: WorkerDirectory,
-    private readonly emit: Emit,
-    private readonly measured = new ControlMeasurements(),
+    private readonly emit: EffectEmitter,
+    private readonly measured = new ControllerStats(),
   ) {}
 
   tick(now: number): void {
-    const isHeard = (facts: WorkerFacts) => facts.liveness === 'alive' && this.heardRecently(facts, now);
+    const isHeard = (facts: WorkerRecord) => facts.liveness === 'alive' && this.heardRecently(facts, now);
     this.hearsNobody ||= !this.workers.all().some(isHeard);
     for (const facts of this.workers.all()) {
       if (facts.liveness === 'dead') {
@@ -64,8 +64,8 @@ export class FailureDetector {
     }
   }
 
-  heard(facts: WorkerFacts, via: WorkerId | null, now: number): void {
-    heard(facts, via, now);
+  heard(facts: WorkerRecord, via: WorkerId | null, now: number): void {
+    recordContact(facts, via, now);
     if (!this.hearsNobody) return;
     this.hearsNobody = false;
     for (const other of this.workers.all()) {
@@ -74,7 +74,7 @@ export class FailureDetector {
   }
 
   /** Raises a suspicion and probes the worker, for example after a disconnect or a failed readiness check. */
-  suspect(facts: WorkerFacts, now: number): void {
+  suspect(facts: WorkerRecord, now: number): void {
     if (facts.liveness === 'dead') return;
     let suspicion = this.suspicions.get(facts.id);
     if (suspicion === undefined) {
@@ -111,7 +111,7 @@ export class FailureDetector {
     this.declareDead(facts, 'silence', now);
   }
 
-  private probe(facts: WorkerFacts, suspicion: Suspicion, now: number): void {
+  private probe(facts: WorkerRecord, suspicion: Suspicion, now: number): void {
     this.token += 1;
     suspicion.token = this.token;
     suspicion.startedAt = suspicion.silentCount === 0 ? now : suspicion.startedAt;
@@ -124,13 +124,13 @@ export class FailureDetector {
   /**
    * Probes a dead worker through relays, because it may be reachable by its peers but not by the controller.
    */
-  private askThroughOthers(facts: WorkerFacts, now: number): void {
+  private askThroughOthers(facts: WorkerRecord, now: number): void {
     if (now - (this.askedAt.get(facts.id) ?? -Infinity) < this.limits.heartbeatTimeoutMs) return;
     this.askedAt.set(facts.id, now);
     this.sendThroughOthers(facts);
   }
 
-  private sendThroughOthers(facts: WorkerFacts): void {
+  private sendThroughOthers(facts: WorkerRecord): void {
     for (const via of this.relays(facts)) {
       const request = { type: 'probe', nonce: this.token } as const;
       this.emit({ type: 'send', worker: facts.id, via, request });
@@ -138,7 +138,7 @@ export class FailureDetector {
   }
 
   /** Returns up to `relaysMax` live workers that report a connection to this worker. */
-  private relays(facts: WorkerFacts): WorkerId[] {
+  private relays(facts: WorkerRecord): WorkerId[] {
     const ids: WorkerId[] = [];
     for (const other of this.workers.all()) {
       if (ids.length >= relaysMax) break;
@@ -148,11 +148,11 @@ export class FailureDetector {
     return ids;
   }
 
-  private heardRecently(facts: WorkerFacts, now: number): boolean {
+  private heardRecently(facts: WorkerRecord, now: number): boolean {
     return now - facts.heardAt <= this.limits.heartbeatTimeoutMs;
   }
 
-  private isSuspicious(facts: WorkerFacts, now: number): boolean {
+  private isSuspicious(facts: WorkerRecord, now: number): boolean {
     if (!this.heardRecently(facts, now)) return true;
     if (!facts.connected && facts.liveness === 'alive') return true;
     return this.isComplainedOf(facts, now);
@@ -162,7 +162,7 @@ export class FailureDetector {
    * Returns whether all live peers that report on the worker, and at least two, have lost their connection to
    * it. The worker must also have missed a heartbeat, so that a brief reconnect does not count.
    */
-  private isComplainedOf(facts: WorkerFacts, now: number): boolean {
+  private isComplainedOf(facts: WorkerRecord, now: number): boolean {
     let complaints = 0;
     for (const other of this.workers.all()) {
       if (other.id === facts.id || other.liveness !== 'alive') continue;
@@ -174,7 +174,7 @@ export class FailureDetector {
     return complaints >= 2 && now - facts.heardAt > this.limits.heartbeatIntervalMs;
   }
 
-  private declareDead(facts: WorkerFacts, lostBy: 'refusal' | 'silence', now: number): void {
+  private declareDead(facts: WorkerRecord, lostBy: 'refusal' | 'silence', now: number): void {
     this.suspicions.delete(facts.id);
     facts.liveness = 'dead';
     facts.deadAt = now;

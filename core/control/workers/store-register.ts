@@ -6,15 +6,15 @@
  */
 import type { LogFields } from '../../log-event.js';
 import type { WorkerReportOf } from '../../protocol/control-message.js';
-import type { Emit } from '../control-event.js';
-import { doubtByRuns, retiringPrefix } from '../../protocol/store-runs.js';
-import { lossesMax } from '../../ring/ring-notes.js';
-import type { AcceptedLoss, KnownStore, RingNotes } from '../../ring/ring-notes.js';
-import { fenceQuorum, hasIdentity, isLossAccepted, isNamedIn } from '../../ring/ring-record.js';
+import type { EffectEmitter } from '../control-event.js';
+import { detectStaleDisk, retiringPrefix } from '../../protocol/store-runs.js';
+import { maxRecordedDataLosses } from '../../ring/ring-notes.js';
+import type { ConfirmedDataLoss, KnownLocalStore, RingMetadata } from '../../ring/ring-notes.js';
+import { fenceQuorum, hasIdentity, isDataLossConfirmed, hostsAnyReplica } from '../../ring/ring-record.js';
 import type { PartitionRecord, RingRecord } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { isCompared } from './worker-directory.js';
-import type { WorkerDirectory, WorkerFacts } from './worker-directory.js';
+import { isRuleEnabled } from '../../rules.js';
+import { arePromisesChecked } from './worker-directory.js';
+import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
 type StoreReport = WorkerReportOf<'store'>;
 
@@ -22,8 +22,8 @@ type StoreReport = WorkerReportOf<'store'>;
 const storesMax = 4;
 const saveEveryMs = 60_000;
 
-export class StoreRegister {
-  private stores: KnownStore[] = [];
+export class LocalStoreRegistry {
+  private stores: KnownLocalStore[] = [];
   private homes: string[] = [];
   /** Whether `homes` is known to be complete, because ring metadata has been read or written. */
   private knowsHomes = false;
@@ -33,7 +33,7 @@ export class StoreRegister {
    */
   life = '';
   /** Confirmed data losses, by partition. */
-  private readonly losses = new Map<number, AcceptedLoss>();
+  private readonly losses = new Map<number, ConfirmedDataLoss>();
   private epochsAbove = 0;
   private isSaved = true;
   private savedAt = -Infinity;
@@ -42,11 +42,11 @@ export class StoreRegister {
     private readonly controller: string,
     private readonly home: string,
     private readonly workers: WorkerDirectory,
-    private readonly emit: Emit,
+    private readonly emit: EffectEmitter,
   ) {}
 
   /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
-  inherit(notes: RingNotes | null): void {
+  inherit(notes: RingMetadata | null): void {
     this.life = notes?.life ?? this.life;
     this.epochsAbove = notes?.epochsAbove ?? this.epochsAbove;
     this.knowsHomes ||= notes !== null;
@@ -68,7 +68,7 @@ export class StoreRegister {
   }
 
   /** Returns the metadata to persist with the next change of the ring. */
-  notes({ version, partitions }: RingRecord): RingNotes {
+  notes({ version, partitions }: RingRecord): RingMetadata {
     partitions.forEach((partition, index) => this.noteLoss(index, partition));
     const isNewHome = this.home !== '' && !this.homes.includes(this.home);
     if (isNewHome) this.homes.push(this.home);
@@ -76,7 +76,7 @@ export class StoreRegister {
     const stores = this.stores.map((store) => ({ ...store }));
     const { life, epochsAbove } = this;
     const notes = { life, epochsAbove, homes: [...this.homes], stores };
-    return this.hasLoss ? { ...notes, losses: [...this.losses.values()].slice(-lossesMax) } : notes;
+    return this.hasLoss ? { ...notes, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) } : notes;
   }
 
   /**
@@ -84,7 +84,7 @@ export class StoreRegister {
    */
   private noteLoss(partition: number, record: PartitionRecord): void {
     const code = record.primary.storeId;
-    if (isLossAccepted(record) && this.losses.get(partition)?.code !== code)
+    if (isDataLossConfirmed(record) && this.losses.get(partition)?.code !== code)
       this.losses.set(partition, { partition, code, epoch: record.attempt });
   }
 
@@ -110,7 +110,7 @@ export class StoreRegister {
   }
 
   /** Records a store report. Returns whether the ring must be reread before the store can be checked. */
-  heard(facts: WorkerFacts, report: StoreReport, now: number): boolean {
+  heard(facts: WorkerRecord, report: StoreReport, now: number): boolean {
     const before = facts.store;
     const isFirst = before?.report.runId !== report.runId;
     // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
@@ -158,7 +158,7 @@ export class StoreRegister {
       const { storeId, runId } = store.report;
       const isOfAnotherCluster = this.isOfAnotherCluster(facts, store.report, record);
       facts.isOfAnotherCluster = isOfAnotherCluster;
-      const losses = [...this.losses.values()].slice(-lossesMax);
+      const losses = [...this.losses.values()].slice(-maxRecordedDataLosses);
       const request = {
         type: 'compared',
         storeId,
@@ -176,7 +176,7 @@ export class StoreRegister {
    * instructs all workers to trust them.
    */
   private believeWhatIsLeft({ partitions }: RingRecord): void {
-    const named = partitions.filter(isLossAccepted).flatMap(({ voters }) => voters);
+    const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
     const stores = this.workers.all().flatMap((facts) => {
       const { id, store, doubt } = facts;
       if (store === null || doubt === '' || !hasIdentity(named, { id, storeId: facts.storeId })) return [];
@@ -193,32 +193,32 @@ export class StoreRegister {
   }
 
   /** Returns why the store cannot be trusted, or '' if it passes all checks. */
-  private doubtOf(facts: WorkerFacts, report: StoreReport, record: RingRecord): string {
+  private doubtOf(facts: WorkerRecord, report: StoreReport, record: RingRecord): string {
     const { id } = facts;
     const { storeId, home, runs } = report;
     if (!this.isOurs(home)) return 'it belongs to a copy of this cluster';
     if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
     const known = this.find(id, storeId);
     if (this.isLeftOver(facts, record)) return 'it was left over from an earlier cluster';
-    return known === undefined ? '' : doubtByRuns(known, runs);
+    return known === undefined ? '' : detectStaleDisk(known, runs);
   }
 
   /** Returns whether the store is unknown, and has served before this ring existed or in a newer ring. */
-  private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerFacts, record: RingRecord): boolean {
+  private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
     const isEarlier = synced > 0 && synced <= this.epochsAbove;
     return (isEarlier || ringVersion > record.version) && this.isStranger(id, storeId, record);
   }
 
   private isStranger(id: string, storeId: string, record: RingRecord): boolean {
-    return this.find(id, storeId) === undefined && !isNamedIn(record, { id, storeId });
+    return this.find(id, storeId) === undefined && !hostsAnyReplica(record, { id, storeId });
   }
 
   /**
    * Returns whether an untrusted store is from another cluster, so that its data may exist nowhere else here.
    */
   private isOfAnotherCluster(
-    { id, doubt }: WorkerFacts,
+    { id, doubt }: WorkerRecord,
     { storeId, home }: StoreReport,
     record: RingRecord,
   ): boolean {
@@ -227,7 +227,7 @@ export class StoreRegister {
 
   /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
   private isOurs(home: string): boolean {
-    if (!this.knowsHomes || !holds('vote-needs-known-deployment')) return true;
+    if (!this.knowsHomes || !isRuleEnabled('vote-needs-known-deployment')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
   }
 
@@ -235,18 +235,18 @@ export class StoreRegister {
    * Returns whether the worker's state can serve as evidence that the ring is outdated: its store is listed
    * in the ring, and has not been used in a clone of the cluster.
    */
-  isProof({ id, storeId, runId, store }: WorkerFacts, record: RingRecord): boolean {
-    if (!isNamedIn(record, { id, storeId })) return false;
+  isProof({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
+    if (!hostsAnyReplica(record, { id, storeId })) return false;
     // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
     if (runId === '') return true;
     return store !== null && this.isOurs(store.report.home);
   }
 
-  private find(id: string, storeId: string): KnownStore | undefined {
+  private find(id: string, storeId: string): KnownLocalStore | undefined {
     return this.stores.find((store) => store.id === id && store.storeId === storeId);
   }
 
-  private remember(store: KnownStore): void {
+  private remember(store: KnownLocalStore): void {
     const others = this.stores.filter(({ id, storeId }) => id !== store.id || storeId !== store.storeId);
     const surplus = others.filter(({ id }) => id === store.id).slice(0, 1 - storesMax);
     this.stores = [...others.filter((other) => !surplus.includes(other)), store];
@@ -261,12 +261,12 @@ export class StoreRegister {
 /** Returns whether every partition has a fence quorum of compared voters, which would reveal a newer ring. */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
-    const heard = voters.filter((voter) => isCompared(workers.get(voter.id), voter));
+    const heard = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));
     return heard.length >= fenceQuorum(voters.length);
   });
 }
 
-function isNewer(store: KnownStore, known: KnownStore): boolean {
+function isNewer(store: KnownLocalStore, known: KnownLocalStore): boolean {
   return (
     store.bootCount > known.bootCount || (store.runId === known.runId && store.position > known.position)
   );

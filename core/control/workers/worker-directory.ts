@@ -4,19 +4,19 @@
  */
 import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/control-message.js';
-import type { Identity, WorkerId } from '../../ring/ring-record.js';
-import type { WorkerExpectation } from '../control-event.js';
+import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
+import type { ExpectedWorker } from '../control-event.js';
 
 /** The failure detector's verdict. `unknown` means that no message has been received yet. */
 export type Liveness = 'unknown' | 'alive' | 'suspected' | 'dead';
 
-export interface PeerView {
+export interface PeerConnectivity {
   connected: boolean;
 }
 
-export interface WorkerFacts {
+export interface WorkerRecord {
   readonly id: WorkerId;
-  expected: WorkerExpectation | null;
+  expected: ExpectedWorker | null;
   /** Whether the direct connection is open. */
   connected: boolean;
   /** The worker that relayed the last message, or null if it arrived directly. */
@@ -42,7 +42,7 @@ export interface WorkerFacts {
   completeReports: number;
   reportAskedAt: number;
   replicas: Map<number, ReplicaReport>;
-  peers: Map<WorkerId, PeerView>;
+  peers: Map<WorkerId, PeerConnectivity>;
   /** Time at which the worker last reported its peer connections. */
   peersAt: number;
   /** This boot's latest store report and the time of its first one, or null if there has been none. */
@@ -68,7 +68,7 @@ export interface WorkerFacts {
   awaitedUntil: number;
 }
 
-function newFacts(id: WorkerId, now: number): WorkerFacts {
+function newFacts(id: WorkerId, now: number): WorkerRecord {
   return {
     id,
     expected: null,
@@ -108,18 +108,18 @@ function newFacts(id: WorkerId, now: number): WorkerFacts {
 const workersMax = 1_024;
 
 export class WorkerDirectory {
-  private readonly workers = new Map<WorkerId, WorkerFacts>();
+  private readonly workers = new Map<WorkerId, WorkerRecord>();
 
-  get(id: WorkerId): WorkerFacts | undefined {
+  get(id: WorkerId): WorkerRecord | undefined {
     return this.workers.get(id);
   }
 
-  all(): WorkerFacts[] {
+  all(): WorkerRecord[] {
     return [...this.workers.values()];
   }
 
   /** Returns a worker's state, and creates it if necessary. Returns undefined if `workersMax` is reached. */
-  ensure(id: WorkerId, now: number): WorkerFacts | undefined {
+  ensure(id: WorkerId, now: number): WorkerRecord | undefined {
     const known = this.workers.get(id);
     if (known !== undefined) return known;
     if (this.workers.size >= workersMax) return undefined;
@@ -128,7 +128,7 @@ export class WorkerDirectory {
     return facts;
   }
 
-  expect(expectations: readonly WorkerExpectation[], now: number): void {
+  expect(expectations: readonly ExpectedWorker[], now: number): void {
     const ids = new Set(expectations.map((expectation) => expectation.id));
     for (const facts of this.workers.values()) {
       if (!ids.has(facts.id)) facts.expected = null;
@@ -151,7 +151,7 @@ export class WorkerDirectory {
  * Returns false for a stale message, which is not from the boot on the open connection or, without a
  * connection, is from an earlier boot of the known store.
  */
-export function isCurrent(facts: WorkerFacts, storeId: string, bootCount: number): boolean {
+export function isFromCurrentBoot(facts: WorkerRecord, storeId: string, bootCount: number): boolean {
   if (facts.connected) return facts.storeId === storeId && facts.bootCount === bootCount;
   return facts.storeId !== storeId || bootCount >= facts.bootCount;
 }
@@ -159,7 +159,7 @@ export function isCurrent(facts: WorkerFacts, storeId: string, bootCount: number
 /**
  * Records the worker's current store and boot. If they have changed, the state of the old boot is discarded.
  */
-export function identify(facts: WorkerFacts, storeId: string, bootCount: number): void {
+export function recordWorkerIdentity(facts: WorkerRecord, storeId: string, bootCount: number): void {
   if (facts.storeId === storeId && facts.bootCount === bootCount) return;
   facts.storeId = storeId;
   facts.bootCount = bootCount;
@@ -181,7 +181,7 @@ export function identify(facts: WorkerFacts, storeId: string, bootCount: number)
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
-export function heard(facts: WorkerFacts, via: WorkerId | null, now: number): void {
+export function recordContact(facts: WorkerRecord, via: WorkerId | null, now: number): void {
   facts.heardAt = Math.max(facts.heardAt, now);
   if (via === null || !facts.connected) facts.via = via;
   facts.liveness = 'alive';
@@ -190,12 +190,12 @@ export function heard(facts: WorkerFacts, via: WorkerId | null, now: number): vo
 
 /** Merges a heartbeat with all replicas or only the changed ones. Returns whether anything has changed. */
 export function mergeHeartbeat(
-  facts: WorkerFacts,
+  facts: WorkerRecord,
   heartbeat: WorkerReportOf<'heartbeat'>,
   now: number,
 ): boolean {
   const before = summary(facts);
-  identify(facts, heartbeat.storeId, heartbeat.bootCount);
+  recordWorkerIdentity(facts, heartbeat.storeId, heartbeat.bootCount);
   if (facts.runId !== heartbeat.runId) {
     facts.complete = false;
     facts.replicas = new Map();
@@ -212,7 +212,7 @@ export function mergeHeartbeat(
   facts.leaving = heartbeat.leaving;
   if (heartbeat.diskFull && !facts.diskFull) facts.diskFullSince = now;
   facts.diskFull = heartbeat.diskFull;
-  const peers = new Map<WorkerId, PeerView>();
+  const peers = new Map<WorkerId, PeerConnectivity>();
   for (const { id, connected } of heartbeat.peers) peers.set(id, { connected });
   const peersChanged = [...peers].some(([id, view]) => facts.peers.get(id)?.connected !== view.connected);
   facts.peers = peers;
@@ -221,32 +221,32 @@ export function mergeHeartbeat(
   return replicasChanged || peersChanged || before !== summary(facts);
 }
 
-function summary(facts: WorkerFacts): string {
+function summary(facts: WorkerRecord): string {
   return [facts.runId, facts.ringVersion, facts.leaving, facts.diskFull, facts.complete].join();
 }
 
 /** Returns whether the worker is alive or only suspected, and runs with this trusted local store. */
-export function isPresent(facts: WorkerFacts | undefined, identity: Identity): boolean {
+export function isWorkerUp(facts: WorkerRecord | undefined, identity: ReplicaIdentity): boolean {
   if (facts?.storeId !== identity.storeId || facts.doubt !== '') return false;
   return facts.liveness === 'alive' || facts.liveness === 'suspected';
 }
 
 /** Returns whether this store's promises have been compared with the ring since the worker started. */
-export function isCompared(facts: WorkerFacts | undefined, { storeId }: Identity): boolean {
+export function arePromisesChecked(facts: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
   return facts?.storeId === storeId && facts.compared;
 }
 
 /** Returns whether the worker can take on a role: it is alive, is staying and has free disk space. */
-export function isFit(facts: WorkerFacts | undefined): boolean {
+export function isEligibleForRole(facts: WorkerRecord | undefined): boolean {
   return facts?.liveness === 'alive' && !facts.leaving && !facts.diskFull && facts.expected?.wish === 'stay';
 }
 
 /** Returns whether the worker is fit and has reported all its replicas, so nothing about it is pending. */
-export function isSteady(facts: WorkerFacts): boolean {
-  return isFit(facts) && facts.complete;
+export function isWorkerStable(facts: WorkerRecord): boolean {
+  return isEligibleForRole(facts) && facts.complete;
 }
 
 /** Returns whether the worker's store has been checked against the known state and may vote. */
-export function isVouched({ store, doubt }: WorkerFacts): boolean {
+export function isLocalStoreVerified({ store, doubt }: WorkerRecord): boolean {
   return doubt === '' && store?.report.votes === true;
 }

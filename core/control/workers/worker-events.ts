@@ -4,16 +4,16 @@
  */
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { WorkerExpectation } from '../control-event.js';
-import type { ControlParts } from '../control-parts.js';
-import { isBack } from '../ring/membership.js';
-import { identify, isCurrent, mergeHeartbeat } from './worker-directory.js';
-import type { WorkerFacts } from './worker-directory.js';
+import type { ExpectedWorker } from '../control-event.js';
+import type { ControllerComponents } from '../control-parts.js';
+import { hasRecovered } from '../ring/membership.js';
+import { recordWorkerIdentity, isFromCurrentBoot, mergeHeartbeat } from './worker-directory.js';
+import type { WorkerRecord } from './worker-directory.js';
 
-export class WorkerEvents {
-  constructor(private readonly parts: ControlParts) {}
+export class WorkerEventHandler {
+  constructor(private readonly parts: ControllerComponents) {}
 
-  expected(expectations: readonly WorkerExpectation[], now: number): void {
+  expected(expectations: readonly ExpectedWorker[], now: number): void {
     const { workers, detector, requests, schedule } = this.parts;
     const before = new Map(workers.all().map((facts) => [facts.id, facts.expected?.ready ?? null]));
     workers.expect(expectations, now);
@@ -30,7 +30,7 @@ export class WorkerEvents {
     const facts = workers.ensure(id, now);
     if (facts === undefined) return;
     facts.connected = false;
-    identify(facts, storeId, bootCount);
+    recordWorkerIdentity(facts, storeId, bootCount);
     facts.connected = true;
     facts.complete = false;
     this.heardOf(facts, null, now);
@@ -39,9 +39,9 @@ export class WorkerEvents {
     if (facts.ringVersion < requests.publishedVersion) requests.sendRing(facts, now);
   }
 
-  private heardOf(facts: WorkerFacts, via: WorkerId | null, now: number): void {
+  private heardOf(facts: WorkerRecord, via: WorkerId | null, now: number): void {
     const { id: worker, deadAt } = facts;
-    const back = isBack(facts, this.parts.document.record);
+    const back = hasRecovered(facts, this.parts.document.record);
     this.parts.detector.heard(facts, via, now);
     if (back)
       this.parts.logEvent('worker back', {
@@ -65,7 +65,7 @@ export class WorkerEvents {
     const { workers, document, origin, reconfigurations, requests, schedule, stores } = this.parts;
     const facts = workers.ensure(id, now);
     if (facts === undefined) return;
-    if ('bootCount' in report && !isCurrent(facts, report.storeId, report.bootCount)) return;
+    if ('bootCount' in report && !isFromCurrentBoot(facts, report.storeId, report.bootCount)) return;
     // Late messages from a closed connection do not revive a dead worker.
     if (via !== null || facts.connected || facts.liveness !== 'dead') this.heardOf(facts, via, now);
     switch (report.type) {
@@ -106,7 +106,7 @@ export class WorkerEvents {
         // These reports are unwrapped or routed elsewhere before they reach the state machine.
         return;
       case 'probed':
-        identify(facts, report.storeId, report.bootCount);
+        recordWorkerIdentity(facts, report.storeId, report.bootCount);
         if (via !== null && !facts.compared) requests.askForRing(facts, now);
         break;
       case 'ringReply':

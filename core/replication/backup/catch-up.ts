@@ -13,11 +13,11 @@ import type { EpochStart } from '../../protocol/log-command.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import { WireError } from '../../protocol/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { Applier } from '../table/applier.js';
-import type { Context } from '../state/context.js';
-import { gotNewest, learnedLogTime } from '../state/log-time.js';
-import type { ReceivedCopy, Receiver, Replica } from '../state/replica.js';
+import type { ReplicaContext } from '../state/context.js';
+import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
+import type { IncomingSnapshot, ReceiverState, Replica } from '../state/replica.js';
 import { epochStartsMax } from '../state/partition-log.js';
 import type { SyncCommand } from '../state/partition-log.js';
 import { bytesUpTo, releaseApplied } from '../state/replica.js';
@@ -30,7 +30,7 @@ const fullRestMs = 5_000;
  */
 const restMsMax = 5_000;
 
-function newReceiver(epoch: number, leader: WorkerId, now: number, copy: ReceivedCopy | null): Receiver {
+function newReceiver(epoch: number, leader: WorkerId, now: number, copy: IncomingSnapshot | null): ReceiverState {
   const gathered: Entry[] = [];
   return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, copy };
 }
@@ -51,9 +51,9 @@ function restMs(bytes: number, limits: Limits): number {
 }
 
 /** Brings a replica in sync with its leader, from log entries or from a snapshot. */
-export class CatchUp {
+export class FollowerCatchUp {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly applier: Applier,
   ) {}
 
@@ -69,7 +69,7 @@ export class CatchUp {
     if (replica.tableBusy || replica.deleting) return;
     const copy = same && known.copy?.staged === true ? known.copy : null;
     replica.receiver = newReceiver(epoch, leader, now, copy);
-    if (replica.durablePromise >= epoch || !holds('promise-first')) this.promised(replica);
+    if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
   }
 
   /** Requests a snapshot from the leader to replace a corrupt table, although the log is in sync. */
@@ -87,12 +87,12 @@ export class CatchUp {
   promised(replica: Replica): void {
     const { receiver } = replica;
     if (receiver === null || receiver.reported) return;
-    if (receiver.epoch < replica.promisedEpoch && holds('reject-below-promise')) return;
-    if (replica.durablePromise < receiver.epoch && holds('promise-first')) return;
+    if (receiver.epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) return;
+    if (replica.durablePromise < receiver.epoch && isRuleEnabled('promise-first')) return;
     this.sendReport(replica, receiver);
   }
 
-  private sendReport(replica: Replica, receiver: Receiver): void {
+  private sendReport(replica: Replica, receiver: ReceiverState): void {
     receiver.reported = true;
     const { durable } = replica.log;
     const staged = receiver.copy?.staged === true ? receiver.copy : null;
@@ -127,17 +127,17 @@ export class CatchUp {
   private receiverFor(
     from: WorkerId,
     message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: Receiver } | null {
+  ): { replica: Replica; receiver: ReceiverState } | null {
     const replica = this.context.replicas.get(message.partition);
     const receiver = replica?.receiver ?? null;
     if (replica === undefined || receiver === null || replica.stalled || replica.deleting) return null;
     if (receiver.epoch !== message.epoch || receiver.leader !== from || !receiver.reported) return null;
-    if (message.epoch < replica.promisedEpoch && holds('reject-below-promise')) return null;
+    if (message.epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) return null;
     return { replica, receiver };
   }
 
   sync(from: WorkerId, message: PeerMessageOf<'sync'>): void {
-    const again = holds('no-truncation-in-synced-epoch') ? null : this.receiverWithin(from, message);
+    const again = isRuleEnabled('no-truncation-in-synced-epoch') ? null : this.receiverWithin(from, message);
     const found = this.receiverFor(from, message) ?? again;
     if (found === null) return;
     const { replica, receiver } = found;
@@ -179,21 +179,21 @@ export class CatchUp {
    * only the table; the local log is not truncated. Returns null if the snapshot is too old, that is, if the
    * entries after it are no longer in memory.
    */
-  private ownLogAfter(replica: Replica, copy: ReceivedCopy, gathered: Entry[]): Entry[] | null {
+  private ownLogAfter(replica: Replica, copy: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
     return copy.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(copy.atSeq);
   }
 
   /** Installs the buffered entries. A single log command makes the log match the leader's. */
   private switchTo(
     replica: Replica,
-    receiver: Receiver,
+    receiver: ReceiverState,
     leaderStarts: EpochStart[],
-    copy: ReceivedCopy | null,
+    copy: IncomingSnapshot | null,
   ): void {
     const { cutTo, epoch, leader } = receiver;
     replica.receiver = null;
     const within = replica.log.syncedEpoch === epoch;
-    const mayCut = !within || !holds('no-truncation-in-synced-epoch');
+    const mayCut = !within || !isRuleEnabled('no-truncation-in-synced-epoch');
     if (copy === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
       return;
     const keptThrough = copy === null ? cutTo : cutTo + receiver.gathered.length;
@@ -214,7 +214,7 @@ export class CatchUp {
     };
     replica.log.sync(command);
     if (copy !== null) replica.tableBusy = true;
-    gotNewest(this.context, replica, gathered.at(-1));
+    resetLogTimeFromEntry(this.context, replica, gathered.at(-1));
     this.context.takenBytes = Infinity;
     this.context.persist(replica, command, {
       done: () => {
@@ -234,7 +234,7 @@ export class CatchUp {
     });
   }
 
-  private installCopy(replica: Replica, copy: ReceivedCopy): void {
+  private installCopy(replica: Replica, copy: IncomingSnapshot): void {
     replica.tableGeneration += 1;
     this.context.measured.copiesTakenOver += 1;
     replica.log.installCopy(copy.atSeq);
@@ -245,7 +245,7 @@ export class CatchUp {
       done: (logTime) => {
         replica.tableBusy = false;
         replica.log.markCheckpointed(copy.atSeq);
-        if (replica.log.lastSeq === copy.atSeq) learnedLogTime(this.context, replica, logTime);
+        if (replica.log.lastSeq === copy.atSeq) resetLogTime(this.context, replica, logTime);
         this.applier.wake(replica);
         this.context.changed(replica);
       },
@@ -294,7 +294,7 @@ export class CatchUp {
   private receiverWithin(
     from: WorkerId,
     message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: Receiver } | null {
+  ): { replica: Replica; receiver: ReceiverState } | null {
     const replica = this.context.replicas.get(message.partition);
     if (replica?.log.durable.syncedEpoch !== message.epoch || replica.promisedEpoch > message.epoch)
       return null;
@@ -304,7 +304,7 @@ export class CatchUp {
     return { replica, receiver: replica.receiver };
   }
 
-  private pull(replica: Replica, receiver: Receiver, copy: ReceivedCopy): void {
+  private pull(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
     copy.pullAt = Infinity;
     this.context.send(receiver.leader, {
       type: 'copyPull',
@@ -339,7 +339,7 @@ export class CatchUp {
         if (outcome !== 'staged') return this.abandon(replica, `copy ${outcome}`);
         this.context.measured.copyBytesReceived += rows.length;
         copy.nextChunk += 1;
-        const complete = last || !holds('snapshot-before-log');
+        const complete = last || !isRuleEnabled('snapshot-before-log');
         if (complete) {
           copy.staged = true;
           this.sendReport(replica, receiver);
@@ -362,7 +362,7 @@ export class CatchUp {
    * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
    * the transfer immediately.
    */
-  private declineCopy(replica: Replica, receiver: Receiver, copy: ReceivedCopy): void {
+  private declineCopy(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
     replica.copyRestUntil = this.context.now + fullRestMs;
     this.pull(replica, receiver, { ...copy, nextChunk: copy.nextChunk + 2 });
   }

@@ -9,20 +9,20 @@ import { parseEntry } from '../../protocol/entry.js';
 import { WireError } from '../../protocol/wire.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { Applier } from '../table/applier.js';
-import type { Context } from '../state/context.js';
-import type { CatchUp } from './catch-up.js';
-import { gotNewest } from '../state/log-time.js';
+import type { ReplicaContext } from '../state/context.js';
+import type { FollowerCatchUp } from './catch-up.js';
+import { resetLogTimeFromEntry } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
-import { bytesUpTo, caughtUp, grant, heardCommit } from '../state/replica.js';
+import { bytesUpTo, recordCaughtUp, recordLeaseGrant, recordLeaderCommit } from '../state/replica.js';
 
 /** Handles `append` messages, promises and read lease grants on a follower or learner. */
 export class LogReceiver {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly applier: Applier,
-    private readonly catchUp: CatchUp,
+    private readonly catchUp: FollowerCatchUp,
     private readonly stepDown: (replica: Replica, reason: string) => void,
   ) {}
 
@@ -33,7 +33,7 @@ export class LogReceiver {
       return this.context.logEvent('second leader in one epoch', { epoch });
     const mayNot = replica.deleting || replica.stalled || !this.context.standing.mayVote(message.partition);
     if (mayNot) return this.refuse(from, message, replica, 'busy');
-    if (epoch < replica.promisedEpoch && holds('reject-below-promise')) {
+    if (epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) {
       return this.refuse(from, message, replica, 'promised');
     }
     if (epoch > replica.promisedEpoch) {
@@ -41,8 +41,8 @@ export class LogReceiver {
       this.promise(replica, epoch);
     }
     if (epoch > replica.log.syncedEpoch) {
-      if (!holds('commit-needs-synced-epoch')) this.learnCommit(replica, message);
-      if (!holds('append-needs-synced-epoch') && message.previousSeq === replica.log.lastSeq) {
+      if (!isRuleEnabled('commit-needs-synced-epoch')) this.learnCommit(replica, message);
+      if (!isRuleEnabled('append-needs-synced-epoch') && message.previousSeq === replica.log.lastSeq) {
         return this.take(from, message, replica);
       }
       return this.catchUp.leaderSpoke(replica, epoch, from);
@@ -59,19 +59,19 @@ export class LogReceiver {
   promise(replica: Replica, epoch: number): void {
     assert(epoch > replica.promisedEpoch, 'a promise only grows', { epoch, promised: replica.promisedEpoch });
     replica.promisedEpoch = epoch;
-    if (replica.leader !== null && replica.leader.epoch < epoch && holds('fenced-primary-stops')) {
+    if (replica.leader !== null && replica.leader.epoch < epoch && isRuleEnabled('fenced-primary-stops')) {
       this.stepDown(replica, 'promised a higher epoch');
     }
     this.context.changed(replica);
     this.persistPromise(replica);
-    if (!holds('promise-first')) this.catchUp.promised(replica);
+    if (!isRuleEnabled('promise-first')) this.catchUp.promised(replica);
   }
 
   private persistPromise(replica: Replica): void {
     const epoch = replica.promisedEpoch;
     const done = () => {
       replica.durablePromise = Math.max(replica.durablePromise, epoch);
-      if (holds('promise-first')) this.catchUp.promised(replica);
+      if (isRuleEnabled('promise-first')) this.catchUp.promised(replica);
     };
     this.context.persist(
       replica,
@@ -93,7 +93,7 @@ export class LogReceiver {
     // from the committed entries. Ignore the commit position until then.
     if (replica.log.durable.syncedEpoch === message.epoch) this.learnCommit(replica, message);
     if (message.previousSeq > replica.log.lastSeq) {
-      if (holds('contiguous-prefix')) return this.refuse(from, message, replica, 'gap');
+      if (isRuleEnabled('contiguous-prefix')) return this.refuse(from, message, replica, 'gap');
       return this.acknowledge(from, message, replica, message.previousSeq + message.entries.length);
     }
     // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
@@ -107,7 +107,7 @@ export class LogReceiver {
       replica.log.append(entry);
       this.context.took(entry);
     }
-    gotNewest(this.context, replica, entries.at(-1));
+    resetLogTimeFromEntry(this.context, replica, entries.at(-1));
     this.context.measured.catchUpBytesReceived += bytesUpTo(message.commitSeq, entries);
     const { lastSeq } = replica.log;
     const { epoch } = message;
@@ -117,15 +117,15 @@ export class LogReceiver {
       {
         done: () => {
           replica.log.markDurable(lastSeq);
-          caughtUp(replica);
+          recordCaughtUp(replica);
           this.applier.wake(replica);
-          if (holds('ack-after-durable'))
+          if (isRuleEnabled('ack-after-durable'))
             this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
         },
         failed: () => undefined,
       },
     );
-    if (!holds('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
+    if (!isRuleEnabled('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
   }
 
   /**
@@ -164,7 +164,7 @@ export class LogReceiver {
       this.applier.wake(replica);
     }
     // A leader that is not active yet may not know the full commit position. Such a leader requests no lease.
-    if (wantsLease) heardCommit(replica, this.context.now);
+    if (wantsLease) recordLeaderCommit(replica, this.context.now);
   }
 
   /** Acknowledges a message without new entries immediately, with the current durable position. */
@@ -180,10 +180,10 @@ export class LogReceiver {
     durableSeq: number,
   ): void {
     const { limits, now } = this.context;
-    const keepsPromise = holds('fence-after-pending-appends') && holds('reject-below-promise');
+    const keepsPromise = isRuleEnabled('fence-after-pending-appends') && isRuleEnabled('reject-below-promise');
     if (replica.promisedEpoch > message.epoch && keepsPromise) return;
     const leaseMs = message.wantsLease ? limits.readLeaseDurationMs : 0;
-    if (leaseMs > 0) grant(replica.grants, message.epoch, now + leaseMs);
+    if (leaseMs > 0) recordLeaseGrant(replica.grants, message.epoch, now + leaseMs);
     this.context.send(from, {
       type: 'ack',
       partition: replica.partition,
@@ -199,7 +199,7 @@ export class LogReceiver {
     const replica = this.context.replicas.get(message.partition);
     if (replica === undefined) return;
     const { grants } = replica;
-    if (holds('lease-release-matches-epoch')) {
+    if (isRuleEnabled('lease-release-matches-epoch')) {
       if (grants.epoch === message.epoch) grants.until = -Infinity;
     } else {
       grants.until = -Infinity;

@@ -2,10 +2,10 @@
  * Admission control on the primary. Requests are admitted only for partitions that it serves, and writes only
  * while the disks, the table and memory have capacity.
  */
-import { largeBytesMin } from '../../limits.js';
+import { largeValueThresholdBytes } from '../../limits.js';
 import type { WriteOperation, WriteOutcome } from '../../protocol/operation.js';
 import type { TransactionOperation } from '../../protocol/transaction.js';
-import type { Context } from '../state/context.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
@@ -17,7 +17,7 @@ export function notApplied(reason: Extract<WriteOutcome, { type: 'notApplied' }>
 }
 
 /** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
-export function refusalToServe(replica: Replica | undefined, epoch: number) {
+export function checkCanServe(replica: Replica | undefined, epoch: number) {
   const leader = replica?.leader ?? null;
   if (replica === undefined || leader === null || !isServing(replica)) {
     return notApplied('moved', 'this worker does not serve the partition');
@@ -28,8 +28,8 @@ export function refusalToServe(replica: Replica | undefined, epoch: number) {
 }
 
 /** Returns why this primary cannot accept a write now, or null if it can. */
-export function refusalOfWrite(
-  context: Context,
+export function checkWriteAdmission(
+  context: ReplicaContext,
   applier: Applier,
   leader: Leader,
   operation: WriteOperation,
@@ -48,7 +48,7 @@ export function refusalOfWrite(
   ) {
     return notApplied('overloaded', 'too many bytes of this partition are in flight');
   }
-  const isLarge = operation.value.length >= largeBytesMin;
+  const isLarge = operation.value.length >= largeValueThresholdBytes;
   if (context.lagging || (isLarge && !applier.hasRoomForLarge)) {
     return notApplied('overloaded', 'the table of the primary lags behind its log');
   }

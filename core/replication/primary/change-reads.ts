@@ -2,21 +2,21 @@
  * Reads a partition's log for watches and version history. Only committed entries are returned. A request for
  * the current end of the log is confirmed in the same way as a linearizable read.
  */
-import { logStart } from '../../protocol/changes.js';
+import { emptyLogPosition } from '../../protocol/changes.js';
 import type { ChangesOutcome, ChangesRead } from '../../protocol/changes.js';
 import type { Entry } from '../../protocol/entry.js';
-import type { PastOutcome, PastRead } from '../../protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../protocol/history.js';
 import type { Version } from '../../protocol/operation.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader } from '../state/leader.js';
 import { epochAt } from '../state/partition-log.js';
 import type { PartitionLog } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
-import { firstWithin } from '../state/replica.js';
+import { takeEntriesWithin } from '../state/replica.js';
 import { notApplied } from './admission.js';
 import { confirmingRound } from './read-lease.js';
-import type { Reads } from './reads.js';
+import type { ReadHandler } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
 
@@ -27,24 +27,24 @@ const diskReadsMax = 32;
 
 const tooMany = notApplied('overloaded', 'too many read the history');
 
-export type ChangesDone = (outcome: ChangesOutcome) => void;
-export type PastDone = (outcome: PastOutcome) => void;
+export type ChangesCallback = (outcome: ChangesOutcome) => void;
+export type HistoryReadCallback = (outcome: HistoryReadOutcome) => void;
 
 /** Serves reads of committed log entries. */
-export class ChangeReads {
+export class ChangeFeedReader {
   private diskReads = 0;
 
   constructor(
-    private readonly context: Context,
-    private readonly reads: Reads,
+    private readonly context: ReplicaContext,
+    private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, leader: Leader, read: ChangesRead, done: ChangesDone): void {
+  read(replica: Replica, leader: Leader, read: ChangesRead, done: ChangesCallback): void {
     const { log } = replica;
     const { after } = read;
     if (after === null) return this.readEnd(replica, leader, done);
-    if (!reachesBackTo(log, after)) return this.answer(done, { type: 'gone' });
-    const committedSeq = holds('feed-committed-only') ? log.commitSeq : log.lastSeq;
+    if (!isLogRetainedFrom(log, after)) return this.answer(done, { type: 'gone' });
+    const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
     const inMemory = log.slice(after.seq, committedSeq);
     if (inMemory !== null) return this.tell(after, inMemory, read, done);
@@ -59,10 +59,10 @@ export class ChangeReads {
   }
 
   /** Returns the commit position, with a lease or a quorum: a deposed primary may lack acknowledged writes. */
-  private readEnd(replica: Replica, leader: Leader, done: ChangesDone): void {
+  private readEnd(replica: Replica, leader: Leader, done: ChangesCallback): void {
     const through = positionAt(replica, replica.log.commitSeq);
     const found: ChangesOutcome = { type: 'found', entries: [], through };
-    if (!holds('watch-needs-quorum')) return this.answer(done, found);
+    if (!isRuleEnabled('watch-needs-quorum')) return this.answer(done, found);
     const { readAt } = leader;
     this.reads.answer(replica, leader, {
       needSeq: 0,
@@ -78,19 +78,19 @@ export class ChangeReads {
   /**
    * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
    */
-  readPast(replica: Replica, { fromSeq, throughSeq, bytesMax }: PastRead, done: PastDone): void {
+  readPast(replica: Replica, { fromSeq, throughSeq, bytesMax }: HistoryRead, done: HistoryReadCallback): void {
     const { log } = replica;
-    const answer = (outcome: PastOutcome) => this.context.answer(() => done(outcome));
+    const answer = (outcome: HistoryReadOutcome) => this.context.answer(() => done(outcome));
     if (replica.deleting || log.syncedEpoch === 0)
       return answer(notApplied('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;
-    const lastSeq = holds('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
+    const lastSeq = isRuleEnabled('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
     const first = Math.max(fromSeq, baseSeq + 1);
     const last = Math.min(throughSeq, lastSeq);
     const found = (entries: Entry[]) => answer({ type: 'found', entries, baseSeq, lastSeq });
     if (first > last) return found([]);
     const inMemory = log.slice(first - 1, last);
-    if (inMemory !== null) return found(firstWithin(inMemory, bytesMax));
+    if (inMemory !== null) return found(takeEntriesWithin(inMemory, bytesMax));
     const isRead = this.readDisk(replica, first, bytesMax, (entries) =>
       found(entries.filter(({ seq }) => seq <= last)),
     );
@@ -114,27 +114,27 @@ export class ChangeReads {
     return true;
   }
 
-  private tell(after: Version, found: Entry[], { bytesMax }: ChangesRead, done: ChangesDone): void {
-    const entries = firstWithin(found, bytesMax);
+  private tell(after: Version, found: Entry[], { bytesMax }: ChangesRead, done: ChangesCallback): void {
+    const entries = takeEntriesWithin(found, bytesMax);
     const last = entries.at(-1);
     const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
     this.answer(done, { type: 'found', entries, through });
   }
 
-  private answer(done: ChangesDone, outcome: ChangesOutcome): void {
+  private answer(done: ChangesCallback, outcome: ChangesOutcome): void {
     this.context.answer(() => done(outcome));
   }
 }
 
 function positionAt({ log }: Replica, seq: number): Version {
-  return seq === 0 ? logStart : { epoch: epochAt(log.epochStarts, seq), seq };
+  return seq === 0 ? emptyLogPosition : { epoch: epochAt(log.epochStarts, seq), seq };
 }
 
 /**
  * Returns whether the log can be read from a position: the entries after it are retained, and the position is
  * still in the same epoch. After a restore or an unsafe recovery, another epoch may have reused it.
  */
-export function reachesBackTo(log: KnownEpochs, { epoch, seq }: Version): boolean {
+export function isLogRetainedFrom(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;
-  return seq === 0 || !holds('position-matches-epoch') || epochAt(log.epochStarts, seq) === epoch;
+  return seq === 0 || !isRuleEnabled('position-matches-epoch') || epochAt(log.epochStarts, seq) === epoch;
 }

@@ -8,13 +8,13 @@
  *
  * If both local clocks were paused, the timestamps of other workers can reveal the pause.
  */
-import { holds } from '../../rules.js';
-import type { Context, Instant } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext, ClockReading } from '../state/context.js';
 import type { PeerClock } from './peer-clocks.js';
 import { dropLeases } from './read-lease.js';
 
 /** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
-export class ClockComparison {
+export class ClockJumpDetector {
   /**
    * Offset of the wall clock from the monotonic clock when leases were last dropped. Null before the first
    * step.
@@ -23,10 +23,10 @@ export class ClockComparison {
   /** The offset when a clock jump was last counted. */
   private countedGapMs = 0;
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReplicaContext) {}
 
   /** Compares the two clocks. Called at the start of each step. */
-  compare(at: Instant): void {
+  compare(at: ClockReading): void {
     const { readLeaseDurationMs, readLeaseMarginMs } = this.context.limits;
     const gap = at.wall - at.now;
     const known = this.gapMs;
@@ -36,7 +36,7 @@ export class ClockComparison {
       this.countedGapMs = gap;
       return;
     }
-    if (holds('clock-jump-drops-leases')) dropLeases(this.context);
+    if (isRuleEnabled('clock-jump-drops-leases')) dropLeases(this.context);
     if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
     this.countedGapMs = gap;
     this.context.measured.clockJumps += 1;
@@ -46,7 +46,7 @@ export class ClockComparison {
   heard(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
     const behindMs = clock.heard(sentAt, now);
-    if (behindMs <= limits.readLeaseMarginMs / 2 || !holds('clock-lag-drops-leases')) return;
+    if (behindMs <= limits.readLeaseMarginMs / 2 || !isRuleEnabled('clock-lag-drops-leases')) return;
     dropLeases(this.context);
     this.context.logSeldom('leases dropped: this machine may have stood still', {
       forMs: Math.round(behindMs),

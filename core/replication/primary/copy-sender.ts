@@ -4,8 +4,8 @@
  * for the duration of the transfer.
  */
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
-import type { Context } from '../state/context.js';
-import type { Leader, Progress, SentCopy } from '../state/leader.js';
+import type { ReplicaContext } from '../state/context.js';
+import type { Leader, FollowerProgress, OutgoingSnapshot } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
@@ -20,21 +20,21 @@ const idleMs = 10_000;
 const resendsMax = 3;
 
 /** Offers snapshots to replicas and serves their chunk requests. */
-export class CopySender {
-  constructor(private readonly context: Context) {}
+export class SnapshotSender {
+  constructor(private readonly context: ReplicaContext) {}
 
   /**
    * Offers a snapshot to a replica. Set `tableOnly` for a follower whose log is in sync and that only needs
    * its table replaced.
    */
-  offer(replica: Replica, leader: Leader, progress: Progress, tableOnly = false): void {
+  offer(replica: Replica, leader: Leader, progress: FollowerProgress, tableOnly = false): void {
     if (progress.copy !== null) {
       if (progress.copy.handle >= 0) this.sendOffer(replica, leader, progress, progress.copy);
       return;
     }
     if (replica.tableBusy || this.context.copiesSent >= this.context.limits.maxConcurrentTransfers) return;
     this.context.copyCounter += 1;
-    const copy: SentCopy = {
+    const copy: OutgoingSnapshot = {
       number: leader.epoch * 1_024 + (this.context.copyCounter % 1_024),
       handle: -1,
       atSeq: replica.log.appliedSeq,
@@ -62,7 +62,7 @@ export class CopySender {
     });
   }
 
-  private sendOffer(replica: Replica, leader: Leader, progress: Progress, copy: SentCopy): void {
+  private sendOffer(replica: Replica, leader: Leader, progress: FollowerProgress, copy: OutgoingSnapshot): void {
     this.context.send(progress.id, {
       type: 'copyOffer',
       partition: replica.partition,
@@ -72,7 +72,7 @@ export class CopySender {
     });
   }
 
-  pull(message: PeerMessageOf<'copyPull'>, replica: Replica, leader: Leader, progress: Progress): void {
+  pull(message: PeerMessageOf<'copyPull'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const { copy } = progress;
     const next = copy !== null && message.chunk === copy.chunk + 1 && !copy.last;
     const sentBefore = copy !== null && message.chunk === copy.chunk && copy.rows !== null;
@@ -109,7 +109,7 @@ export class CopySender {
     });
   }
 
-  private sendChunk(replica: Replica, leader: Leader, progress: Progress, copy: SentCopy): void {
+  private sendChunk(replica: Replica, leader: Leader, progress: FollowerProgress, copy: OutgoingSnapshot): void {
     if (copy.rows === null) return;
     this.context.measured.copyBytesSent += copy.rows.length;
     this.context.send(progress.id, {
@@ -123,7 +123,7 @@ export class CopySender {
     });
   }
 
-  end(progress: Progress): void {
+  end(progress: FollowerProgress): void {
     const { copy } = progress;
     if (copy === null) return;
     progress.copy = null;
@@ -132,7 +132,7 @@ export class CopySender {
     if (copy.handle >= 0) this.context.emit({ type: 'closeCopy', handle: copy.handle });
   }
 
-  tick(progress: Progress): void {
+  tick(progress: FollowerProgress): void {
     if (progress.copy === null || this.context.now - progress.copy.usedAt < idleMs) return;
     this.end(progress);
   }

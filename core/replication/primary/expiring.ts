@@ -1,8 +1,8 @@
 /** Computes the changes with which a transaction sets, preserves or enforces the expiry time of a key. */
 import type { EntryChange } from '../../protocol/entry-changes.js';
-import { deadlineKey, dueKey, formatDeadline, parseDeadline } from '../../protocol/expiry.js';
-import type { Deadline } from '../../protocol/expiry.js';
-import { holds } from '../../rules.js';
+import { expiryRecordKey, expiryIndexKey, formatExpiryRecord, parseExpiryRecord } from '../../protocol/expiry.js';
+import type { ExpiryRecord } from '../../protocol/expiry.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { Row, Version } from '../../protocol/operation.js';
 
 type Change = Omit<EntryChange, 'version'>;
@@ -10,7 +10,7 @@ type Change = Omit<EntryChange, 'version'>;
 const noValue = new Uint8Array(0);
 
 /** The log time at which a transaction is evaluated, and the version that it will have. */
-export interface Moment {
+export interface EvaluationContext {
   logTime: number;
   version: Version;
 }
@@ -20,7 +20,7 @@ function put(key: Uint8Array, value: Uint8Array, created: boolean): Change {
 }
 
 /** Returns a change that deletes `key`. */
-export function remove(key: Uint8Array): Change {
+export function deleteChange(key: Uint8Array): Change {
   return { kind: 'delete', created: false, key, contentType: '', value: noValue };
 }
 
@@ -29,13 +29,13 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
 }
 
 /** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
-export function replaceDeadline(key: Uint8Array, before: Deadline | null, next: Deadline): Change[] {
-  const own = put(deadlineKey(key), formatDeadline(next), before === null);
+export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next: ExpiryRecord): Change[] {
+  const own = put(expiryRecordKey(key), formatExpiryRecord(next), before === null);
   if (before?.at === next.at) return [own];
-  const due = put(dueKey(next.at, key), noValue, true);
+  const due = put(expiryIndexKey(next.at, key), noValue, true);
   // The record of a dependent key has no time, and no entry in the index.
   const hadTime = before !== null && before.at > 0;
-  return hadTime ? [own, remove(dueKey(before.at, key)), due] : [own, due];
+  return hadTime ? [own, deleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
 }
 
 /**
@@ -47,37 +47,37 @@ export function expireAfter(
   ttlMs: number,
   version: Version,
   hidden: Row | null,
-  { logTime }: Moment,
+  { logTime }: EvaluationContext,
 ): Change[] {
-  const before = hidden === null ? null : parseDeadline(hidden.value);
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
   // A delayed renewal must not shorten the TTL that a later renewal has set.
   const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
-  return replaceDeadline(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
+  return replaceExpiry(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
 }
 
 /** Returns the changes that carry a key's expiry time over to the version being written. */
-export function keepDeadline(
+export function preserveExpiry(
   key: Uint8Array,
   current: Row | null,
   hidden: Row | null,
-  { version }: Moment,
+  { version }: EvaluationContext,
 ): Change[] {
-  const before = hidden === null ? null : parseDeadline(hidden.value);
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
   if (before === null || !isSameVersion(current?.version, before.version)) return [];
-  return replaceDeadline(key, before, { ...before, version });
+  return replaceExpiry(key, before, { ...before, version });
 }
 
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
-export function msLeft(current: Row | null, hidden: Row | null, { logTime }: Moment): number {
-  const deadline = hidden === null ? null : parseDeadline(hidden.value);
+export function remainingTtlMs(current: Row | null, hidden: Row | null, { logTime }: EvaluationContext): number {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
   const isTimed = deadline !== null && deadline.owner === undefined;
   if (!isTimed || !isSameVersion(current?.version, deadline.version)) return -1;
   return Math.max(0, Math.floor(deadline.at - logTime));
 }
 
 /** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
-export function msLeftAfter([deadline]: readonly Change[], { logTime }: Moment): number {
-  return parseDeadline(deadline?.value ?? noValue).at - Math.ceil(logTime);
+export function remainingTtlMsAfter([deadline]: readonly Change[], { logTime }: EvaluationContext): number {
+  return parseExpiryRecord(deadline?.value ?? noValue).at - Math.ceil(logTime);
 }
 
 /**
@@ -85,18 +85,18 @@ export function msLeftAfter([deadline]: readonly Change[], { logTime }: Moment):
  * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
  * is deleted.
  */
-export function endIfDue(
+export function expireIfDue(
   key: Uint8Array,
   at: number,
   current: Row | null,
   hidden: Row | null,
-  moment: Moment,
+  moment: EvaluationContext,
 ): Change[] {
-  const deadline = hidden === null ? null : parseDeadline(hidden.value);
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
   // The index entry may be left over from an earlier expiry time.
-  const wasRenewed = deadline?.at !== at && holds('expiry-rechecks-ttl');
-  if (deadline === null || wasRenewed) return [remove(dueKey(at, key))];
+  const wasRenewed = deadline?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
+  if (deadline === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
   if (at > moment.logTime) return [];
   const ends = isSameVersion(current?.version, deadline.version);
-  return [...(ends ? [remove(key)] : []), remove(deadlineKey(key)), remove(dueKey(at, key))];
+  return [...(ends ? [deleteChange(key)] : []), deleteChange(expiryRecordKey(key)), deleteChange(expiryIndexKey(at, key))];
 }

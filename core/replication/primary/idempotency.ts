@@ -1,14 +1,14 @@
 /** Decides which idempotency record applies to a write, and in which form a new record is written. */
 import { requestDigest } from '../../protocol/entry.js';
 import type { EntryContent } from '../../protocol/entry.js';
-import { isScoped, scopeOf } from '../../protocol/idempotency.js';
+import { isScopedRecordId, recordIdScope } from '../../protocol/idempotency.js';
 import type { Version, WriteOperation } from '../../protocol/operation.js';
-import { isAble } from '../../protocol/run-id.js';
-import type { Context } from '../state/context.js';
+import { hasCapability } from '../../protocol/run-id.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader } from '../state/leader.js';
 
 /** An idempotency record: the stored outcome of a write. */
-export interface RememberedReply {
+export interface IdempotencyRecord {
   /** The record ID (see `core/protocol/idempotency.ts`). */
   idempotencyKey: string;
   version: Version;
@@ -25,7 +25,7 @@ export interface IdempotencyLookup {
   /** The scoped record ID of the write. */
   recordId: string;
   /** The record with the same scope, or else the unscoped record with the same idempotency key. */
-  reply: RememberedReply | null;
+  reply: IdempotencyRecord | null;
 }
 
 type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
@@ -38,26 +38,26 @@ export function unappliedRecordSeq(
   operation: WriteOperation,
   { recordId, reply }: IdempotencyLookup,
 ): number | undefined {
-  const seq = leader.idempotency.get(scopeOf(recordId));
+  const seq = leader.idempotency.get(recordIdScope(recordId));
   // An unscoped record may belong to another data key, so a scoped record takes precedence.
-  if (seq !== undefined || (reply !== null && isScoped(reply.idempotencyKey))) return seq;
+  if (seq !== undefined || (reply !== null && isScopedRecordId(reply.idempotencyKey))) return seq;
   return leader.idempotency.get(operation.idempotencyKey);
 }
 
 /** Returns whether a write is a retry of the request that created a record. */
 export function isRetryOf(
-  context: Context,
+  context: ReplicaContext,
   record: RecordIdentity,
   operation: WriteOperation,
   { recordId }: IdempotencyLookup,
 ): boolean {
-  if (isScoped(record.idempotencyKey)) return record.idempotencyKey === recordId;
+  if (isScopedRecordId(record.idempotencyKey)) return record.idempotencyKey === recordId;
   return record.digest === requestDigest(operation, context.checksum);
 }
 
 /** Returns the idempotency fields of the log entry for a write. `lookup` is null if it has no such key. */
-export function newRecordOf(
-  context: Context,
+export function buildIdempotencyFields(
+  context: ReplicaContext,
   operation: WriteOperation,
   lookup: IdempotencyLookup | null,
 ): RecordIdentity {
@@ -71,9 +71,9 @@ export function newRecordOf(
  * Returns false if a member of the ring was last seen without the `idem` capability. If that worker became
  * primary, it would not find a scoped record and would apply a retry again.
  */
-function allMembersReadScopedRecords({ ring, self, peers, peerMemory }: Context): boolean {
+function allMembersReadScopedRecords({ ring, self, peers, peerMemory }: ReplicaContext): boolean {
   return Object.keys(ring?.members ?? {}).every((id) => {
     const run = peers.get(id)?.run ?? peerMemory.latest(id);
-    return id === self.id || run === undefined || isAble(run.runId, 'idem');
+    return id === self.id || run === undefined || hasCapability(run.runId, 'idem');
   });
 }

@@ -8,27 +8,27 @@
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
 import type { EntryChange } from '../../protocol/entry-changes.js';
-import { keyText } from '../../protocol/entry.js';
-import { deadlineKey, dueKey, expiringKeyBytesMax, parseDeadline } from '../../protocol/expiry.js';
+import { toKeyString } from '../../protocol/entry.js';
+import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax, parseExpiryRecord } from '../../protocol/expiry.js';
 import {
   attemptsKey,
-  attemptsName,
+  attemptsExpiryName,
   attemptsRetentionMs,
   isDelay,
   parseJobRecord,
-  toDeadline,
+  toExpiryRecord,
 } from '../../protocol/job-records.js';
 import type { JobRecord } from '../../protocol/job-records.js';
 import type { Row } from '../../protocol/operation.js';
-import { claimKey, claimName, deadLetterKey, originalJobKey } from '../../protocol/queue.js';
+import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/retry-policy.js';
-import { markKey } from '../../protocol/ties.js';
+import { dependentsMarkerKey } from '../../protocol/ties.js';
 import type { TransactionOperation, TransactionRow } from '../../protocol/transaction.js';
 import { assert } from '../../assert.js';
-import { keyBytesMost } from '../../limits.js';
-import { holds } from '../../rules.js';
-import { isSameVersion, keepDeadline, remove, replaceDeadline } from './expiring.js';
-import type { Moment } from './expiring.js';
+import { keyBytesUpperBound } from '../../limits.js';
+import { isRuleEnabled } from '../../rules.js';
+import { isSameVersion, preserveExpiry, deleteChange, replaceExpiry } from './expiring.js';
+import type { EvaluationContext } from './expiring.js';
 
 type Change = Omit<EntryChange, 'version'>;
 
@@ -53,7 +53,7 @@ interface Target {
   job: Uint8Array;
   current: Row;
   state: KeyState;
-  moment: Moment;
+  moment: EvaluationContext;
 }
 
 type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
@@ -63,14 +63,14 @@ const noValue = new Uint8Array(0);
 const freedBytesMax = 1024 * 1024;
 
 /** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
-export function append(
+export function enqueueJob(
   { contentType, value, by }: TransactionOperation,
   job: Uint8Array,
-  moment: Moment,
+  moment: EvaluationContext,
 ): JobChanges {
-  const isDelayed = by > 0 && holds('delayed-job-not-early');
+  const isDelayed = by > 0 && isRuleEnabled('delayed-job-not-early');
   const delay = isDelayed
-    ? writeRecord(claimName(job), null, by, { attempts: 0, delivery: null }, moment)
+    ? writeRecord(claimExpiryName(job), null, by, { attempts: 0, delivery: null }, moment)
     : [];
   return {
     changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
@@ -79,18 +79,18 @@ export function append(
 }
 
 /** Delivers `job`, the first available job of the operation's queue, for `by` milliseconds. */
-export function claim(
+export function claimJob(
   { key: queue, by, value }: TransactionOperation,
   job: Uint8Array,
   state: KeyState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): JobChanges {
   const current = state.of(job);
   assert(current !== null, 'an available job exists');
   const target = { job, current, state, moment };
   const attempts = attemptsOf(target) + 1;
   const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
-  const isRewritten = holds('claim-changes-version');
+  const isRewritten = isRuleEnabled('claim-changes-version');
   const version = isRewritten ? moment.version : current.version;
   const held = hold({ ...target, moment: { ...moment, version } }, by, { attempts, delivery });
   return {
@@ -106,33 +106,33 @@ export function renewClaim(
   ttlMs: number,
   current: Row | null,
   state: KeyState,
-  { logTime }: Moment,
+  { logTime }: EvaluationContext,
 ): Change[] | null {
   const stored = state.of(claimKey(job));
-  const held = stored === null ? null : parseDeadline(stored.value);
+  const held = stored === null ? null : parseExpiryRecord(stored.value);
   if (held === null || !isSameVersion(current?.version, held.version) || isDelay(held)) return null;
   const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
-  return replaceDeadline(claimName(job), held, { ...held, at, ttlMs });
+  return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
 }
 
 /**
  * Ends a claim or delay. With `by` 0 it ends now; otherwise only if its deadline is still `by` and has passed.
  * A non-empty `value` cancels the delivery, so that it does not count as an attempt.
  */
-export function release(
+export function releaseJob(
   { key: job, by: at, value }: TransactionOperation,
   state: KeyState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): JobChanges {
   const stored = state.of(claimKey(job));
   const held = stored === null ? null : parseJobRecord(stored.value);
-  const wasRenewed = at !== 0 && held?.at !== at && holds('expiry-rechecks-ttl');
-  if (held === null || wasRenewed) return { changes: at === 0 ? [] : [remove(dueKey(at, claimName(job)))] };
+  const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
+  if (held === null || wasRenewed) return { changes: at === 0 ? [] : [deleteChange(expiryIndexKey(at, claimExpiryName(job)))] };
   if (at > moment.logTime) return { changes: [] };
   const current = state.of(job);
   // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
   if (current === null || !isSameVersion(current.version, held.version))
-    return { changes: at === 0 ? [] : removeRecord(claimName(job), stored) };
+    return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), stored) };
   const target = { job, current, state, moment };
   if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
   return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
@@ -142,10 +142,10 @@ export function release(
  * Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. `min` is a
  * lower bound for the attempt count.
  */
-export function defer(
+export function deferJob(
   { key: job, by, value, min }: TransactionOperation,
   state: KeyState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): JobChanges {
   const current = state.of(job);
   if (current === null) return { changes: [] };
@@ -157,14 +157,14 @@ export function defer(
 }
 
 /** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
-export function delayWritten(
+export function delayWrittenJob(
   { key: job, by }: TransactionOperation,
   state: KeyState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): JobChanges {
   return {
     changes: writeRecord(
-      claimName(job),
+      claimExpiryName(job),
       state.of(claimKey(job)),
       by,
       { attempts: 0, delivery: null },
@@ -174,7 +174,7 @@ export function delayWritten(
 }
 
 /** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
-export function redrive(job: Uint8Array, state: KeyState, moment: Moment): JobChanges | null {
+export function redriveJob(job: Uint8Array, state: KeyState, moment: EvaluationContext): JobChanges | null {
   const [current, original] = [state.of(job), originalJobKey(job)];
   if (current === null || original === null || state.of(original) !== null) return null;
   const changes = move({ job, current, state, moment }, original);
@@ -182,7 +182,7 @@ export function redrive(job: Uint8Array, state: KeyState, moment: Moment): JobCh
 }
 
 /** Returns whether releasing another job would make the log entry too large. */
-export function isTooMuch(before: readonly Change[], more: readonly Change[]): boolean {
+export function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
   return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
 }
@@ -190,7 +190,7 @@ export function isTooMuch(before: readonly Change[], more: readonly Change[]): b
 /** Dead-letters a job whose last permitted attempt has failed. Returns null if it has attempts left. */
 function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
   const { attempts = 0, delivery = null } = held ?? {};
-  if (delivery === null || !holds('attempts-are-limited')) return null;
+  if (delivery === null || !isRuleEnabled('attempts-are-limited')) return null;
   const { queueBytes, policy } = delivery;
   if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
   const { job, state, moment } = target;
@@ -198,7 +198,7 @@ function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges |
   const moved = move(target, key);
   // A job that cannot be moved stays in the queue, and must not block it.
   if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
-  const changes = [...moved, ...removeRecord(claimName(job), state.of(claimKey(job)))];
+  const changes = [...moved, ...removeRecord(claimExpiryName(job), state.of(claimKey(job)))];
   return { changes, row: keyRow(key, moment), isDeadLettered: true };
 }
 
@@ -207,19 +207,19 @@ function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges |
  * the job is a dependent key or an owner, because those relations refer to its key.
  */
 function move({ job, current, state, moment }: Target, key: Uint8Array): Change[] | null {
-  const stored = state.of(deadlineKey(job));
-  const deadline = stored === null ? null : parseDeadline(stored.value);
+  const stored = state.of(expiryRecordKey(job));
+  const deadline = stored === null ? null : parseExpiryRecord(stored.value);
   const expiry = deadline !== null && isSameVersion(current.version, deadline.version) ? deadline : null;
-  if (expiry?.owner !== undefined || state.of(markKey(job)) !== null) return null;
-  if (key.length > (expiry === null ? keyBytesMost : expiringKeyBytesMax)) return null;
-  if (state.isNamed(keyText(key))) return null;
+  if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
+  if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
+  if (state.isNamed(toKeyString(key))) return null;
   const { contentType, value } = current;
   const copy: Change = { kind: 'put', created: true, key, contentType, value };
-  const changes = holds('dead-letter-keeps-job') ? [remove(job), copy] : [remove(job)];
+  const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), copy] : [deleteChange(job)];
   if (expiry === null) return changes;
-  const obsolete = state.of(deadlineKey(key));
-  const before = obsolete === null ? null : parseDeadline(obsolete.value);
-  return [...changes, ...replaceDeadline(key, before, { ...expiry, version: moment.version })];
+  const obsolete = state.of(expiryRecordKey(key));
+  const before = obsolete === null ? null : parseExpiryRecord(obsolete.value);
+  return [...changes, ...replaceExpiry(key, before, { ...expiry, version: moment.version })];
 }
 
 function delay(target: Target, delayMs: number, attempts: number): JobChanges {
@@ -230,17 +230,17 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
 /** Makes a job unavailable for `ttlMs`. Its attempt count moves into the claim record. */
 function hold({ job, state, moment }: Target, ttlMs: number, progress: Progress): Change[] {
   return [
-    ...writeRecord(claimName(job), state.of(claimKey(job)), ttlMs, progress, moment),
-    ...removeRecord(attemptsName(job), state.of(attemptsKey(job))),
+    ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, moment),
+    ...removeRecord(attemptsExpiryName(job), state.of(attemptsKey(job))),
   ];
 }
 
 function makeAvailable(target: Target, attempts: number): JobChanges {
   const { job, state, moment } = target;
-  const changes = [...removeRecord(claimName(job), state.of(claimKey(job))), ...rewrite(target)];
-  if (attempts === 0 || !holds('attempts-are-counted')) return { changes };
+  const changes = [...removeRecord(claimExpiryName(job), state.of(claimKey(job))), ...rewrite(target)];
+  if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
   const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
-  changes.push(...writeRecord(attemptsName(job), stored, attemptsRetentionMs, progress, moment));
+  changes.push(...writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, moment));
   return { changes };
 }
 
@@ -249,7 +249,7 @@ function rewrite({ job, current, state, moment }: Target): Change[] {
   const { contentType, value } = current;
   return [
     { kind: 'put', created: false, key: job, contentType, value },
-    ...keepDeadline(job, current, state.of(deadlineKey(job)), moment),
+    ...preserveExpiry(job, current, state.of(expiryRecordKey(job)), moment),
   ];
 }
 
@@ -270,17 +270,17 @@ function writeRecord(
   stored: Row | null,
   ttlMs: number,
   progress: Progress,
-  { logTime, version }: Moment,
+  { logTime, version }: EvaluationContext,
 ): Change[] {
   const record = { at: Math.ceil(logTime) + ttlMs, ttlMs, version, ...progress };
-  return replaceDeadline(name, stored === null ? null : parseJobRecord(stored.value), toDeadline(record));
+  return replaceExpiry(name, stored === null ? null : parseJobRecord(stored.value), toExpiryRecord(record));
 }
 
 function removeRecord(name: Uint8Array, stored: Row | null): Change[] {
   if (stored === null) return [];
-  return [remove(deadlineKey(name)), remove(dueKey(parseJobRecord(stored.value).at, name))];
+  return [deleteChange(expiryRecordKey(name)), deleteChange(expiryIndexKey(parseJobRecord(stored.value).at, name))];
 }
 
-function keyRow(key: Uint8Array, { version }: Moment): TransactionRow {
+function keyRow(key: Uint8Array, { version }: EvaluationContext): TransactionRow {
   return { key, version, contentType: '', value: noValue };
 }

@@ -5,13 +5,13 @@
 import type { Entry } from '../../protocol/entry.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { CopySender } from './copy-sender.js';
-import type { Context } from '../state/context.js';
-import { divergence } from './divergence.js';
-import type { Leader, Progress } from '../state/leader.js';
+import type { SnapshotSender } from './copy-sender.js';
+import type { ReplicaContext } from '../state/context.js';
+import { findLastCommonPosition } from './divergence.js';
+import type { Leader, FollowerProgress } from '../state/leader.js';
 import { epochStartsMax } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
-import { bytesUpTo, firstWithin } from '../state/replica.js';
+import { bytesUpTo, takeEntriesWithin } from '../state/replica.js';
 
 const partBytes = 1024 * 1024;
 
@@ -29,13 +29,13 @@ interface SyncJob {
 }
 
 /** Reconciles the logs of followers and learners with the leader's log. */
-export class LogRepair {
+export class LogReconciler {
   constructor(
-    private readonly context: Context,
-    private readonly copies: CopySender,
+    private readonly context: ReplicaContext,
+    private readonly copies: SnapshotSender,
   ) {}
 
-  report(message: PeerMessageOf<'report'>, replica: Replica, leader: Leader, progress: Progress): void {
+  report(message: PeerMessageOf<'report'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
     if (!leader.ready || progress.state === 'distrusted') return;
     const cutTo = this.cutFor(message, replica, progress);
     if (message.wantsCopy) {
@@ -74,13 +74,13 @@ export class LogRepair {
     message: PeerMessageOf<'report' | 'leftOut'>,
     { partition, log: { durable } }: Replica,
   ): void {
-    const throughSeq = divergence(durable, message) ?? durable.lastSeq;
+    const throughSeq = findLastCommonPosition(durable, message) ?? durable.lastSeq;
     const { epoch, lastSeq } = message;
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
   }
 
   /** Returns the position after which the receiver must truncate its log, or null if it needs a snapshot. */
-  private cutFor(message: PeerMessageOf<'report'>, replica: Replica, progress: Progress): number | null {
+  private cutFor(message: PeerMessageOf<'report'>, replica: Replica, progress: FollowerProgress): number | null {
     const { baseSeq } = replica.log.durable;
     if (message.staged !== null) {
       const { atSeq } = message.staged;
@@ -90,7 +90,7 @@ export class LogRepair {
     }
     // Logs without a common epoch share no entries. If the receiver has applied nothing, it can discard its
     // whole log.
-    const cutTo = divergence(replica.log.durable, message) ?? (message.appliedSeq === 0 ? 0 : null);
+    const cutTo = findLastCommonPosition(replica.log.durable, message) ?? (message.appliedSeq === 0 ? 0 : null);
     if (cutTo === null || cutTo < baseSeq || cutTo < message.baseSeq) return null;
     return cutTo;
   }
@@ -102,7 +102,7 @@ export class LogRepair {
    *
    * @param paced - True if a tick has passed since the previous segment.
    */
-  private sendPart(replica: Replica, leader: Leader, progress: Progress, job: SyncJob, paced = false): void {
+  private sendPart(replica: Replica, leader: Leader, progress: FollowerProgress, job: SyncJob, paced = false): void {
     if (replica.leader !== leader || progress.syncNumber !== job.number) return;
     const isLong = job.bytes > this.context.limits.maxSyncBytes;
     if (isLong && replica.log.appliedSeq > job.cutTo) return this.copies.offer(replica, leader, progress);
@@ -122,7 +122,7 @@ export class LogRepair {
     const complete = job.sentSeq >= job.throughSeq;
     const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
     if (waiting !== null) {
-      return this.send(replica, leader, progress, job, firstWithin(waiting, bytesMax));
+      return this.send(replica, leader, progress, job, takeEntriesWithin(waiting, bytesMax));
     }
     this.context.emit({
       type: 'readLog',
@@ -138,7 +138,7 @@ export class LogRepair {
     });
   }
 
-  private send(replica: Replica, leader: Leader, progress: Progress, job: SyncJob, entries: Entry[]): void {
+  private send(replica: Replica, leader: Leader, progress: FollowerProgress, job: SyncJob, entries: Entry[]): void {
     const previousSeq = job.sentSeq;
     job.sentSeq += entries.length;
     const bytes = bytesUpTo(Infinity, entries);

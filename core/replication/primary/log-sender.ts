@@ -2,19 +2,19 @@
  * Leader side of log replication. Streams new entries to followers and learners, sends empty appends as
  * heartbeats and read lease requests, and processes the responses.
  */
-import { largeBytesMin } from '../../limits.js';
+import { largeValueThresholdBytes } from '../../limits.js';
 import type { Entry } from '../../protocol/entry.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import { allSeq } from '../table/applier.js';
-import type { CopySender } from './copy-sender.js';
-import type { Context, PeerState } from '../state/context.js';
-import type { Leader, Progress } from '../state/leader.js';
+import { isRuleEnabled } from '../../rules.js';
+import { fullyReplicatedSeq } from '../table/applier.js';
+import type { SnapshotSender } from './copy-sender.js';
+import type { ReplicaContext, PeerState } from '../state/context.js';
+import type { Leader, FollowerProgress } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { bytesUpTo, firstWithin } from '../state/replica.js';
-import { noteLag } from '../state/replica-lag.js';
-import type { Writes } from './writes.js';
+import { bytesUpTo, takeEntriesWithin } from '../state/replica.js';
+import { recordLag } from '../state/replica-lag.js';
+import type { WriteHandler } from './writes.js';
 
 const messageEntriesBytesMax = 2 * 1024 * 1024;
 /** Size limit of an append to a follower that rejected entries as busy, until it accepts entries again. */
@@ -31,9 +31,9 @@ const offerAnewEveryMs = 30_000;
 /** Replicates a leader's log and tracks the progress of its followers and learners. */
 export class LogSender {
   constructor(
-    private readonly context: Context,
-    private readonly writes: Writes,
-    private readonly copies: CopySender,
+    private readonly context: ReplicaContext,
+    private readonly writes: WriteHandler,
+    private readonly copies: SnapshotSender,
     private readonly onAttemptProgress: (replica: Replica, leader: Leader) => void,
     private readonly losePlace: (replica: Replica, reason: string) => void,
   ) {}
@@ -75,7 +75,7 @@ export class LogSender {
           if (replica.leader === leader) this.writes.advanceCommit(replica, leader);
         },
         failed: () => {
-          if (holds('failed-append-ends-leadership'))
+          if (isRuleEnabled('failed-append-ends-leadership'))
             replica.lostPlaceEpoch = Math.max(replica.lostPlaceEpoch, epoch);
           this.losePlace(replica, 'its own append failed');
         },
@@ -88,7 +88,7 @@ export class LogSender {
    * entries that were submitted to the local log are sent, because a leader that steps down reports later
    * ones as not applied.
    */
-  private sendNext(replica: Replica, leader: Leader, progress: Progress, empty: boolean): void {
+  private sendNext(replica: Replica, leader: Leader, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
     const rests =
       this.context.now < progress.restUntil || !this.context.diskPressure.mayFill(leader, progress.id);
@@ -103,14 +103,14 @@ export class LogSender {
     if (entries.length > 0 || empty) this.sendAppend(replica, leader, progress, entries);
   }
 
-  private sendable(replica: Replica, progress: Progress, waiting: Entry[]): Entry[] {
+  private sendable(replica: Replica, progress: FollowerProgress, waiting: Entry[]): Entry[] {
     const bytesMax = progress.refusedEntries ? probeEntriesBytesMax : messageEntriesBytesMax;
-    const entries = firstWithin(waiting, bytesMax);
+    const entries = takeEntriesWithin(waiting, bytesMax);
     const bytes = bytesUpTo(Infinity, entries);
-    return bytes < largeBytesMin || this.mayTake(replica, progress, bytes) ? entries : [];
+    return bytes < largeValueThresholdBytes || this.mayTake(replica, progress, bytes) ? entries : [];
   }
 
-  private mayTake(replica: Replica, { id }: Progress, bytes: number): boolean {
+  private mayTake(replica: Replica, { id }: FollowerProgress, bytes: number): boolean {
     return this.context.peers.get(id)?.share.take(replica, bytes, this.context.now) ?? true;
   }
 
@@ -123,7 +123,7 @@ export class LogSender {
     }
   }
 
-  sendAppend(replica: Replica, leader: Leader, progress: Progress, entries: Entry[]): void {
+  sendAppend(replica: Replica, leader: Leader, progress: FollowerProgress, entries: Entry[]): void {
     const previousSeq = progress.nextSeq - 1;
     progress.nextSeq += entries.length;
     this.context.measured.catchUpBytesSent += bytesUpTo(replica.log.commitSeq, entries);
@@ -136,7 +136,7 @@ export class LogSender {
       epoch: leader.epoch,
       previousSeq,
       commitSeq: leader.active ? replica.log.commitSeq : Math.min(replica.log.commitSeq, leader.startSeq - 1),
-      allSeq: allSeq(replica),
+      allSeq: fullyReplicatedSeq(replica),
       round: leader.round,
       sentAt: this.context.now,
       wantsLease: this.wantsLease(replica, leader),
@@ -150,11 +150,11 @@ export class LogSender {
    */
   private wantsLease(replica: Replica, leader: Leader): boolean {
     if (!leader.active) return false;
-    return replica.releasedEpoch < leader.epoch || !holds('no-lease-after-release');
+    return replica.releasedEpoch < leader.epoch || !isRuleEnabled('no-lease-after-release');
   }
 
   /** Reads entries from disk for a follower that needs entries which are no longer in memory. */
-  private readFromDisk(replica: Replica, leader: Leader, progress: Progress): void {
+  private readFromDisk(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const fromSeq = progress.nextSeq;
     if (fromSeq <= replica.log.durable.baseSeq) {
       this.copies.offer(replica, leader, progress);
@@ -176,7 +176,7 @@ export class LogSender {
     });
   }
 
-  ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: Leader, progress: Progress): void {
+  ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
     // Reordered responses can make a follower appear to have lost entries. It is trusted again only when it
     // acknowledges its earlier position.
     if (progress.state === 'distrusted' && message.durableSeq < progress.matchSeq) return;
@@ -205,16 +205,16 @@ export class LogSender {
     if (peer !== undefined) this.goOn(peer);
   }
 
-  private takeLease(progress: Progress, message: PeerMessageOf<'ack'>): void {
-    if (message.sentAt <= this.context.leasesFrom && holds('clock-jump-drops-leases')) return;
-    const from = holds('grant-echoes-send-time') ? message.sentAt : this.context.now;
+  private takeLease(progress: FollowerProgress, message: PeerMessageOf<'ack'>): void {
+    if (message.sentAt <= this.context.leasesFrom && isRuleEnabled('clock-jump-drops-leases')) return;
+    const from = isRuleEnabled('grant-echoes-send-time') ? message.sentAt : this.context.now;
     progress.leaseUntil = Math.max(
       progress.leaseUntil,
       from + message.leaseMs - this.context.limits.readLeaseMarginMs,
     );
   }
 
-  refusal(message: PeerMessageOf<'refusal'>, replica: Replica, leader: Leader, progress: Progress): void {
+  refusal(message: PeerMessageOf<'refusal'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
     if (message.reason === 'promised') return;
     if (progress.state === 'distrusted' && message.lastSeq < progress.matchSeq) {
       return this.sendLostEntries(replica, leader, progress);
@@ -238,7 +238,7 @@ export class LogSender {
    * Backs off from a follower that rejected entries as busy. Until the next lease renewal, it receives only
    * empty appends at its acknowledged position.
    */
-  private rest(progress: Progress, leader: Leader): void {
+  private rest(progress: FollowerProgress, leader: Leader): void {
     const { readLeaseRenewIntervalMs } = this.context.limits;
     progress.refusedEntries = true;
     progress.restUntil =
@@ -251,8 +251,8 @@ export class LogSender {
    * Distrusts a follower that has fewer entries than it acknowledged. It has lost data, although its local
    * store ID is unchanged.
    */
-  private distrust(replica: Replica, leader: Leader, progress: Progress): void {
-    if (!holds('lost-acks-detected')) return;
+  private distrust(replica: Replica, leader: Leader, progress: FollowerProgress): void {
+    if (!isRuleEnabled('lost-acks-detected')) return;
     this.copies.end(progress);
     progress.state = 'distrusted';
     progress.synced = false;
@@ -265,7 +265,7 @@ export class LogSender {
     this.sendLostEntries(replica, leader, progress);
   }
 
-  private sendLostEntries(replica: Replica, leader: Leader, progress: Progress): void {
+  private sendLostEntries(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     this.context.send(progress.id, {
       type: 'lostEntries',
       partition: replica.partition,
@@ -278,11 +278,11 @@ export class LogSender {
    * Returns the sender's replication progress, or null unless the sender is trusted and has the local store
    * that the configuration lists.
    */
-  progressOf(from: WorkerId, leader: Leader): Progress | null {
+  progressOf(from: WorkerId, leader: Leader): FollowerProgress | null {
     const progress = leader.peers.get(from);
     const peer = this.context.peers.get(from);
     if (progress === undefined || peer === undefined || peer.distrusted) return null;
-    if (peer.run.storeId !== progress.storeId && holds('store-id-in-record')) return null;
+    if (peer.run.storeId !== progress.storeId && isRuleEnabled('store-id-in-record')) return null;
     return progress;
   }
 
@@ -290,7 +290,7 @@ export class LogSender {
    * Returns whether heartbeats to a follower can slow down: there were no recent reads, and the follower has
    * all entries and has been sent the commit position.
    */
-  private isIdle(replica: Replica, leader: Leader, progress: Progress): boolean {
+  private isIdle(replica: Replica, leader: Leader, progress: FollowerProgress): boolean {
     if (!leader.active || progress.state !== 'inSync' || progress.sentCommitSeq < replica.log.commitSeq)
       return false;
     return (
@@ -304,7 +304,7 @@ export class LogSender {
    * even deletes, but the partition may have shrunk enough to fit. Offers are made one at a time, and never
    * during another snapshot transfer.
    */
-  private offerAnew(replica: Replica, leader: Leader, progress: Progress): void {
+  private offerAnew(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const { now, diskPressure, copiesSent } = this.context;
     if (!leader.active || progress.state !== 'inSync' || now < progress.offerAnewAt) return;
     if (copiesSent > 0 || diskPressure.mayFill(leader, progress.id)) return;
@@ -321,7 +321,7 @@ export class LogSender {
     if (!leader.ready) return;
     const { now, limits } = this.context;
     for (const progress of leader.peers.values()) {
-      noteLag(replica, progress, now);
+      recordLag(replica, progress, now);
       const { nextPart } = progress;
       progress.nextPart = null;
       nextPart?.();

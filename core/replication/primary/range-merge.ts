@@ -3,12 +3,12 @@
  * in the same event loop iteration; otherwise a key could be missing from both.
  */
 import type { KeyRange } from '../../protocol/key-range.js';
-import { changeOf } from '../../protocol/entry-changes.js';
-import { keyText } from '../../protocol/entry.js';
+import { findKeyChange } from '../../protocol/entry-changes.js';
+import { toKeyString } from '../../protocol/entry.js';
 import type { EntryChange } from '../../protocol/entry-changes.js';
 import type { Entry } from '../../protocol/entry.js';
-import { cutPart } from '../../protocol/range-read.js';
-import type { RangePart, RangeRead, RangeRow, TableRange } from '../../protocol/range-read.js';
+import { truncateChunk } from '../../protocol/range-read.js';
+import type { RangeChunk, RangeRead, RangeRow, TableRange } from '../../protocol/range-read.js';
 
 /** The latest and the oldest committed but unapplied entries of one key. */
 export interface RecentKey {
@@ -18,35 +18,35 @@ export interface RecentKey {
 
 const noValue = new Uint8Array(0);
 
-/** Returns a predicate that tests whether a `keyText` string is in the range. */
-export function rangeTest({ start, end }: KeyRange): (key: string) => boolean {
-  const first = keyText(start);
-  const behind = end === null ? null : keyText(end);
+/** Returns a predicate that tests whether a `toKeyString` string is in the range. */
+export function rangePredicate({ start, end }: KeyRange): (key: string) => boolean {
+  const first = toKeyString(start);
+  const behind = end === null ? null : toKeyString(end);
   return (key) => key >= first && (behind === null || key < behind);
 }
 
 /**
  * Merges table rows with unapplied entries.
  *
- * @param recent - The unapplied entries by `keyText`. All keys must be in the requested range.
+ * @param recent - The unapplied entries by `toKeyString`. All keys must be in the requested range.
  */
 export function mergeRange(
   table: TableRange,
   recent: ReadonlyMap<string, RecentKey>,
   read: RangeRead,
-): RangePart {
+): RangeChunk {
   const isRead = isReadPart(table, read);
   if (read.wanted === 'count') return { rows: [], count: countOf(table, recent, isRead), next: table.next };
-  const found = recent.size === 0 ? table.rows : table.rows.filter((row) => !recent.has(keyText(row.key)));
+  const found = recent.size === 0 ? table.rows : table.rows.filter((row) => !recent.has(toKeyString(row.key)));
   let isSorted = true;
   for (const [key, { newest }] of recent) {
-    const change = isRead(key) ? changeOf(newest, key) : null;
+    const change = isRead(key) ? findKeyChange(newest, key) : null;
     if (change === null || change.kind === 'delete') continue;
     found.push(rowOf(change, read));
     isSorted = false;
   }
   const rows = isSorted ? found : sortRows(found, read.isReverse);
-  return cutPart({ rows, count: 0, next: table.next }, read.limit, read.bytesMax, read.isReverse);
+  return truncateChunk({ rows, count: 0, next: table.next }, read.limit, read.bytesMax, read.isReverse);
 }
 
 /**
@@ -55,7 +55,7 @@ export function mergeRange(
  */
 function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: string) => boolean {
   if (next === null) return () => true;
-  const place = keyText(next);
+  const place = toKeyString(next);
   return (key) => (isReverse ? key >= place : key < place);
 }
 
@@ -67,9 +67,9 @@ function countOf(
   let sum = count;
   for (const [key, { newest, oldest }] of recent) {
     if (!isRead(key)) continue;
-    if (changeOf(newest, key).kind === 'put') sum += 1;
+    if (findKeyChange(newest, key).kind === 'put') sum += 1;
     // The oldest entry records whether the key existed in the table. Deleting a missing key creates no entry.
-    if (!changeOf(oldest, key).created) sum -= 1;
+    if (!findKeyChange(oldest, key).created) sum -= 1;
   }
   return sum;
 }
@@ -78,20 +78,20 @@ function rowOf({ key, version, contentType, value }: EntryChange, { wanted }: Ra
   return { key, version, contentType, value: wanted === 'values' ? value : noValue };
 }
 
-/** A row with its precomputed `keyText`, which costs more to build than to compare. */
-export interface NamedRow {
+/** A row with its precomputed `toKeyString`, which costs more to build than to compare. */
+export interface KeyedRow {
   row: RangeRow;
   text: string;
 }
 
 export function sortRows(rows: readonly RangeRow[], isReverse: boolean): RangeRow[] {
-  return inOrder(
-    rows.map((row) => ({ row, text: keyText(row.key) })),
+  return isInKeyOrder(
+    rows.map((row) => ({ row, text: toKeyString(row.key) })),
     isReverse,
   );
 }
 
-export function inOrder(named: NamedRow[], isReverse: boolean): RangeRow[] {
+export function isInKeyOrder(named: KeyedRow[], isReverse: boolean): RangeRow[] {
   const sign = isReverse ? -1 : 1;
   named.sort((a, b) => (a.text < b.text ? -sign : a.text > b.text ? sign : 0));
   return named.map(({ row }) => row);

@@ -6,31 +6,31 @@
 import { assert } from '../../assert.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
 import type { RangeOutcome, RangeRead, TableRange } from '../../protocol/range-read.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { notApplied } from './admission.js';
-import { mergeRange, rangeTest } from './range-merge.js';
+import { mergeRange, rangePredicate } from './range-merge.js';
 import type { RecentKey } from './range-merge.js';
 import { confirmingRound, isServing } from './read-lease.js';
 import { readableSeq } from './reads.js';
-import type { Reads } from './reads.js';
+import type { ReadHandler } from './reads.js';
 
-export type RangeDone = (outcome: RangeOutcome) => void;
+export type RangeCallback = (outcome: RangeOutcome) => void;
 
 const nothingRecent: ReadonlyMap<string, RecentKey> = new Map();
 
-export class RangeReads {
+export class RangeReader {
   constructor(
-    private readonly context: Context,
-    private readonly reads: Reads,
+    private readonly context: ReplicaContext,
+    private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, read: RangeRead, table: TableRange, done: RangeDone): void {
+  read(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): void {
     const { leader } = replica;
     assert(leader !== null && isServing(replica), 'linearizable reads reach a serving primary');
-    const recent = holds('list-includes-unapplied')
+    const recent = isRuleEnabled('list-includes-unapplied')
       ? unappliedIn(replica, leader, read, table)
       : nothingRecent;
     const part = mergeRange(table, recent, read);
@@ -44,7 +44,7 @@ export class RangeReads {
   }
 
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
-  readAsReplica(replica: Replica, read: RangeRead, table: TableRange, done: RangeDone): boolean {
+  readAsReplica(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): boolean {
     if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
     const part = mergeRange(table, committedIn(replica, read, table), read);
     this.context.answer(() => done({ type: 'found', ...part }));
@@ -61,7 +61,7 @@ function unappliedIn(
 ): Map<string, RecentKey> {
   const recent = new Map<string, RecentKey>();
   if (leader.unapplied.size === 0) return recent;
-  const isInRange = rangeTest(range);
+  const isInRange = rangePredicate(range);
   const throughSeq = readableSeq(replica);
   for (const [key, first] of leader.unapplied) {
     if (!isInRange(key)) continue;
@@ -89,7 +89,7 @@ function committedIn(
   { appliedSeq }: TableRange,
 ): Map<string, RecentKey> {
   const recent = new Map<string, RecentKey>();
-  const isInRange = rangeTest(range);
+  const isInRange = rangePredicate(range);
   for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {
     const entry = entryAt(replica, seq);
     for (const key of changedKeys(entry))

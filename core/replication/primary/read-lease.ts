@@ -5,18 +5,18 @@
  * Leases require a clock that never stops. A hypervisor that pauses a VM stops both of its clocks, which
  * cannot be detected locally. In such environments, use the `confirmed` read mode.
  */
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader } from '../state/leader.js';
-import { quorumOfPeers } from '../state/leader.js';
+import { hasQuorumWhere } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
  * The read modes: `lease` serves reads under a read lease, and `confirmed` requires a quorum round for every
  * read.
  */
-export const readRights = ['lease', 'quorum'] as const;
-export type ReadRight = (typeof readRights)[number];
+export const readModes = ['lease', 'quorum'] as const;
+export type ReadMode = (typeof readModes)[number];
 
 /**
  * Returns whether a replica may serve clients: the ring lists it as primary, it is synced in that epoch, and
@@ -25,37 +25,37 @@ export type ReadRight = (typeof readRights)[number];
 export function isServing(replica: Replica): boolean {
   const leader = replica.leader;
   if (leader?.active !== true || replica.stalled || replica.deleting) return false;
-  if (replica.promisedEpoch > leader.epoch && holds('fenced-primary-stops')) return false;
+  if (replica.promisedEpoch > leader.epoch && isRuleEnabled('fenced-primary-stops')) return false;
   return replica.log.syncedEpoch === leader.epoch;
 }
 
 /** Returns whether the primary may serve a read now without a quorum round. */
-export function hasLease(context: Context, replica: Replica, leader: Leader): boolean {
-  if (!holds('lease-for-reads')) return true;
-  if (context.reads === 'quorum' && holds('quorum-reads-ignore-leases')) return leader.voters.length === 1;
-  if (replica.releasedEpoch >= leader.epoch && holds('no-lease-after-release')) {
+export function hasLease(context: ReplicaContext, replica: Replica, leader: Leader): boolean {
+  if (!isRuleEnabled('lease-for-reads')) return true;
+  if (context.reads === 'quorum' && isRuleEnabled('quorum-reads-ignore-leases')) return leader.voters.length === 1;
+  if (replica.releasedEpoch >= leader.epoch && isRuleEnabled('no-lease-after-release')) {
     return leader.voters.length === 1;
   }
-  const now = holds('lease-checked-after-read') ? context.now : context.earlier;
-  return quorumOfPeers(leader, (progress) => progress.leaseUntil > now);
+  const now = isRuleEnabled('lease-checked-after-read') ? context.now : context.earlier;
+  return hasQuorumWhere(leader, (progress) => progress.leaseUntil > now);
 }
 
 /**
  * Returns the time since this replica was last known to be the current primary, in milliseconds, or null if
  * that is unknown.
  */
-export function doubtMs(context: Context, replica: Replica, leader: Leader): number | null {
+export function stalenessMs(context: ReplicaContext, replica: Replica, leader: Leader): number | null {
   if (hasLease(context, replica, leader)) return 0;
   const times = [...leader.peers.values()].map(({ ackedSentAt }) => ackedSentAt).sort((a, b) => b - a);
   const since =
-    times.find((at) => quorumOfPeers(leader, ({ ackedSentAt }) => ackedSentAt >= at)) ?? -Infinity;
+    times.find((at) => hasQuorumWhere(leader, ({ ackedSentAt }) => ackedSentAt >= at)) ?? -Infinity;
   return since > context.leasesFrom ? Math.max(0, context.now - since) : null;
 }
 
 /**
  * Drops all read leases and staleness bounds after a clock anomaly, because the host may have been suspended.
  */
-export function dropLeases(context: Context): void {
+export function dropLeases(context: ReplicaContext): void {
   context.leasesFrom = context.now;
   for (const replica of context.replicas.values()) {
     replica.freshAt = null;
@@ -66,10 +66,10 @@ export function dropLeases(context: Context): void {
 
 /** Returns the first round whose acknowledgements can confirm a read that arrives now. */
 export function confirmingRound(leader: Leader): number {
-  return holds('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);
+  return isRuleEnabled('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);
 }
 
 /** Returns whether a quorum has acknowledged `round` or a later round. */
 export function isConfirmed(leader: Leader, round: number): boolean {
-  return quorumOfPeers(leader, (progress) => progress.synced && progress.ackedRound >= round);
+  return hasQuorumWhere(leader, (progress) => progress.synced && progress.ackedRound >= round);
 }

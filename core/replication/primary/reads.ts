@@ -5,25 +5,25 @@
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
-import { changeOf } from '../../protocol/entry-changes.js';
-import { entryContent, hasSeveralChanges, keyText } from '../../protocol/entry.js';
+import { findKeyChange } from '../../protocol/entry-changes.js';
+import { entryContent, isMultiKeyEntry, toKeyString } from '../../protocol/entry.js';
 import type { Operation, ReadOperation, ReadOutcome, Row } from '../../protocol/operation.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
-import type { ReadDone } from '../state/effect.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
+import type { ReadCallback } from '../state/effect.js';
 import type { Leader, PendingRead } from '../state/leader.js';
-import { newestUnapplied } from '../state/leader.js';
+import { latestUnappliedSeq } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
 import { notApplied } from './admission.js';
-import { confirmingRound, doubtMs, hasLease, isConfirmed, isServing } from './read-lease.js';
+import { confirmingRound, stalenessMs, hasLease, isConfirmed, isServing } from './read-lease.js';
 
 /** Marks a key that has an unapplied entry in memory, so the table need not be read. */
 const isUnapplied: CachedRow = { version: null, row: null };
 
 /** Serves reads and queues those that wait for a quorum or a commit. */
-export class Reads {
-  constructor(private readonly context: Context) {}
+export class ReadHandler {
+  constructor(private readonly context: ReplicaContext) {}
 
   /**
    * Returns the cached state of a key, or undefined if the table must be read. Unapplied entries take
@@ -32,20 +32,20 @@ export class Reads {
   known(replica: Replica, operation: Operation, isRead: boolean): CachedRow | undefined {
     const { leader } = replica;
     if (leader === null || !isServing(replica)) return undefined;
-    const text = keyTextOf(operation);
-    if (newestUnapplied(leader, text, isRead ? readableSeq(replica) : Infinity) !== null) return isUnapplied;
+    const text = operationKeyString(operation);
+    if (latestUnappliedSeq(leader, text, isRead ? readableSeq(replica) : Infinity) !== null) return isUnapplied;
     return this.context.rowCache.get(leader.generation, text);
   }
 
-  read(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadDone): void {
+  read(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): void {
     const leader = replica.leader;
     assert(leader !== null && isServing(replica), 'linearizable reads reach a serving primary');
-    const key = keyTextOf(operation);
-    const seq = newestUnapplied(leader, key, readableSeq(replica));
+    const key = operationKeyString(operation);
+    const seq = latestUnappliedSeq(leader, key, readableSeq(replica));
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
     const outcome = readOutcome(
       replica,
-      seq === null ? row : rowOf(replica.log.entryAt(seq), keyTextOf(operation)),
+      seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation)),
       null,
     );
     this.answer(replica, leader, {
@@ -61,14 +61,14 @@ export class Reads {
    * Serves an eventually consistent read, or a read with a minimum version that this replica has, from
    * locally committed state. Returns false if this replica cannot serve the read.
    */
-  readAsReplica(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadDone): boolean {
+  readAsReplica(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): boolean {
     const { atLeast, consistency } = operation;
     if (atLeast === null && consistency !== 'eventual') return false;
     if (!this.answersAsReplica(replica)) return false;
     const throughSeq = replica.log.durableCommitSeq;
     if (atLeast !== null && throughSeq < atLeast.seq) return false;
-    const seq = this.committedEntry(replica, keyTextOf(operation), throughSeq);
-    const newest = seq === null ? row : rowOf(replica.log.entryAt(seq), keyTextOf(operation));
+    const seq = this.committedEntry(replica, operationKeyString(operation), throughSeq);
+    const newest = seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation));
     const outcome = readOutcome(replica, newest, this.staleMs(replica));
     this.context.measured.readsByReplica += 1;
     this.context.answer(() => done(outcome));
@@ -90,12 +90,12 @@ export class Reads {
     if (leader === null || !isServing(replica)) return freshAt === null ? null : Math.max(0, now - freshAt);
     // A read keeps the lease renewed, so that subsequent reads report a staleness of 0.
     leader.readAt = now;
-    return doubtMs(this.context, replica, leader);
+    return stalenessMs(this.context, replica, leader);
   }
 
   private committedEntry(replica: Replica, key: string, throughSeq: number): number | null {
     const { leader } = replica;
-    if (leader !== null && isServing(replica)) return newestUnapplied(leader, key, throughSeq);
+    if (leader !== null && isServing(replica)) return latestUnappliedSeq(leader, key, throughSeq);
     return replica.log.newestSeqOf(key, throughSeq);
   }
 
@@ -152,19 +152,19 @@ function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: bo
  * Returns the `keyText` of an operation's key. It is cached, because it is needed both before and after the
  * table read.
  */
-export function keyTextOf(operation: Operation): string {
-  operation.keyText ??= keyText(operation.key);
+export function operationKeyString(operation: Operation): string {
+  operation.keyText ??= toKeyString(operation.key);
   return operation.keyText;
 }
 
 /** Returns the latest log position that reads may observe. */
 export function readableSeq(replica: Replica): number {
-  return holds('committed-reads') ? replica.log.commitSeq : replica.log.lastSeq;
+  return isRuleEnabled('committed-reads') ? replica.log.commitSeq : replica.log.lastSeq;
 }
 
 function rowOf(entry: Entry | undefined, key: string): Row | null {
   assert(entry !== undefined, 'what the table does not show is in memory');
-  const content = hasSeveralChanges(entry) ? changeOf(entry, key) : entryContent(entry);
+  const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
   if (content.kind === 'delete') return null;
   return { version: content.version, contentType: content.contentType, value: content.value };
 }

@@ -15,7 +15,7 @@ const shareBytes = 1024 * 1024;
 const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 
 /** Shares one peer connection between the replicas that have large batches to send. */
-export class StreamShare {
+export class PeerFlowControl {
   private readonly waiting = new Set<Replica>();
   private turnOf: Replica | null = null;
   /** Bytes admitted in the current step, which `queuedBytes` does not include yet. */

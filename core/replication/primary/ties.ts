@@ -4,21 +4,21 @@
  * the dependents first.
  */
 import type { EntryChange } from '../../protocol/entry-changes.js';
-import { keyText } from '../../protocol/entry.js';
-import { deadlineKey, dueKey, formatDeadline, parseDeadline } from '../../protocol/expiry.js';
-import type { Deadline } from '../../protocol/expiry.js';
+import { toKeyString } from '../../protocol/entry.js';
+import { expiryRecordKey, expiryIndexKey, formatExpiryRecord, parseExpiryRecord } from '../../protocol/expiry.js';
+import type { ExpiryRecord } from '../../protocol/expiry.js';
 import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/operation.js';
-import { markKey, tieKey } from '../../protocol/ties.js';
-import { holds } from '../../rules.js';
+import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/ties.js';
+import { isRuleEnabled } from '../../rules.js';
 import { notApplied } from './admission.js';
 import { isSameVersion } from './expiring.js';
-import type { Moment } from './expiring.js';
+import type { EvaluationContext } from './expiring.js';
 
 type Change = Omit<EntryChange, 'version'>;
 type Rows = (name: Uint8Array) => Row | null;
 
 /** A key that could not be deleted or expired because it has dependents. */
-export interface Owner {
+export interface BlockingOwner {
   key: Uint8Array;
   /** The version to delete, or null if any version would have been deleted. */
   version: Version | null;
@@ -27,36 +27,36 @@ export interface Owner {
 }
 
 interface Held extends NotApplied {
-  owners: readonly Owner[];
+  owners: readonly BlockingOwner[];
 }
 
 const noValue = new Uint8Array(0);
 
 /** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
-export function heldBy(owners: readonly Owner[]): Held {
+export function blockedByOwners(owners: readonly BlockingOwner[]): Held {
   return { ...notApplied('unavailable', 'the keys that are tied to it have to end first'), owners };
 }
 
-/** Returns the owners in an outcome built by `heldBy`, or null for any other outcome. */
-export function ownersIn(outcome: WriteOutcome): readonly Owner[] | null {
+/** Returns the owners in an outcome built by `blockedByOwners`, or null for any other outcome. */
+export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] | null {
   return 'owners' in outcome ? (outcome as Held).owners : null;
 }
 
 /** Returns whether a key has dependents, given its dependents marker. */
 export function isOwner(mark: Row | null): boolean {
-  return mark !== null && holds('dependents-deleted-first');
+  return mark !== null && isRuleEnabled('dependents-deleted-first');
 }
 
 /** Returns the expiry record of the key's current version, or null if it has none. */
-function deadlineOf(current: Row | null, hidden: Row | null): Deadline | null {
-  const deadline = hidden === null ? null : parseDeadline(hidden.value);
+function deadlineOf(current: Row | null, hidden: Row | null): ExpiryRecord | null {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
   return deadline !== null && isSameVersion(current?.version, deadline.version) ? deadline : null;
 }
 
 /** Returns whether `key` currently depends on one of `owners`. */
-export function dependsOnAny(key: Uint8Array, owners: readonly Owner[], of: Rows): boolean {
-  const owner = deadlineOf(of(key), of(deadlineKey(key)))?.owner;
-  return owner !== undefined && owners.some((each) => keyText(each.key) === owner);
+export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
+  const owner = deadlineOf(of(key), of(expiryRecordKey(key)))?.owner;
+  return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
 
 function write(key: Uint8Array, value: Uint8Array, before: Row | null): Change {
@@ -71,24 +71,24 @@ function remove(key: Uint8Array): Change {
  * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
  * expired or is itself a dependent, or if `key` has dependents.
  */
-export function tie(
+export function attachDependent(
   key: Uint8Array,
   owner: Uint8Array,
   of: Rows,
-  { version, logTime }: Moment,
+  { version, logTime }: EvaluationContext,
 ): Change[] | null {
   const row = of(owner);
-  const lease = deadlineOf(row, of(deadlineKey(owner)));
+  const lease = deadlineOf(row, of(expiryRecordKey(owner)));
   const isOver = lease !== null && (lease.owner !== undefined || lease.at <= logTime);
-  if (row === null || isOver || of(markKey(key)) !== null) return null;
-  const hidden = of(deadlineKey(key));
-  const before = hidden === null ? null : parseDeadline(hidden.value);
-  const deadline = formatDeadline({ at: 0, ttlMs: 0, version, owner: keyText(owner) });
+  if (row === null || isOver || of(dependentsMarkerKey(key)) !== null) return null;
+  const hidden = of(expiryRecordKey(key));
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const deadline = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
   return [
-    write(deadlineKey(key), deadline, hidden),
-    write(tieKey(owner, key), noValue, null),
-    write(markKey(owner), noValue, of(markKey(owner))),
-    ...(before === null || before.owner !== undefined ? [] : [remove(dueKey(before.at, key))]),
+    write(expiryRecordKey(key), deadline, hidden),
+    write(dependentRecordKey(owner, key), noValue, null),
+    write(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner))),
+    ...(before === null || before.owner !== undefined ? [] : [remove(expiryIndexKey(before.at, key))]),
   ];
 }
 
@@ -96,38 +96,38 @@ export function tie(
  * Returns the changes that delete a dependent key with its owner. The key is preserved if it has since been
  * overwritten without that owner.
  */
-export function endTied(
+export function deleteDependent(
   key: Uint8Array,
   owner: Uint8Array,
   current: Row | null,
   hidden: Row | null,
 ): Change[] {
-  const deadline = hidden === null ? null : parseDeadline(hidden.value);
-  if (deadline?.owner !== keyText(owner)) return [remove(tieKey(owner, key))];
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  if (deadline?.owner !== toKeyString(owner)) return [remove(dependentRecordKey(owner, key))];
   const ends = isSameVersion(current?.version, deadline.version);
-  return [...(ends ? [remove(key)] : []), remove(deadlineKey(key)), remove(tieKey(owner, key))];
+  return [...(ends ? [remove(key)] : []), remove(expiryRecordKey(key)), remove(dependentRecordKey(owner, key))];
 }
 
 /**
  * Returns the changes that make an expired owner non-renewable. Otherwise a client could renew an owner whose
  * dependents are partly deleted. Returns null if the owner has already been renewed or is not due.
  */
-export function close(
+export function sealExpiredOwner(
   key: Uint8Array,
   at: number,
   current: Row | null,
   hidden: Row | null,
-  { logTime }: Moment,
+  { logTime }: EvaluationContext,
 ): Change[] | null {
   const deadline = deadlineOf(current, hidden);
   if (deadline?.at !== at || at > logTime) return null;
   return deadline.ttlMs === 0
     ? []
-    : [write(deadlineKey(key), formatDeadline({ ...deadline, ttlMs: 0 }), hidden)];
+    : [write(expiryRecordKey(key), formatExpiryRecord({ ...deadline, ttlMs: 0 }), hidden)];
 }
 
-/** Returns whether {@link close} has made a key non-renewable. */
-export function isClosed(current: Row | null, hidden: Row | null): boolean {
+/** Returns whether {@link sealExpiredOwner} has made a key non-renewable. */
+export function isOwnerSealed(current: Row | null, hidden: Row | null): boolean {
   const deadline = deadlineOf(current, hidden);
   return deadline !== null && deadline.owner === undefined && deadline.ttlMs === 0;
 }

@@ -3,18 +3,18 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import { changeOf, packChanges, resultBytesMax } from '../../protocol/entry-changes.js';
+import { findKeyChange, packChanges, resultBytesMax } from '../../protocol/entry-changes.js';
 import type { EntryChange } from '../../protocol/entry-changes.js';
-import { keyText } from '../../protocol/entry.js';
-import { clockKey, deadlineKey, parseDeadline } from '../../protocol/expiry.js';
+import { toKeyString } from '../../protocol/entry.js';
+import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/expiry.js';
 import type { Row, Version } from '../../protocol/operation.js';
-import { bytesOfKeyText, claimSecondsMax, jobKey } from '../../protocol/queue.js';
-import { markKey } from '../../protocol/ties.js';
+import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/queue.js';
+import { dependentsMarkerKey } from '../../protocol/ties.js';
 import {
-  encodeResult,
+  encodeTransactionResult,
   observedKeys,
   observesDependentMarker,
-  resultValuesMax,
+  maxResultValueBytes,
 } from '../../protocol/transaction.js';
 import type {
   Transaction,
@@ -23,32 +23,32 @@ import type {
   TransactionRow,
 } from '../../protocol/transaction.js';
 import { assert } from '../../assert.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { Leader } from '../state/leader.js';
-import { newestUnapplied } from '../state/leader.js';
+import { latestUnappliedSeq } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
-  endIfDue,
+  expireIfDue,
   expireAfter,
   isSameVersion,
-  keepDeadline,
-  msLeft,
-  msLeftAfter,
-  remove,
+  preserveExpiry,
+  remainingTtlMs,
+  remainingTtlMsAfter,
+  deleteChange,
 } from './expiring.js';
-import type { Moment } from './expiring.js';
-import { append, claim, defer, delayWritten, isTooMuch, redrive, release, renewClaim } from './jobs.js';
+import type { EvaluationContext } from './expiring.js';
+import { enqueueJob, claimJob, deferJob, delayWrittenJob, exceedsEntrySize, redriveJob, releaseJob, renewClaim } from './jobs.js';
 import type { JobChanges } from './jobs.js';
-import { close, dependsOnAny, endTied, isClosed, isOwner, tie } from './ties.js';
-import type { Owner } from './ties.js';
+import { sealExpiredOwner, dependsOnAny, deleteDependent, isOwnerSealed, isOwner, attachDependent } from './ties.js';
+import type { BlockingOwner } from './ties.js';
 
-/** The table rows that a transaction needs, by `keyText`. Null means that the key is not in the table. */
+/** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
 export type StoredRows = ReadonlyMap<string, Row | null>;
 
 type Change = Omit<EntryChange, 'version'>;
 
 /** The changes and the encoded result of an evaluated transaction. */
-export interface Evaluated {
+export interface EvaluatedTransaction {
   changes: Change[];
   result: Uint8Array;
   /** The reduced result that is stored for retries, if it differs from `result`. */
@@ -56,7 +56,7 @@ export interface Evaluated {
   /** Position of the latest unapplied entry that the evaluation depends on, or 0 if there is none. */
   needSeq: number;
   /** If set, nothing is changed until the dependents of these keys are deleted. */
-  owners?: readonly Owner[];
+  owners?: readonly BlockingOwner[];
   /** Number of jobs that the changes move to a dead-letter queue. */
   deadLettered?: number;
 }
@@ -70,18 +70,18 @@ const wholeNumber = /^-?\d{1,16}(?:\r?\n)?$/;
  *
  * @param headOnly - Omits the values of the returned rows (see `WriteOperation.headOnly`).
  */
-export function evaluate(
+export function evaluateTransaction(
   replica: Replica,
   leader: Leader,
   transaction: Transaction,
   stored: StoredRows,
-  moment: Moment,
+  moment: EvaluationContext,
   headOnly = false,
-): Evaluated {
+): EvaluatedTransaction {
   const state = new CurrentState(replica, leader, stored, transaction.operations, headOnly);
   const refused = (outcome: TransactionResult['outcome'], keys: readonly Uint8Array[]) => {
     const rows = state.rowsOf(keys) ?? [];
-    return { changes: [], result: encodeResult({ outcome, numbers: [], rows }), needSeq: state.newestSeq };
+    return { changes: [], result: encodeTransactionResult({ outcome, numbers: [], rows }), needSeq: state.newestSeq };
   };
   const { conditions, operations, reads } = transaction;
   const isMet = ({ key, version, exists }: Transaction['conditions'][number]) => {
@@ -99,7 +99,7 @@ export function evaluate(
     // A dependent key can be written without permission to read it, so its row is not returned.
     if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
     // A skipped release is still due, and a later entry will perform it.
-    if (operation.type === 'release' && isTooMuch(changes, done.changes)) continue;
+    if (operation.type === 'release' && exceedsEntrySize(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);
     if (done.numbers !== undefined) numbers.push(...done.numbers);
     if (done.row !== undefined) jobs.push(done.row);
@@ -112,7 +112,7 @@ export function evaluate(
   // Checked last, because a rejected transaction must not delete dependent keys.
   if (state.owners.length > 0) return awaitDependents(transaction, state);
   const resultWith = (returned: TransactionRow[]) =>
-    encodeResult({ outcome: 'done', numbers, rows: returned });
+    encodeTransactionResult({ outcome: 'done', numbers, rows: returned });
   const result = resultWith([...jobs, ...rows]);
   const evaluated = { changes, result, needSeq: state.newestSeq, deadLettered };
   if (jobs.length === 0 && result.length <= resultBytesMax) return evaluated;
@@ -130,12 +130,12 @@ export function evaluate(
  * A transaction that observes such a key is rejected: it would see the effect of its own deletion, and could
  * fail although keys are already gone.
  */
-function awaitDependents(transaction: Transaction, state: CurrentState): Evaluated {
+function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
   const deleted = owners.filter(({ dueAt }) => dueAt === null);
   if (!observedKeys(transaction).some((key) => dependsOnAny(key, deleted, (name) => state.of(name))))
     return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
-  const result = encodeResult({ outcome: 'noOwner', numbers: [observesDependentMarker], rows: [] });
+  const result = encodeTransactionResult({ outcome: 'noOwner', numbers: [observesDependentMarker], rows: [] });
   return { changes: [], result, needSeq: state.newestSeq };
 }
 
@@ -146,7 +146,7 @@ interface Performed extends JobChanges {
 function perform(
   operation: TransactionOperation,
   state: CurrentState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): Performed | Exclude<TransactionResult['outcome'], 'done'> {
   const { key, type, by, contentType, value } = operation;
   const current = state.of(key);
@@ -162,7 +162,7 @@ function perform(
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
       const change = { ...put, contentType: current?.contentType ?? contentType, value: textOf(number) };
-      return { changes: [change, ...keepDeadline(key, current, state.of(deadlineKey(key)), moment)], number };
+      return { changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), moment)], number };
     }
     case 'limit':
       return { changes: limit(operation, state, moment) };
@@ -173,47 +173,47 @@ function perform(
     case 'keep':
     case 'left': {
       if (type === 'keep' && current === null) return 'condition';
-      const hidden = state.of(deadlineKey(key));
-      const changes = type === 'keep' ? keepDeadline(key, current, hidden, moment) : [];
-      return { changes, number: msLeft(current, hidden, moment) };
+      const hidden = state.of(expiryRecordKey(key));
+      const changes = type === 'keep' ? preserveExpiry(key, current, hidden, moment) : [];
+      return { changes, number: remainingTtlMs(current, hidden, moment) };
     }
     case 'end': {
-      const changes = endIfDue(key, by, current, state.of(deadlineKey(key)), moment);
+      const changes = expireIfDue(key, by, current, state.of(expiryRecordKey(key)), moment);
       if (changes.some((change) => change.key === key)) state.holdIfTied(key, current, by);
       return { changes };
     }
     case 'tie':
       return attachToOwner(operation, state, moment);
     case 'endTied':
-      return { changes: endTied(key, value, current, state.of(deadlineKey(key))) };
+      return { changes: deleteDependent(key, value, current, state.of(expiryRecordKey(key))) };
     case 'close': {
-      const changes = close(key, by, current, state.of(deadlineKey(key)), moment);
+      const changes = sealExpiredOwner(key, by, current, state.of(expiryRecordKey(key)), moment);
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return append(operation, state.nextJobKey(key, moment.version), moment);
+      return enqueueJob(operation, state.nextJobKey(key, moment.version), moment);
     case 'claim': {
       const job = state.freeJob(key);
-      return job === null ? { changes: [] } : claim(operation, job, state, moment);
+      return job === null ? { changes: [] } : claimJob(operation, job, state, moment);
     }
     case 'defer':
       return state.pending(key) === undefined
-        ? defer(operation, state, moment)
-        : delayWritten(operation, state, moment);
+        ? deferJob(operation, state, moment)
+        : delayWrittenJob(operation, state, moment);
     case 'release':
-      return release(operation, state, moment);
+      return releaseJob(operation, state, moment);
     case 'redrive':
-      return redrive(key, state, moment) ?? 'condition';
+      return redriveJob(key, state, moment) ?? 'condition';
     case 'checkpointClock':
-      return { changes: [remove(clockKey)] };
+      return { changes: [deleteChange(logClockKey)] };
   }
 }
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
-function setTtl({ key, by }: TransactionOperation, state: CurrentState, moment: Moment): Performed {
+function setTtl({ key, by }: TransactionOperation, state: CurrentState, moment: EvaluationContext): Performed {
   const current = state.of(key);
-  const hidden = state.of(deadlineKey(key));
-  if (isClosed(current, hidden)) state.holdIfTied(key, current, parseDeadline(hidden?.value ?? noValue).at);
+  const hidden = state.of(expiryRecordKey(key));
+  if (isOwnerSealed(current, hidden)) state.holdIfTied(key, current, parseExpiryRecord(hidden?.value ?? noValue).at);
   return { changes: expireAfter(key, by, moment.version, hidden, moment) };
 }
 
@@ -221,58 +221,58 @@ function setTtl({ key, by }: TransactionOperation, state: CurrentState, moment: 
 function renew(
   { key, by }: TransactionOperation,
   state: CurrentState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): Performed | 'condition' {
   const current = state.of(key);
   if (current === null) return 'condition';
   const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), current, state, moment);
-  if (claimed !== null) return { changes: claimed, number: msLeftAfter(claimed, moment) };
-  const hidden = state.of(deadlineKey(key));
-  if (isClosed(current, hidden)) return 'condition';
-  if (msLeft(current, hidden, moment) < 0 && holds('renewal-only-extends')) return 'condition';
+  if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, moment) };
+  const hidden = state.of(expiryRecordKey(key));
+  if (isOwnerSealed(current, hidden)) return 'condition';
+  if (remainingTtlMs(current, hidden, moment) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
   const changes = expireAfter(key, by, current.version, hidden, moment);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
-  return state.headOnly ? { changes, numbers: [-1, msLeftAfter(changes, moment)] } : { changes };
+  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, moment)] } : { changes };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */
-function limit({ key, by }: TransactionOperation, state: CurrentState, moment: Moment): Change[] {
+function limit({ key, by }: TransactionOperation, state: CurrentState, moment: EvaluationContext): Change[] {
   if (state.pending(key)?.created !== true) return [];
-  return expireAfter(key, by, moment.version, state.of(deadlineKey(key)), moment);
+  return expireAfter(key, by, moment.version, state.of(expiryRecordKey(key)), moment);
 }
 
 /** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
 function attachToOwner(
   { key, value: owner }: TransactionOperation,
   state: CurrentState,
-  moment: Moment,
+  moment: EvaluationContext,
 ): Performed | 'noOwner' {
   const latest = (name: Uint8Array): Row | null => {
     const change = state.pending(name);
     if (change === undefined) return state.of(name);
     return change.kind === 'delete' ? null : { ...change, version: moment.version };
   };
-  const changes = tie(key, owner, latest, moment);
+  const changes = attachDependent(key, owner, latest, moment);
   if (changes === null) return 'noOwner';
   // Dependents of one owner share its marker, and an entry changes each key at most once.
   return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
 }
 
 /** Encodes an evaluated transaction as the value of a log entry. */
-export function packed({
+export function encodeEvaluatedTransaction({
   changes,
   result,
   kept = result,
-}: Pick<Evaluated, 'changes' | 'result' | 'kept'>): Uint8Array {
+}: Pick<EvaluatedTransaction, 'changes' | 'result' | 'kept'>): Uint8Array {
   return packChanges(changes, kept);
 }
 
 /** Returns `key` as an owner if it has dependents that block its deletion; otherwise an empty list. */
-export function ownersAt(
+export function findBlockingOwners(
   { replica, leader, stored }: { replica: Replica; leader: Leader; stored: StoredRows },
   key: Uint8Array,
   current: Version,
-): readonly Owner[] {
+): readonly BlockingOwner[] {
   const state = new CurrentState(replica, leader, stored);
   state.holdIfTied(key, { version: current }, null);
   return state.owners;
@@ -299,7 +299,7 @@ function textOf(number: number): Uint8Array {
 class CurrentState {
   newestSeq = 0;
   /** Keys that cannot be deleted or expired yet because they have dependents. */
-  readonly owners: Owner[] = [];
+  readonly owners: BlockingOwner[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
   /** The number of the transaction's last append to each queue. */
@@ -315,29 +315,29 @@ class CurrentState {
 
   /** Records the changes of an operation, so that later operations of the transaction can find them. */
   record(changes: readonly Change[]): void {
-    for (const change of changes) this.changes.set(keyText(change.key), change);
+    for (const change of changes) this.changes.set(toKeyString(change.key), change);
   }
 
   /** Returns the change that an earlier operation of the transaction made to a key. */
   pending(key: Uint8Array): Change | undefined {
-    return this.changes.get(keyText(key));
+    return this.changes.get(toKeyString(key));
   }
 
   /** Returns whether an operation of the transaction names a key. */
   isNamed(text: string): boolean {
-    this.names ??= new Set(this.operations.map(({ key }) => keyText(key)));
+    this.names ??= new Set(this.operations.map(({ key }) => toKeyString(key)));
     return this.names.has(text);
   }
 
   of(key: Uint8Array): Row | null {
-    const text = keyText(key);
-    const through = holds('txn-sees-in-flight') ? Infinity : this.replica.log.commitSeq;
-    const seq = newestUnapplied(this.leader, text, through);
+    const text = toKeyString(key);
+    const through = isRuleEnabled('txn-sees-in-flight') ? Infinity : this.replica.log.commitSeq;
+    const seq = latestUnappliedSeq(this.leader, text, through);
     if (seq === null) return this.stored.get(text) ?? null;
     this.newestSeq = Math.max(this.newestSeq, seq);
     const entry = this.replica.log.entryAt(seq);
     assert(entry !== undefined, 'what the table does not show is in memory');
-    const { kind, version, contentType, value } = changeOf(entry, text);
+    const { kind, version, contentType, value } = findKeyChange(entry, text);
     return kind === 'delete' ? null : { version, contentType, value };
   }
 
@@ -345,17 +345,17 @@ class CurrentState {
   freeJob(queue: Uint8Array): Uint8Array | null {
     // The result depends on the whole log, because any entry may have claimed or deleted a job.
     this.newestSeq = this.replica.log.lastSeq;
-    const first = this.leader.queues?.of(keyText(queue)).first;
-    return first === undefined ? null : bytesOfKeyText(first);
+    const first = this.leader.queues?.of(toKeyString(queue)).first;
+    return first === undefined ? null : keyStringToBytes(first);
   }
 
   /** Returns the key for a new job, which sorts behind the queue's other jobs and earlier appends. */
   nextJobKey(queue: Uint8Array, version: Version): Uint8Array {
-    const name = keyText(queue);
+    const name = toKeyString(queue);
     const last = this.jobNumbers.get(name) ?? this.leader.queues?.tails.of(name) ?? 0;
     let number = Math.max(version.seq, last + 1);
     // Job keys are predictable, so another operation of the transaction may name this one.
-    while (this.isNamed(keyText(jobKey(queue, version, number - 1)))) number += 1;
+    while (this.isNamed(toKeyString(jobKey(queue, version, number - 1)))) number += 1;
     this.jobNumbers.set(name, number);
     return jobKey(queue, version, number - 1);
   }
@@ -363,7 +363,7 @@ class CurrentState {
   holdIfTied(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
     // Epoch 0 is a placeholder, used when the write does not need the real version.
     const version = current === null || current.version.epoch === 0 ? null : current.version;
-    if (isOwner(this.of(markKey(key)))) this.owners.push({ key, version, dueAt });
+    if (isOwner(this.of(dependentsMarkerKey(key)))) this.owners.push({ key, version, dueAt });
   }
 
   /**
@@ -376,7 +376,7 @@ class CurrentState {
     for (const key of keys) {
       const row = this.rowOf(key);
       bytes += row.value.length;
-      if (bytes > resultValuesMax && rows.length > 0) return null;
+      if (bytes > maxResultValueBytes && rows.length > 0) return null;
       rows.push(row);
     }
     return rows;

@@ -8,22 +8,22 @@
  * what its successor has acknowledged. Each position must also be committed in the same epoch; otherwise
  * other entries could replace it.
  */
-import { holdExpired, markHoldMaxMs, markHoldMs, markVouchMs } from '../../backup/mark.js';
-import type { MarkedPosition } from '../../backup/mark.js';
-import type { MarkReport, MarkRequest } from '../../backup/mark-message.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { writePauseExpiredReason, maxWritePauseMs, writePauseMs, cutConfirmTimeoutMs } from '../../backup/mark.js';
+import type { CutPosition } from '../../backup/mark.js';
+import type { ConsistentCutReport, ConsistentCutRequest } from '../../backup/mark-message.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { confirmingRound, isServing } from './read-lease.js';
-import type { Reads } from './reads.js';
+import type { ReadHandler } from './reads.js';
 
 /** A pause request and the positions that were reported for it. */
 interface Told {
   controller: string;
   requestId: number;
   until: number;
-  items: { replica: Replica; leader: Leader; position: MarkedPosition }[];
+  items: { replica: Replica; leader: Leader; position: CutPosition }[];
 }
 
 /**
@@ -40,22 +40,22 @@ interface Vouching {
 const waitingMax = 10_000;
 
 /** Pauses writes for a consistent cut and confirms the reported positions. */
-export class WriteHold {
+export class WriteBarrier {
   private told: Told | null = null;
   private vouching: Vouching[] = [];
 
   constructor(
-    private readonly context: Context,
-    private readonly reads: Reads,
+    private readonly context: ReplicaContext,
+    private readonly reads: ReadHandler,
   ) {}
 
-  take(controller: string, { requestId, step }: MarkRequest): void {
+  take(controller: string, { requestId, step }: ConsistentCutRequest): void {
     if (step === 'hold') this.hold(controller, requestId);
     else this.letGo(controller, requestId);
   }
 
   /** Pauses new writes until the controller releases them, for at most `holdMs`. */
-  hold(controller: string, requestId: number, holdMs = markHoldMs): void {
+  hold(controller: string, requestId: number, holdMs = writePauseMs): void {
     const { context } = this;
     if (context.heldWrites !== null) {
       const refused = 'it holds its writes for another mark';
@@ -68,7 +68,7 @@ export class WriteHold {
       items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
     }
     context.heldWrites = [];
-    this.told = { controller, requestId, until: context.now + Math.min(holdMs, markHoldMaxMs), items };
+    this.told = { controller, requestId, until: context.now + Math.min(holdMs, maxWritePauseMs), items };
     const positions = items.map(({ position }) => position);
     this.answer(this.told, { step: 'held', refused: '', positions });
   }
@@ -79,8 +79,8 @@ export class WriteHold {
     this.told = null;
     const isHeld = context.heldWrites !== null;
     this.release();
-    if (isHeld || !holds('cut-needs-write-pause')) return this.vouch(told);
-    this.answer(told, { step: 'vouched', refused: holdExpired, positions: [] });
+    if (isHeld || !isRuleEnabled('cut-needs-write-pause')) return this.vouch(told);
+    this.answer(told, { step: 'vouched', refused: writePauseExpiredReason, positions: [] });
   }
 
   private vouch(told: Told): void {
@@ -97,9 +97,9 @@ export class WriteHold {
       }
       const { readAt } = leader;
       this.reads.answer(replica, leader, {
-        needSeq: holds('cut-needs-commit') ? position.seq : 0,
-        round: holds('cut-needs-lease') ? confirmingRound(leader) : -Infinity,
-        giveUpAt: this.context.now + markVouchMs,
+        needSeq: isRuleEnabled('cut-needs-commit') ? position.seq : 0,
+        round: isRuleEnabled('cut-needs-lease') ? confirmingRound(leader) : -Infinity,
+        giveUpAt: this.context.now + cutConfirmTimeoutMs,
         answer: () => settle(''),
         refuse: settle,
       });
@@ -140,7 +140,7 @@ export class WriteHold {
 
   private answer(
     { controller, requestId }: Pick<Told, 'controller' | 'requestId'>,
-    report: Omit<MarkReport, 'requestId'>,
+    report: Omit<ConsistentCutReport, 'requestId'>,
   ): void {
     this.context.report(controller, { type: 'mark', requestId, ...report });
   }

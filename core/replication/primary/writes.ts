@@ -4,36 +4,36 @@
  */
 import { assert } from '../../assert.js';
 import type { EntryContent } from '../../protocol/entry.js';
-import { changeOf, entryResult } from '../../protocol/entry-changes.js';
-import { encodeEntry, entryContent, keyText } from '../../protocol/entry.js';
-import { scopeOf } from '../../protocol/idempotency.js';
+import { findKeyChange, entryResult } from '../../protocol/entry-changes.js';
+import { encodeEntry, entryContent, toKeyString } from '../../protocol/entry.js';
+import { recordIdScope } from '../../protocol/idempotency.js';
 import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/operation.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
-import type { WriteDone } from '../state/effect.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
+import type { WriteCallback } from '../state/effect.js';
 import type { Leader } from '../state/leader.js';
 import type { PendingWrite } from '../state/leader.js';
-import { addUnapplied, newestUnapplied, quorumSeq } from '../state/leader.js';
+import { addUnapplied, latestUnappliedSeq, quorumSeq } from '../state/leader.js';
 import { transactionFormat } from '../../protocol/transaction.js';
 import type { Transaction } from '../../protocol/transaction.js';
-import { heldBy } from './ties.js';
-import { evaluate, ownersAt, packed } from './transactions.js';
+import { blockedByOwners } from './ties.js';
+import { evaluateTransaction, findBlockingOwners, encodeEvaluatedTransaction } from './transactions.js';
 import type { StoredRows } from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
-import { notApplied, refusalOfWrite } from './admission.js';
-import { isRetryOf, newRecordOf, unappliedRecordSeq } from './idempotency.js';
+import { notApplied, checkWriteAdmission } from './admission.js';
+import { isRetryOf, buildIdempotencyFields, unappliedRecordSeq } from './idempotency.js';
 import type { IdempotencyLookup } from './idempotency.js';
 import { confirmingRound, isServing } from './read-lease.js';
-import type { Reads } from './reads.js';
-import { keyTextOf } from './reads.js';
+import type { ReadHandler } from './reads.js';
+import { operationKeyString } from './reads.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
  * evaluated.
  */
-export interface Stored {
+export interface StoredWriteState {
   /**
    * The version of the row, or null if the key does not exist. Only preconditions need the real version;
    * otherwise it may be a placeholder that only indicates existence.
@@ -48,25 +48,25 @@ export interface Stored {
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
 
 /** Evaluates writes, appends them to the log and acknowledges them on commit. */
-export class Writes {
+export class WriteHandler {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly applier: Applier,
-    private readonly reads: Reads,
+    private readonly reads: ReadHandler,
   ) {}
 
-  write(replica: Replica, operation: WriteOperation, stored: Stored, done: WriteDone): void {
+  write(replica: Replica, operation: WriteOperation, stored: StoredWriteState, done: WriteCallback): void {
     const leader = replica.leader;
     assert(leader !== null && isServing(replica), 'writes reach a serving primary');
-    const refuse = refusalOfWrite(this.context, this.applier, leader, operation);
+    const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
     if (refuse !== null) return this.context.answer(() => done(refuse));
 
-    const before = holds('idempotency-before-precondition');
+    const before = isRuleEnabled('idempotency-before-precondition');
     if (before && this.answerRepeat(replica, leader, operation, stored, done)) return;
     if (operation.transaction !== undefined)
       return this.transact(replica, leader, operation, operation.transaction, stored, done);
-    const key = keyTextOf(operation);
-    const newestSeq = newestUnapplied(leader, key, Infinity);
+    const key = operationKeyString(operation);
+    const newestSeq = latestUnappliedSeq(leader, key, Infinity);
     const current = newestSeq === null ? stored.version : this.versionAt(replica, newestSeq, key);
     if (!preconditionHolds(operation.precondition, current)) {
       const outcome: WriteOutcome = { type: 'preconditionFailed', current };
@@ -78,8 +78,8 @@ export class Writes {
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
       const rows = operation.mayHaveTies === true ? stored.rows : undefined;
       const owners =
-        rows === undefined ? [] : ownersAt({ replica, leader, stored: rows }, operation.key, current);
-      if (owners.length > 0) return this.context.answer(() => done(heldBy(owners)));
+        rows === undefined ? [] : findBlockingOwners({ replica, leader, stored: rows }, operation.key, current);
+      if (owners.length > 0) return this.context.answer(() => done(blockedByOwners(owners)));
     }
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
@@ -93,8 +93,8 @@ export class Writes {
     leader: Leader,
     operation: WriteOperation,
     transaction: Transaction,
-    stored: Stored,
-    done: WriteDone,
+    stored: StoredWriteState,
+    done: WriteCallback,
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
       return this.context.answer(() => done(notApplied('unavailable', 'the store is not upgraded yet')));
@@ -102,7 +102,7 @@ export class Writes {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
     };
-    const evaluated = evaluate(
+    const evaluated = evaluateTransaction(
       replica,
       leader,
       transaction,
@@ -111,20 +111,20 @@ export class Writes {
       operation.headOnly,
     );
     const { changes, result, needSeq, owners } = evaluated;
-    if (owners !== undefined) return this.context.answer(() => done(heldBy(owners)));
+    if (owners !== undefined) return this.context.answer(() => done(blockedByOwners(owners)));
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
     const part = {
       kind: 'changes',
       created: false,
       contentType: '',
-      value: packed(evaluated),
+      value: encodeEvaluatedTransaction(evaluated),
       result,
     } as const;
     const seq = this.add(replica, leader, operation, stored, part, done);
     this.context.measured.jobsDeadLettered += evaluated.deadLettered ?? 0;
     for (const { key, kind } of changes) {
-      const text = keyText(key);
+      const text = toKeyString(key);
       addUnapplied(leader, text, seq);
       leader.queues?.wrote(text, kind === 'delete');
     }
@@ -138,15 +138,15 @@ export class Writes {
     replica: Replica,
     leader: Leader,
     operation: WriteOperation,
-    { idempotency: lookup }: Stored,
-    done: WriteDone,
+    { idempotency: lookup }: StoredWriteState,
+    done: WriteCallback,
   ): boolean {
     if (lookup === null) return false;
     const seq = unappliedRecordSeq(leader, operation, lookup);
     const first = seq === undefined ? undefined : replica.log.entryAt(seq);
     const content = first === undefined ? undefined : entryContent(first);
     const inFlight = seq !== undefined && seq > replica.log.commitSeq;
-    if (inFlight && !holds('idempotency-in-flight')) return false;
+    if (inFlight && !isRuleEnabled('idempotency-in-flight')) return false;
     const remembered = content ?? lookup.reply;
     if (remembered === null) return false;
     if (!isRetryOf(this.context, remembered, operation, lookup)) {
@@ -180,20 +180,20 @@ export class Writes {
   private versionAt(replica: Replica, seq: number, key: string): Version | null {
     const entry = replica.log.entryAt(seq);
     assert(entry !== undefined, 'what the table does not show is in memory');
-    return changeOf(entry, key).kind === 'delete' ? null : { epoch: entry.epoch, seq };
+    return findKeyChange(entry, key).kind === 'delete' ? null : { epoch: entry.epoch, seq };
   }
 
   private add(
     replica: Replica,
     leader: Leader,
     operation: WriteOperation,
-    stored: Stored,
+    stored: StoredWriteState,
     part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
-    done: WriteDone,
+    done: WriteCallback,
   ): number {
     const { context } = this;
     const { kind, created, contentType, value, result } = part;
-    const { idempotencyKey, digest } = newRecordOf(context, operation, stored.idempotency);
+    const { idempotencyKey, digest } = buildIdempotencyFields(context, operation, stored.idempotency);
     const content: EntryContent = {
       kind,
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
@@ -207,7 +207,7 @@ export class Writes {
     };
     const entry = encodeEntry(content, context.checksum);
     replica.log.append(entry);
-    if (idempotencyKey !== '') leader.idempotency.set(scopeOf(idempotencyKey), entry.seq);
+    if (idempotencyKey !== '') leader.idempotency.set(recordIdScope(idempotencyKey), entry.seq);
     const { version } = content;
     leader.pending.push({
       seq: entry.seq,
@@ -235,10 +235,10 @@ export class Writes {
     leader: Leader,
     needSeq: number,
     outcome: WriteOutcome,
-    done: WriteDone,
+    done: WriteCallback,
     refused: WriteOutcome | null = null,
   ): void {
-    if (!holds('no-op-write-is-a-read')) return this.context.answer(() => done(outcome));
+    if (!isRuleEnabled('no-op-write-is-a-read')) return this.context.answer(() => done(outcome));
     this.reads.answer(replica, leader, {
       needSeq,
       round: confirmingRound(leader),
@@ -254,7 +254,7 @@ export class Writes {
    */
   advanceCommit(replica: Replica, leader: Leader): void {
     if (!leader.active || replica.stalled) return;
-    const own = holds('commit-after-local-durable') ? replica.log.durable.lastSeq : replica.log.lastSeq;
+    const own = isRuleEnabled('commit-after-local-durable') ? replica.log.durable.lastSeq : replica.log.lastSeq;
     const seq = quorumSeq(leader, own);
     if (seq > replica.log.commitSeq) {
       assert(seq <= replica.log.lastSeq, 'nothing beyond the log is committed');

@@ -5,12 +5,12 @@
  * have expired or been released.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
-import { holds } from '../../rules.js';
-import { acksOf } from '../table/applier.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import { acknowledgedPositions } from '../table/applier.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { LogReceiver } from '../backup/log-receiver.js';
 import type { Replica } from '../state/replica.js';
-import { grantsEnd } from '../state/replica.js';
+import { grantedLeasesExpireAt } from '../state/replica.js';
 
 type FencedItem = WorkerReportOf<'fenced'>['items'][number];
 
@@ -30,14 +30,14 @@ export class Fencing {
   private fences: Fence[] = [];
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly logReceiver: LogReceiver,
   ) {}
 
   fence(controller: string, request: ControlRequestOf<'fence'>): void {
     const { context } = this;
     const known = context.ring?.version ?? 0;
-    if (request.ringVersion < known && holds('stale-fence-rejected')) {
+    if (request.ringVersion < known && isRuleEnabled('stale-fence-rejected')) {
       return this.reply(controller, request.requestId, request.epoch, [], 'knows a newer ring');
     }
     // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
@@ -55,7 +55,7 @@ export class Fencing {
       if (!context.isPartition(partition)) continue;
       const replica = context.replica(partition);
       if (replica.stalled || replica.deleting) continue;
-      if (isSilenced(context, replica)) continue;
+      if (isReplicaSuspended(context, replica)) continue;
       if (request.epoch < replica.promisedEpoch) fence.answered.push(fencedItem(replica));
       else this.promise(fence, replica);
     }
@@ -66,7 +66,7 @@ export class Fencing {
 
   private promise(fence: Fence, replica: Replica): void {
     const waiting = { replica, durable: replica.durablePromise >= fence.epoch };
-    if (!holds('fence-after-pending-appends') || !holds('fence-before-selection')) waiting.durable = true;
+    if (!isRuleEnabled('fence-after-pending-appends') || !isRuleEnabled('fence-before-selection')) waiting.durable = true;
     fence.waiting.push(waiting);
     if (replica.promisedEpoch < fence.epoch) this.logReceiver.promise(replica, fence.epoch);
   }
@@ -82,8 +82,8 @@ export class Fencing {
       fence.waiting = fence.waiting.filter((waiting) => {
         const { replica } = waiting;
         waiting.durable ||= replica.durablePromise >= fence.epoch;
-        const grantsRun = holds('fence-waits-for-grants') && grantsEnd(replica.grants) > now;
-        const quiet = holds('fence-waits-after-restart') && quietUntil > now;
+        const grantsRun = isRuleEnabled('fence-waits-for-grants') && grantedLeasesExpireAt(replica.grants) > now;
+        const quiet = isRuleEnabled('fence-waits-after-restart') && quietUntil > now;
         const maySpeak = this.context.standing.mayVote(replica.partition);
         if (!waiting.durable || grantsRun || quiet || !maySpeak) return true;
         fence.answered.push(fencedItem(replica));
@@ -124,8 +124,8 @@ export class Fencing {
  * has not been rebuilt yet. A partition without a configuration is exempt, because it has no committed data
  * to lose.
  */
-export function isSilenced({ ring }: Context, { lostLog, partition }: Replica): boolean {
-  return lostLog && ring?.partitions[partition]?.epoch !== 0 && holds('discarded-log-has-no-vote');
+export function isReplicaSuspended({ ring }: ReplicaContext, { lostLog, partition }: Replica): boolean {
+  return lostLog && ring?.partitions[partition]?.epoch !== 0 && isRuleEnabled('discarded-log-has-no-vote');
 }
 
 function fencedItem(replica: Replica): FencedItem {
@@ -136,6 +136,6 @@ function fencedItem(replica: Replica): FencedItem {
     syncedEpoch: durable.syncedEpoch,
     lastSeq: durable.lastSeq,
     commitSeq: Math.min(replica.log.commitSeq, Number.MAX_SAFE_INTEGER),
-    acks: acksOf(replica),
+    acks: acknowledgedPositions(replica),
   };
 }

@@ -5,14 +5,14 @@
  */
 import type { ControlRequestOf } from '../../protocol/control-message.js';
 import { sameIdentity } from '../../ring/ring-record.js';
-import type { Context } from '../state/context.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { WritePause, Leader } from '../state/leader.js';
 import { isServing } from '../primary/read-lease.js';
 import type { Replica } from '../state/replica.js';
 
 /** Handles `pauseWrites` and `resumeWrites` requests. */
 export class Handover {
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReplicaContext) {}
 
   pauseWrites(controller: string, request: ControlRequestOf<'pauseWrites'>): void {
     for (const { partition, epoch, target } of request.items) {

@@ -5,22 +5,22 @@
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import { changedKeys } from '../../protocol/entry-changes.js';
 import { entryContent } from '../../protocol/entry.js';
-import { scopeOf } from '../../protocol/idempotency.js';
-import type { Identity, PartitionRecord } from '../../ring/ring-record.js';
-import { commitQuorum, hasIdentity, storeKey } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { recordIdScope } from '../../protocol/idempotency.js';
+import type { ReplicaIdentity, PartitionRecord } from '../../ring/ring-record.js';
+import { commitQuorum, hasIdentity, localStoreKey } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
 import type { Applier } from '../table/applier.js';
-import { acksOf } from '../table/applier.js';
-import type { Context } from '../state/context.js';
-import type { CopySender } from '../primary/copy-sender.js';
+import { acknowledgedPositions } from '../table/applier.js';
+import type { ReplicaContext } from '../state/context.js';
+import type { SnapshotSender } from '../primary/copy-sender.js';
 import type { Leader } from '../state/leader.js';
-import { beginLogTime } from '../state/log-time.js';
+import { initializeLogTime } from '../state/log-time.js';
 import { addUnapplied, setConfiguration } from '../state/leader.js';
 import { epochStartsMax } from '../state/partition-log.js';
 import type { SyncCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/operation.js';
-import { isSilenced } from './fencing.js';
+import { isReplicaSuspended } from './fencing.js';
 import { notApplied } from '../primary/admission.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
@@ -29,9 +29,9 @@ type LeadItem = ControlRequestOf<'lead'>['items'][number];
 /** Manages the leader state of replicas, and resolves the writes that were in flight at a step-down. */
 export class Leadership {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly applier: Applier,
-    private readonly copies: CopySender,
+    private readonly copies: SnapshotSender,
   ) {}
 
   lead(controller: string, request: ControlRequestOf<'lead'>): void {
@@ -57,19 +57,19 @@ export class Leadership {
     const { durable } = replica.log;
     if (replica.stalled || replica.deleting || replica.tableBusy) return 'busy';
     if (!this.context.standing.mayVote(replica.partition)) return 'its store has no vote';
-    if (isSilenced(this.context, replica)) return 'lost what its log held';
+    if (isReplicaSuspended(this.context, replica)) return 'lost what its log held';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';
     if (replica.lostPlaceEpoch >= request.epoch) return 'lost its place';
-    if (!holds('lead-matches-selection')) return '';
+    if (!isRuleEnabled('lead-matches-selection')) return '';
     if (request.storeId !== this.context.self.storeId) return 'another store';
     if (replica.durablePromise !== request.epoch) return 'did not promise this epoch';
     const same = durable.syncedEpoch === item.syncedEpoch && durable.lastSeq === item.lastSeq;
     return same && replica.log.lastSeq === item.lastSeq ? '' : 'not the log that was chosen';
   }
 
-  private start(replica: Replica, epoch: number, voters: Identity[], order: Leader['order']): void {
+  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], order: Leader['order']): void {
     replica.receiver = null;
-    beginLogTime(this.context, replica);
+    initializeLogTime(this.context, replica);
     this.context.measured.epochsStarted += 1;
     const startSeq = replica.log.lastSeq + 1;
     const leader: Leader = {
@@ -133,7 +133,7 @@ export class Leadership {
 
   private progressItem(replica: Replica, leader: Leader): LeadingItem {
     const { id, storeId } = this.context.self;
-    const synced: Identity[] = leader.ready ? [{ id, storeId }] : [];
+    const synced: ReplicaIdentity[] = leader.ready ? [{ id, storeId }] : [];
     for (const progress of leader.peers.values()) {
       if (progress.synced) synced.push({ id: progress.id, storeId: progress.storeId });
     }
@@ -158,7 +158,7 @@ export class Leadership {
       if (entry.seq <= replica.log.appliedSeq) continue;
       for (const key of changedKeys(entry)) addUnapplied(leader, key, entry.seq);
       const { idempotencyKey } = entryContent(entry);
-      if (idempotencyKey !== '') leader.idempotency.set(scopeOf(idempotencyKey), entry.seq);
+      if (idempotencyKey !== '') leader.idempotency.set(recordIdScope(idempotencyKey), entry.seq);
     }
     this.applier.wake(replica);
     const { partition } = replica;
@@ -182,11 +182,11 @@ export class Leadership {
   isNamed(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;
     if (record.primary.id !== self.id || record.primary.storeId !== self.storeId) return false;
-    const sameRun = record.primary.bootCount === self.bootCount || !holds('restart-ends-leadership');
-    if (!sameRun && holds('boot-count-in-record')) return false;
+    const sameRun = record.primary.bootCount === self.bootCount || !isRuleEnabled('restart-ends-leadership');
+    if (!sameRun && isRuleEnabled('boot-count-in-record')) return false;
     if (replica.log.durable.syncedEpoch !== record.epoch || replica.lostPlaceEpoch >= record.epoch)
       return false;
-    return replica.promisedEpoch <= record.epoch || !holds('fenced-primary-stops');
+    return replica.promisedEpoch <= record.epoch || !isRuleEnabled('fenced-primary-stops');
   }
 
   /**
@@ -208,7 +208,7 @@ export class Leadership {
   stepDown(replica: Replica, reason: string): void {
     const { leader } = replica;
     if (leader === null) return;
-    replica.acks = new Map(acksOf(replica).map((memory) => [storeKey(memory), memory]));
+    replica.acks = new Map(acknowledgedPositions(replica).map((memory) => [localStoreKey(memory), memory]));
     replica.leader = null;
     this.context.measured.stepDowns += 1;
     const giveUpAt = this.context.now + 2 * this.context.limits.requestDeadlineMs;
@@ -242,7 +242,7 @@ export class Leadership {
   resolve(replica: Replica, record: PartitionRecord): void {
     if (replica.unresolved.length === 0) return;
     const { syncedEpoch } = replica.log.durable;
-    const told = syncedEpoch === record.epoch || !holds('not-applied-needs-ring');
+    const told = syncedEpoch === record.epoch || !isRuleEnabled('not-applied-needs-ring');
     const settledEpoch = told ? syncedEpoch : 0;
     replica.unresolved = replica.unresolved.filter((write) => {
       if (write.epoch < settledEpoch) return this.settle(replica, write, record);
@@ -275,7 +275,7 @@ export class Leadership {
   }
 
   /** Returns whether the configuration lists this local store as neither voter nor learner. */
-  isIdle(record: PartitionRecord, self: Identity): boolean {
+  isIdle(record: PartitionRecord, self: ReplicaIdentity): boolean {
     return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
   }
 }

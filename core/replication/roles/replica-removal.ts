@@ -1,11 +1,11 @@
 /** Deletes a replica that the ring excludes: first its log, then its table rows. The promise is retained. */
 import type { PartitionRecord } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Replica } from '../state/replica.js';
 
 export class ReplicaRemoval {
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: ReplicaContext) {}
 
   /** Deletes a replica. `record` must exclude it, and its epoch must be at or above the replica's promise. */
   remove(replica: Replica, record: PartitionRecord): void {
@@ -33,7 +33,7 @@ export class ReplicaRemoval {
     context.replicas.delete(old.partition);
     const fresh = context.replica(old.partition);
     context.deleted.add(old.partition);
-    if (!holds('promise-survives-delete')) return;
+    if (!isRuleEnabled('promise-survives-delete')) return;
     fresh.promisedEpoch = old.promisedEpoch;
     fresh.durablePromise = old.durablePromise;
     fresh.grants = old.grants;

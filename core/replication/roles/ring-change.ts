@@ -6,20 +6,20 @@ import type { ControlRequestOf } from '../../protocol/control-message.js';
 import { WireError } from '../../protocol/wire.js';
 import { decodeRing } from '../../protocol/ring-payload.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
-import type { Identity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { highestCount } from '../../ring/epoch-values.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { highestRingCounter } from '../../ring/epoch-values.js';
 import { sameIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import { isMember } from '../strangers.js';
-import type { Context } from '../state/context.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { ReplicaRemoval } from './replica-removal.js';
 import type { Leadership } from './leadership.js';
 import { epochStartsMax } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
 
-export class RingChange {
+export class RingReconciler {
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     private readonly leadership: Leadership,
     private readonly removal: ReplicaRemoval,
   ) {}
@@ -41,8 +41,8 @@ export class RingChange {
     const known = context.ring?.version ?? 0;
     // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;
-    const highest = context.ring === null ? 0 : highestCount(context.ring);
-    if (!context.isPossible(highestCount(ring), highest, from, wall)) return;
+    const highest = context.ring === null ? 0 : highestRingCounter(context.ring);
+    if (!context.isPossible(highestRingCounter(ring), highest, from, wall)) return;
     if (from === 'controller' && ring.version >= known && !context.addressesKnown) {
       context.addressesKnown = true;
       if (ring.version === known) this.connect(ring);
@@ -85,7 +85,7 @@ export class RingChange {
     const { leader } = replica;
     const named = this.leadership.isNamed(replica, record);
     if (leader === null) {
-      const mayResume = !holds('restart-ends-leadership') || !holds('failed-append-ends-leadership');
+      const mayResume = !isRuleEnabled('restart-ends-leadership') || !isRuleEnabled('failed-append-ends-leadership');
       if (named && mayResume) this.leadership.resume(replica, record);
     } else if (leader.epoch < record.epoch) {
       this.leadership.stepDown(replica, 'the ring names a newer configuration');
@@ -94,7 +94,7 @@ export class RingChange {
       else if (differs(leader, record)) this.leadership.configure(replica, leader, record);
     }
     // An aborted learner may have left staged snapshot rows, which can be deleted without a command.
-    if (holdsNothing(replica) ? replica.stagedRows : !holds('delete-needs-command'))
+    if (holdsNothing(replica) ? replica.stagedRows : !isRuleEnabled('delete-needs-command'))
       this.deleteIfLeftOut(replica, record);
   }
 
@@ -143,7 +143,7 @@ export class RingChange {
 
   private deleteIfLeftOut(replica: Replica, record: PartitionRecord): void {
     if (!this.leadership.isIdle(record, this.context.self)) return;
-    if (record.epoch < replica.promisedEpoch && holds('delete-at-promise')) return;
+    if (record.epoch < replica.promisedEpoch && isRuleEnabled('delete-at-promise')) return;
     if (holdsNothing(replica) && !replica.stagedRows) return;
     if (replica.tableBusy || replica.writesInFlight > 0 || replica.unresolved.length > 0) return;
     if (replica.leader !== null) this.leadership.stepDown(replica, 'the ring leaves this replica out');
@@ -156,12 +156,12 @@ function holdsNothing({ log, lostLog }: Replica): boolean {
 }
 
 function differs(
-  leader: { voters: Identity[]; learners: Identity[] },
+  leader: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
   { voters, learners }: PartitionRecord,
 ): boolean {
   return !sameList(leader.voters, voters) || !sameList(leader.learners, learners);
 }
 
-function sameList(a: readonly Identity[], b: readonly Identity[]): boolean {
+function sameList(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
   return a === b || (a.length === b.length && a.every((one, at) => sameIdentity(one, b[at] ?? one)));
 }

@@ -8,20 +8,20 @@
  * stale or comes from a clone of the cluster remains ineligible until the controller decides what to do with
  * it.
  */
-import { putAsideMax } from '../../protocol/control-message.js';
+import { maxReportedQuarantines } from '../../protocol/control-message.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
 import type { PeerMessageOf } from '../../protocol/peer-message.js';
-import { homeOfRun } from '../../protocol/run-id.js';
-import { isRunOf, retiringPrefix } from '../../protocol/store-runs.js';
-import type { PeerRun, RecoveredStore, StoreRun } from '../../protocol/log-command.js';
+import { parseDeploymentId } from '../../protocol/run-id.js';
+import { isBootInHistory, retiringPrefix } from '../../protocol/store-runs.js';
+import type { PeerBoot, RecoveredLocalStore, BootRecord } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { Context } from '../state/context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { Replica } from '../state/replica.js';
 
 /** Tracks the vote eligibility of the local store. */
-export class StoreStanding {
-  private runs: readonly StoreRun[] = [];
+export class VoteEligibility {
+  private runs: readonly BootRecord[] = [];
   /** The deployment ID under which a controller last confirmed the local store. */
   private home = '';
   private isVouched = false;
@@ -40,23 +40,23 @@ export class StoreStanding {
   private readonly losses = new Map<number, number>();
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ReplicaContext,
     /** Returns the durable position of the local store. */
     private readonly position: () => number,
   ) {}
 
-  opened({ runs, home }: RecoveredStore): void {
+  opened({ runs, home }: RecoveredLocalStore): void {
     this.runs = runs;
     this.home = home;
   }
 
   /** True if a controller has verified the local store and it is not distrusted. */
   get isConfirmed(): boolean {
-    return (this.isVouched && this.doubt === '') || !holds('no-vote-until-verified');
+    return (this.isVouched && this.doubt === '') || !isRuleEnabled('no-vote-until-verified');
   }
 
   mayVote(partition: number): boolean {
-    if (!holds('no-vote-until-verified')) return true;
+    if (!isRuleEnabled('no-vote-until-verified')) return true;
     if (this.doubt !== '') return false;
     return this.isVouched || this.isComparedByVoters(partition);
   }
@@ -121,7 +121,7 @@ export class StoreStanding {
   private confirm(): void {
     if (this.isVouched || this.doubt !== '') return;
     this.isVouched = true;
-    const home = homeOfRun(this.context.self.runId);
+    const home = parseDeploymentId(this.context.self.runId);
     if (home !== this.home) this.context.submit({ type: 'home', home });
     this.home = home;
   }
@@ -130,9 +130,9 @@ export class StoreStanding {
    * Checks the latest boot that a peer has recorded for this local store, and distrusts the store if it lacks
    * that boot.
    */
-  remembered(peer: WorkerId, run: Omit<PeerRun, 'id'>): void {
-    if (run.storeId !== this.context.self.storeId || !holds('boot-count-not-reused')) return;
-    if (!isRunOf(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
+  remembered(peer: WorkerId, run: Omit<PeerBoot, 'id'>): void {
+    if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
+    if (!isBootInHistory(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
   }
 
   distrust(reason: string): void {
@@ -164,7 +164,7 @@ export class StoreStanding {
   wouldLose(replica: Replica, keptThrough: number): boolean {
     const known = this.isOfBefore(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
     const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, known);
-    if (keptThrough >= committed || !holds('committed-never-truncated')) return false;
+    if (keptThrough >= committed || !isRuleEnabled('committed-never-truncated')) return false;
     this.mayBeOnlyCopy = true;
     const { partition } = replica;
     this.retire(`it holds entries of partition ${partition} that were committed and that others lost`);
@@ -197,7 +197,7 @@ export class StoreStanding {
    * this cluster, whatever the reason for the quarantine.
    */
   private get isFromElsewhere(): boolean {
-    const home = homeOfRun(this.context.self.runId);
+    const home = parseDeploymentId(this.context.self.runId);
     return home !== '' && this.home !== '' && home !== this.home;
   }
 
@@ -241,7 +241,7 @@ export class StoreStanding {
       votes,
       doubt,
       hasDiskPressure: this.hasDiskPressure,
-      putAside: this.context.diskPressure.putAside.slice(0, putAsideMax).map((store) => ({ ...store })),
+      putAside: this.context.diskPressure.putAside.slice(0, maxReportedQuarantines).map((store) => ({ ...store })),
     };
   }
 }

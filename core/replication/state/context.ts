@@ -7,26 +7,26 @@ import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
 import { assert } from '../../assert.js';
 import type { Limits } from '../../limits.js';
 import type { Checksum, Entry } from '../../protocol/entry.js';
-import type { LogCommand, LogResult, PeerRun } from '../../protocol/log-command.js';
+import type { LogCommand, LogResult, PeerBoot } from '../../protocol/log-command.js';
 import type { PeerMessage } from '../../protocol/peer-message.js';
 import type { WorkerReport } from '../../protocol/control-message.js';
-import { isPossibleEpoch } from '../../ring/epoch-values.js';
+import { isEpochInRange } from '../../ring/epoch-values.js';
 import type { PrimaryIdentity, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { PeerClocks } from '../primary/peer-clocks.js';
 import type { PeerClock } from '../primary/peer-clocks.js';
-import type { StreamShare } from '../primary/stream-share.js';
-import type { ReadRight } from '../primary/read-lease.js';
-import { StoreStanding } from '../roles/store-standing.js';
+import type { PeerFlowControl } from '../primary/stream-share.js';
+import type { ReadMode } from '../primary/read-lease.js';
+import { VoteEligibility } from '../roles/store-standing.js';
 import { DiskPressure } from './disk-pressure.js';
 import type { Effect } from './effect.js';
 import { RowCache } from './row-cache.js';
-import { Measurements } from './measurements.js';
-import { PeerMemory } from './peer-memory.js';
+import { ReplicaStats } from './measurements.js';
+import { PeerBootHistory } from './peer-memory.js';
 import type { Replica } from './replica.js';
-import { newReplica, resetToDurable } from './replica.js';
+import { createReplica, resetToDurable } from './replica.js';
 
 /** A reading of both clocks. */
-export interface Instant {
+export interface ClockReading {
   /** Monotonic time, in milliseconds. */
   now: number;
   /** Wall clock time, in milliseconds since the Unix epoch. It may jump. */
@@ -35,7 +35,7 @@ export interface Instant {
 
 /** The state of one connected peer. */
 export interface PeerState {
-  run: PeerRun;
+  run: PeerBoot;
   /**
    * True if the peer's boot has been recorded. That happens only after it has voted, because a stale disk
    * cannot vote.
@@ -52,13 +52,13 @@ export interface PeerState {
   heardAt: number;
   clock: PeerClock;
   /** Flow control for log data sent to the peer. */
-  share: StreamShare;
+  share: PeerFlowControl;
   /** True if this worker's ring lists the peer, or if this worker has no ring yet. */
   isMember: boolean;
 }
 
 /** The state of one controller connection. */
-export interface ControllerState {
+export interface ControllerConnectionState {
   /** The `reportVersion` last sent to this controller, by partition. */
   reported: Map<number, number>;
   full: boolean;
@@ -71,13 +71,13 @@ export interface ControllerState {
 }
 
 /** The identity of this worker, its local store and its current boot. */
-export interface Self extends PrimaryIdentity {
+export interface LocalIdentity extends PrimaryIdentity {
   runId: string;
 }
 
 const seldomMs = 60_000;
 
-export class Context {
+export class ReplicaContext {
   /** Returns the kinds of configuration that this worker rejects; null if it reports none. */
   rejectedConfiguration: (() => ConfigurationKind[]) | null = null;
   now = 0;
@@ -94,11 +94,11 @@ export class Context {
   readonly replicas = new Map<number, Replica>();
   /** Connected peers. */
   readonly peers = new Map<WorkerId, PeerState>();
-  readonly peerMemory = new PeerMemory();
-  /** Cached by `newRecordOf`; reset to null when the ring changes or a peer connects. */
+  readonly peerMemory = new PeerBootHistory();
+  /** Cached by `buildIdempotencyFields`; reset to null when the ring changes or a peer connects. */
   writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
-  readonly controllers = new Map<string, ControllerState>();
+  readonly controllers = new Map<string, ControllerConnectionState>();
   readonly deleted = new Set<number>();
   /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
   lagging = false;
@@ -108,7 +108,7 @@ export class Context {
   /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-hold.ts`. */
   heldWrites: (() => void)[] | null = null;
   /** The read mode of this worker. */
-  reads: ReadRight = 'lease';
+  reads: ReadMode = 'lease';
   stopped = false;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
@@ -129,20 +129,20 @@ export class Context {
   private readonly unwritten = new Map<string, LogCommand>();
   readonly diskPressure = new DiskPressure(this);
   readonly rowCache: RowCache;
-  readonly standing: StoreStanding;
+  readonly standing: VoteEligibility;
   /** Replicas whose leaders have something to write or send at the next flush. */
   dirty: Replica[] = [];
 
   constructor(
-    readonly self: Self,
+    readonly self: LocalIdentity,
     readonly clusterId: string,
     readonly limits: Limits,
     readonly checksum: Checksum,
-    readonly measured = new Measurements(),
+    readonly measured = new ReplicaStats(),
     position: () => number = () => 0,
   ) {
     this.rowCache = new RowCache(limits.rowCacheSize);
-    this.standing = new StoreStanding(this, position);
+    this.standing = new VoteEligibility(this, position);
   }
 
   takeEffects(): Effect[] {
@@ -193,7 +193,7 @@ export class Context {
   replica(partition: number): Replica {
     let replica = this.replicas.get(partition);
     if (replica === undefined) {
-      replica = newReplica(partition);
+      replica = createReplica(partition);
       this.replicas.set(partition, replica);
       this.deleted.delete(partition);
     }
@@ -215,7 +215,7 @@ export class Context {
   }
 
   isPossible(epoch: number, known: number, from: string, wall = this.wall): boolean {
-    if (isPossibleEpoch(epoch, known, wall)) return true;
+    if (isEpochInRange(epoch, known, wall)) return true;
     this.measured.impossibleEpochs += 1;
     this.logSeldom('impossible epoch refused', { from, epoch, known });
     return false;

@@ -19,7 +19,7 @@ import type { WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum } from '../../ring/ring-record.js';
 import type { Limits } from '../../limits.js';
 import type { PeerMessage } from '../../protocol/peer-message.js';
-import type { PutAsideStore } from '../../protocol/put-aside.js';
+import type { QuarantinedStore } from '../../protocol/put-aside.js';
 import type { Leader } from './leader.js';
 
 /** The parts of `Context` that `DiskPressure` uses. */
@@ -85,7 +85,7 @@ const tellEveryMs = 1_000;
 const believedMs = 5_000;
 
 /** Space usage inside the database files. */
-export interface SpaceInFiles {
+export interface DatabaseFileUsage {
   /** Reusable free space inside the table file; `emptyInLogBytes` is the same for the log file. */
   emptyInTableBytes: number;
   emptyInLogBytes: number;
@@ -94,11 +94,11 @@ export interface SpaceInFiles {
 }
 
 /** A measurement of the disk and the database files on it. */
-export interface DiskSpace extends SpaceInFiles {
+export interface DiskSpace extends DatabaseFileUsage {
   freeBytes: number;
   totalBytes: number;
   /** Quarantined local stores in the data directory, oldest first. */
-  putAside: readonly PutAsideStore[];
+  putAside: readonly QuarantinedStore[];
 }
 
 /** Returns the size of the disk reserve. New values are rejected when less space is available. */
@@ -120,7 +120,7 @@ export class DiskPressure {
   private emptyInTableBytes = 0;
   /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
   isLogTooLarge = false;
-  putAside: readonly PutAsideStore[] = [];
+  putAside: readonly QuarantinedStore[] = [];
   /** Peers that are low on disk space, with the time of their last announcement. */
   private readonly shortPeers = new Map<WorkerId, number>();
   private toldAt = -Infinity;

@@ -4,7 +4,7 @@
  * `ReplicaMachine.resume` with the completion time.
  */
 import type { LogFields } from '../../log-event.js';
-import type { AccessCopy } from '../../protocol/access-copy.js';
+import type { SerializedPolicy } from '../../protocol/access-copy.js';
 import type { WorkerReport } from '../../protocol/control-message.js';
 import type { Entry } from '../../protocol/entry.js';
 import type { LogCommand, LogResult } from '../../protocol/log-command.js';
@@ -63,9 +63,9 @@ export type Effect =
   | { type: 'flush' }
   | { type: 'note'; message: string; fields: LogFields }
   /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
-  | { type: 'keepAccess'; copy: AccessCopy; done: (isGood: boolean) => void }
+  | { type: 'keepAccess'; copy: SerializedPolicy; done: (isGood: boolean) => void }
   /** Starts enforcing an access policy. */
-  | { type: 'adoptAccess'; copy: AccessCopy }
+  | { type: 'adoptAccess'; copy: SerializedPolicy }
   /** Deletes the files of the quarantined local store with this number. */
   | { type: 'deletePutAside'; number: number }
   /**
@@ -74,5 +74,5 @@ export type Effect =
    */
   | { type: 'stop'; reason: string; isKept: boolean };
 
-export type WriteDone = (outcome: WriteOutcome) => void;
-export type ReadDone = (outcome: ReadOutcome) => void;
+export type WriteCallback = (outcome: WriteOutcome) => void;
+export type ReadCallback = (outcome: ReadOutcome) => void;

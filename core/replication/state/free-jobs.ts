@@ -3,8 +3,8 @@
  * without scanning the claimed jobs before it or the jobs after it. Only the front of a queue is cached, and
  * more is read when that is exhausted. A new leader starts with an empty cache.
  */
-import { claimMark, isJobOf, skipDeadLetters } from '../../protocol/queue.js';
-import { holds } from '../../rules.js';
+import { claimRecordPrefix, belongsToQueue, skipDeadLetters } from '../../protocol/queue.js';
+import { isRuleEnabled } from '../../rules.js';
 import { QueueTails } from './queue-tails.js';
 
 /** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */
@@ -12,7 +12,7 @@ const knownMax = 512;
 const queuesMax = 16;
 
 /** The cached unclaimed jobs of one queue. */
-export class FreeJobs {
+export class UnclaimedJobs {
   /** The keys of the jobs, as sorted `keyText` strings. */
   private free: string[] = [];
 
@@ -48,10 +48,10 @@ export class FreeJobs {
    * so the job ends up claimed.
    */
   wrote(key: string, isDelete: boolean): void {
-    const isClaim = key.startsWith(claimMark);
-    if (isClaim && (isDelete || !holds('one-claim-per-job'))) return;
-    const job = isClaim ? key.slice(claimMark.length) : key;
-    if (!isJobOf(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
+    const isClaim = key.startsWith(claimRecordPrefix);
+    if (isClaim && (isDelete || !isRuleEnabled('one-claim-per-job'))) return;
+    const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
+    if (!belongsToQueue(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
     const at = this.placeOf(job);
     const isKnown = this.free[at] === job;
     const isFree = !isClaim && !isDelete;
@@ -82,12 +82,12 @@ export class FreeJobs {
 }
 
 /** LRU cache of the recently used queues of one partition. */
-export class Queues {
+export class QueueCache {
   readonly tails = new QueueTails();
-  private readonly byName = new Map<string, FreeJobs>();
+  private readonly byName = new Map<string, UnclaimedJobs>();
 
-  of(queue: string): FreeJobs {
-    const found = this.byName.get(queue) ?? new FreeJobs(queue);
+  of(queue: string): UnclaimedJobs {
+    const found = this.byName.get(queue) ?? new UnclaimedJobs(queue);
     // Reinsert to mark the queue as most recently used.
     this.byName.delete(queue);
     this.byName.set(queue, found);

@@ -8,7 +8,7 @@
  * Returns the number of bytes that each log may retain so that the total does not exceed `bytesMax`, or
  * Infinity if all logs fit.
  */
-export function historyShare(logBytes: readonly number[], bytesMax: number): number {
+export function historyQuotaPerLog(logBytes: readonly number[], bytesMax: number): number {
   const smallestFirst = [...logBytes].sort((a, b) => a - b);
   let left = bytesMax;
   for (const [index, bytes] of smallestFirst.entries()) {

@@ -3,15 +3,15 @@
  * serves as primary once the ring confirms it.
  */
 import type { Entry } from '../../protocol/entry.js';
-import { scopeOf } from '../../protocol/idempotency.js';
-import { changedKeys, changeOf } from '../../protocol/entry-changes.js';
-import { entryContent, entryKey, hasSeveralChanges, keyText } from '../../protocol/entry.js';
+import { recordIdScope } from '../../protocol/idempotency.js';
+import { changedKeys, findKeyChange } from '../../protocol/entry-changes.js';
+import { entryContent, entryKey, isMultiKeyEntry, toKeyString } from '../../protocol/entry.js';
 import type { Version } from '../../protocol/operation.js';
-import type { Identity, StoreId, WorkerId } from '../../ring/ring-record.js';
+import type { ReplicaIdentity, LocalStoreId, WorkerId } from '../../ring/ring-record.js';
 import { commitQuorum, hasIdentity } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
-import type { WriteDone } from './effect.js';
-import type { Queues } from './free-jobs.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { WriteCallback } from './effect.js';
+import type { QueueCache } from './free-jobs.js';
 import type { RowCache, CacheGeneration } from './row-cache.js';
 
 /**
@@ -26,7 +26,7 @@ import type { RowCache, CacheGeneration } from './row-cache.js';
 export type ProgressState = 'unknown' | 'inSync' | 'syncing' | 'copying' | 'distrusted';
 
 /** A lag sample, which measures how long a follower takes to reach a commit position. */
-export interface LagMark {
+export interface LagSample {
   /** The commit position when the sample was started, or 0 if there is no sample. */
   seq: number;
   setAt: number;
@@ -34,14 +34,14 @@ export interface LagMark {
   lagMs: number;
 }
 
-export function newLagMark(): LagMark {
+export function createLagSample(): LagSample {
   return { seq: 0, setAt: 0, lagMs: 0 };
 }
 
 /** The leader's replication state for one follower or learner. Invariant: `matchSeq < nextSeq`. */
-export interface Progress {
+export interface FollowerProgress {
   readonly id: WorkerId;
-  storeId: StoreId;
+  storeId: LocalStoreId;
   /** False for a learner, whose acknowledgements and leases never count toward a quorum. */
   voter: boolean;
   state: ProgressState;
@@ -88,7 +88,7 @@ export interface Progress {
   syncNumber: number;
   /** Sends the next segment of a throttled sync on the next tick. Null if none is pending. */
   nextPart: (() => void) | null;
-  copy: SentCopy | null;
+  copy: OutgoingSnapshot | null;
   /**
    * The most chunks that any snapshot transfer to it has reached. A restarted transfer counts as progress
    * only beyond this.
@@ -97,13 +97,13 @@ export interface Progress {
   /** While its disk is full, no new snapshot is offered before this time. */
   offerAnewAt: number;
   /** Its replication lag, for status and metrics. */
-  readonly mark: LagMark;
+  readonly mark: LagSample;
   /** Whether the latest heartbeat reported it as caught up. */
   toldCaughtUp: boolean;
 }
 
 /** The leader's state for one outgoing snapshot transfer. */
-export interface SentCopy {
+export interface OutgoingSnapshot {
   number: number;
   handle: number;
   atSeq: number;
@@ -135,11 +135,11 @@ export interface PendingWrite {
   /** Monotonic time, in milliseconds. */
   acceptedAt: number;
   handedOutAt: number;
-  done: WriteDone;
+  done: WriteCallback;
   /** The encoded result of a transaction; null for other writes. */
   result: Uint8Array | null;
   /** Callbacks of retries with the same idempotency key. They receive the same outcome. */
-  repeats: WriteDone[];
+  repeats: WriteCallback[];
 }
 
 /** A response that is waiting for a commit position, a read lease or a quorum confirmation. */
@@ -155,7 +155,7 @@ export interface PendingRead {
 export interface WritePause {
   controller: string;
   requestId: number;
-  target: Identity;
+  target: ReplicaIdentity;
   giveUpAt: number;
   /** True once the leases are released and the controller was notified that the target has all entries. */
   told: boolean;
@@ -169,9 +169,9 @@ export interface Leader {
   ready: boolean;
   /** True once the ring has confirmed this configuration. */
   active: boolean;
-  voters: Identity[];
-  learners: Identity[];
-  peers: Map<WorkerId, Progress>;
+  voters: ReplicaIdentity[];
+  learners: ReplicaIdentity[];
+  peers: Map<WorkerId, FollowerProgress>;
   round: number;
   /** Entries up to this position have been submitted to the local log writer and may be sent to peers. */
   loggedSeq: number;
@@ -187,7 +187,7 @@ export interface Leader {
   /** Sequence numbers of the idempotency records that are not in the table yet, by scope. */
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */
-  queues: Queues | null;
+  queues: QueueCache | null;
   /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;
   pause: WritePause | null;
@@ -198,7 +198,7 @@ export interface Leader {
   progress: number;
 }
 
-export function newProgress(identity: Identity, voter: boolean, nextSeq: number, now: number): Progress {
+export function createFollowerProgress(identity: ReplicaIdentity, voter: boolean, nextSeq: number, now: number): FollowerProgress {
   return {
     id: identity.id,
     storeId: identity.storeId,
@@ -224,7 +224,7 @@ export function newProgress(identity: Identity, voter: boolean, nextSeq: number,
     copy: null,
     copiedChunks: 0,
     offerAnewAt: -Infinity,
-    mark: newLagMark(),
+    mark: createLagSample(),
     toldCaughtUp: false,
   };
 }
@@ -236,13 +236,13 @@ export function newProgress(identity: Identity, voter: boolean, nextSeq: number,
 export function setConfiguration(
   leader: Leader,
   self: WorkerId,
-  members: { voters: Identity[]; learners: Identity[] },
+  members: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
   nextSeq: number,
   now: number,
-): Progress[] {
+): FollowerProgress[] {
   leader.voters = members.voters;
   leader.learners = members.learners;
-  const peers = new Map<WorkerId, Progress>();
+  const peers = new Map<WorkerId, FollowerProgress>();
   // Learners come first: a learner with the same worker ID as a voter is that worker's replacement local
   // store.
   for (const identity of [...members.learners, ...members.voters]) {
@@ -253,7 +253,7 @@ export function setConfiguration(
       known.voter = voter;
       peers.set(identity.id, known);
     } else {
-      peers.set(identity.id, newProgress(identity, voter, nextSeq, now));
+      peers.set(identity.id, createFollowerProgress(identity, voter, nextSeq, now));
     }
   }
   const gone = [...leader.peers.values()].filter((progress) => peers.get(progress.id) !== progress);
@@ -261,8 +261,8 @@ export function setConfiguration(
   return gone;
 }
 
-function counts(progress: Progress): boolean {
-  return progress.voter || !holds('voters-only');
+function counts(progress: FollowerProgress): boolean {
+  return progress.voter || !isRuleEnabled('voters-only');
 }
 
 export function addUnapplied(leader: Leader, key: string, seq: number): void {
@@ -272,7 +272,7 @@ export function addUnapplied(leader: Leader, key: string, seq: number): void {
 /**
  * Returns the position of the latest unapplied entry for `key` up to `throughSeq`, or null if there is none.
  */
-export function newestUnapplied(leader: Leader, key: string, throughSeq: number): number | null {
+export function latestUnappliedSeq(leader: Leader, key: string, throughSeq: number): number | null {
   for (let item = leader.unapplied.get(key) ?? null; item !== null; item = item.previous) {
     if (item.seq <= throughSeq) return item.seq;
   }
@@ -283,7 +283,7 @@ export function newestUnapplied(leader: Leader, key: string, throughSeq: number)
  * Moves the entries in `applied` from the unapplied index to the row cache. The table must contain all
  * entries up to `appliedSeq`.
  */
-export function forgetApplied(
+export function releaseAppliedEntries(
   leader: Leader,
   applied: readonly Entry[],
   appliedSeq: number,
@@ -296,13 +296,13 @@ export function forgetApplied(
     const entry = applied[at];
     if (entry === undefined) continue;
     if (leader.idempotency.size > 0) {
-      const scope = scopeOf(entryContent(entry).idempotencyKey);
+      const scope = recordIdScope(entryContent(entry).idempotencyKey);
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
-    if (hasSeveralChanges(entry)) {
+    if (isMultiKeyEntry(entry)) {
       for (const key of changedKeys(entry)) forgetChange(leader, key, entry, appliedSeq, known, settled);
     } else {
-      forgetChange(leader, keyText(entryKey(entry)), entry, appliedSeq, known, settled);
+      forgetChange(leader, toKeyString(entryKey(entry)), entry, appliedSeq, known, settled);
     }
   }
 }
@@ -317,7 +317,7 @@ function forgetChange(
 ): void {
   const newest = leader.unapplied.get(key);
   if (newest === undefined || settled.has(key)) return;
-  if (holds('row-cache-follows-table')) know(known, leader.generation, key, entry);
+  if (isRuleEnabled('row-cache-follows-table')) know(known, leader.generation, key, entry);
   if (newest.seq <= appliedSeq) {
     leader.unapplied.delete(key);
     return;
@@ -329,7 +329,7 @@ function forgetChange(
 }
 
 function know(known: RowCache, generation: CacheGeneration, key: string, entry: Entry): void {
-  const change = hasSeveralChanges(entry) ? changeOf(entry, key) : entryContent(entry);
+  const change = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
   const { version, contentType, value } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {
     // Copy the value. The entry's bytes are a slice of a large buffer, which they would keep alive.
@@ -339,7 +339,7 @@ function know(known: RowCache, generation: CacheGeneration, key: string, entry: 
 
 /** Returns the highest position that is durable on a commit quorum that includes the leader. */
 export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
-  const needed = (holds('commit-quorum') ? commitQuorum(leader.voters.length) : 1) - 1;
+  const needed = (isRuleEnabled('commit-quorum') ? commitQuorum(leader.voters.length) : 1) - 1;
   if (needed === 0) return ownDurableSeq;
   if (needed === 1) {
     let greatest = 0;
@@ -358,7 +358,7 @@ export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
 }
 
 /** Returns whether the leader and the other voters that satisfy `test` form a commit quorum. */
-export function quorumOfPeers(leader: Leader, test: (progress: Progress) => boolean): boolean {
+export function hasQuorumWhere(leader: Leader, test: (progress: FollowerProgress) => boolean): boolean {
   let missing = commitQuorum(leader.voters.length) - 1;
   if (missing === 0) return true;
   for (const progress of leader.peers.values()) {

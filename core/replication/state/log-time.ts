@@ -12,12 +12,12 @@
 import type { Entry } from '../../protocol/entry.js';
 import { entryLogTime } from '../../protocol/entry.js';
 import type { Limits } from '../../limits.js';
-import { holds } from '../../rules.js';
-import type { Context } from './context.js';
+import { isRuleEnabled } from '../../rules.js';
+import type { ReplicaContext } from './context.js';
 import type { Replica } from './replica.js';
 
 /** The limits that control the retention of idempotency records. */
-export type RememberedLimits = Pick<
+export type IdempotencyLimits = Pick<
   Limits,
   'idempotencyTtlMs' | 'idempotencyMinTtlMs' | 'maxIdempotencyKeysPerPartition'
 >;
@@ -29,15 +29,15 @@ export type RememberedLimits = Pick<
 const ticksAwake = 10;
 
 /** Advances `awakeMs`. Call this at the start of each step, before `context.now` is updated. */
-export function countAwake(context: Context, now: number): void {
+export function advanceUptime(context: ReplicaContext, now: number): void {
   const passedMs = now - context.now;
   const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickIntervalMs);
-  context.awakeMs += holds('log-time-excludes-pauses') ? awakeMs : passedMs;
+  context.awakeMs += isRuleEnabled('log-time-excludes-pauses') ? awakeMs : passedMs;
 }
 
 /** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
-export function gotNewest({ awakeMs }: Context, replica: Replica, newest: Entry | undefined): void {
-  if (newest === undefined || !holds('log-time-is-monotonic')) return;
+export function resetLogTimeFromEntry({ awakeMs }: ReplicaContext, replica: Replica, newest: Entry | undefined): void {
+  if (newest === undefined || !isRuleEnabled('log-time-is-monotonic')) return;
   replica.logTimeAtZero = entryLogTime(newest) - awakeMs;
 }
 
@@ -45,14 +45,14 @@ export function gotNewest({ awakeMs }: Context, replica: Replica, newest: Entry 
  * Resets the log time when only the log time of the latest entry is available. 0 means unknown and is
  * ignored.
  */
-export function learnedLogTime({ awakeMs }: Context, replica: Replica, logTime: number): void {
-  if (logTime > 0 && holds('log-time-is-monotonic')) replica.logTimeAtZero = logTime - awakeMs;
+export function resetLogTime({ awakeMs }: ReplicaContext, replica: Replica, logTime: number): void {
+  if (logTime > 0 && isRuleEnabled('log-time-is-monotonic')) replica.logTimeAtZero = logTime - awakeMs;
 }
 
 /**
  * Initializes the log time from the wall clock if it is unknown. Call this when the replica becomes leader.
  */
-export function beginLogTime({ awakeMs, wall }: Context, replica: Replica): void {
+export function initializeLogTime({ awakeMs, wall }: ReplicaContext, replica: Replica): void {
   if (replica.logTimeAtZero === -Infinity) replica.logTimeAtZero = Math.max(1, wall) - awakeMs;
 }
 
@@ -60,17 +60,17 @@ export function beginLogTime({ awakeMs, wall }: Context, replica: Replica): void
  * Returns the log time for a new entry, in integer milliseconds. It is never lower than that of the previous
  * entry.
  */
-export function nextLogTime({ awakeMs, wall }: Context, { logTimeAtZero }: Replica): number {
+export function nextLogTime({ awakeMs, wall }: ReplicaContext, { logTimeAtZero }: Replica): number {
   const logTime = Math.round(logTimeAtZero + awakeMs);
-  return holds('log-time-is-monotonic') ? logTime : Math.max(logTime, wall);
+  return isRuleEnabled('log-time-is-monotonic') ? logTime : Math.max(logTime, wall);
 }
 
 /**
  * Returns how long the oldest idempotency record is retained when a partition has `keys` records, in
  * milliseconds of log time. The count limit never evicts a recent record, for which a retry may be in flight.
  */
-export function rememberedMs(keys: number, limits: RememberedLimits): number {
+export function idempotencyRetentionMs(keys: number, limits: IdempotencyLimits): number {
   const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
   if (keys <= maxIdempotencyKeysPerPartition) return idempotencyTtlMs;
-  return holds('idempotency-min-ttl-enforced') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
+  return isRuleEnabled('idempotency-min-ttl-enforced') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
 }

@@ -5,17 +5,17 @@
  *   accepted ──queue──▶ submitted ──local fsync──▶ durable locally ───────┐
  *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
  */
-import { Distribution, latencyBuckets } from '../../distribution.js';
+import { BucketHistogram, latencyBuckets } from '../../distribution.js';
 import type { Leader } from './leader.js';
 
 const msPerSecond = 1_000;
 
-export class Measurements {
-  readonly quorumWrite = new Distribution(latencyBuckets);
-  readonly queue = new Distribution(latencyBuckets);
-  readonly localFsync = new Distribution(latencyBuckets);
-  readonly firstBackup = new Distribution(latencyBuckets);
-  readonly reply = new Distribution(latencyBuckets);
+export class ReplicaStats {
+  readonly quorumWrite = new BucketHistogram(latencyBuckets);
+  readonly queue = new BucketHistogram(latencyBuckets);
+  readonly localFsync = new BucketHistogram(latencyBuckets);
+  readonly firstBackup = new BucketHistogram(latencyBuckets);
+  readonly reply = new BucketHistogram(latencyBuckets);
   readsByLease = 0;
   readsByRound = 0;
   readsByReplica = 0;

@@ -12,7 +12,7 @@
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
 import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/log-command.js';
-import { holds } from '../../rules.js';
+import { isRuleEnabled } from '../../rules.js';
 import { RecentEntries } from './recent-entries.js';
 
 /** Maximum number of epoch starts that are retained and sent to peers. The latest are kept. */
@@ -94,7 +94,7 @@ export class PartitionLog {
    */
   get durableCommitSeq(): number {
     const { disk, lastSeq } = this;
-    const known = holds('apply-committed-only') ? this.commitSeq : disk.lastSeq;
+    const known = isRuleEnabled('apply-committed-only') ? this.commitSeq : disk.lastSeq;
     return Math.min(known, disk.lastSeq, lastSeq);
   }
 

@@ -2,11 +2,11 @@
  * Measures how far a voter lags behind the commit position. The lag in entries is computed directly. The lag
  * in time is the age of a sampled commit position, which grows until the voter reaches that position.
  */
-import type { Leader, Progress } from './leader.js';
+import type { Leader, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';
 
 /** Updates a follower's lag sample. Called on each tick of the leader. */
-export function noteLag(replica: Replica, { mark, matchSeq }: Progress, now: number): void {
+export function recordLag(replica: Replica, { mark, matchSeq }: FollowerProgress, now: number): void {
   if (matchSeq >= replica.log.commitSeq) {
     mark.seq = 0;
     mark.lagMs = 0;

@@ -14,16 +14,16 @@
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
-import type { AckMemory, RecoveredReplica } from '../../protocol/log-command.js';
+import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { storeKey } from '../../ring/ring-record.js';
+import { localStoreKey } from '../../ring/ring-record.js';
 import type { ArchiveCursor } from './archive-cursors.js';
-import type { WriteDone } from './effect.js';
+import type { WriteCallback } from './effect.js';
 import type { Leader } from './leader.js';
 import { PartitionLog } from './partition-log.js';
 
 /** The read leases that this replica has granted. Times are on its own monotonic clock. */
-export interface Grants {
+export interface GrantedLeases {
   epoch: number;
   until: number;
   /** The latest expiry time of any lease granted in an earlier epoch. */
@@ -38,11 +38,11 @@ export interface UnresolvedWrite {
   /** The encoded result of a transaction; null for other writes. */
   result: Uint8Array | null;
   giveUpAt: number;
-  done: WriteDone;
+  done: WriteCallback;
 }
 
 /** The state of a follower or learner that is syncing with the leader of `epoch`. */
-export interface Receiver {
+export interface ReceiverState {
   epoch: number;
   leader: WorkerId;
   /** True once the promise is durable and the log has been reported to the leader. */
@@ -52,11 +52,11 @@ export interface Receiver {
   cutTo: number;
   gathered: Entry[];
   gatheredBytes: number;
-  copy: ReceivedCopy | null;
+  copy: IncomingSnapshot | null;
 }
 
 /** The receiver's state for an incoming snapshot transfer. */
-export interface ReceivedCopy {
+export interface IncomingSnapshot {
   number: number;
   atSeq: number;
   nextChunk: number;
@@ -89,7 +89,7 @@ export interface Replica {
    * entries.
    */
   allSeq: number;
-  grants: Grants;
+  grants: GrantedLeases;
   /**
    * The latest epoch in which a local append failed, after the entries may have reached other replicas. In
    * this boot, the replica may lead only in higher epochs.
@@ -98,7 +98,7 @@ export interface Replica {
   /** The latest epoch in which it released its read leases. It acquires no further lease in that epoch. */
   releasedEpoch: number;
   leader: Leader | null;
-  receiver: Receiver | null;
+  receiver: ReceiverState | null;
   /**
    * True while the table is being replaced by a snapshot or dropped. The replica then serves no reads and
    * applies no entries.
@@ -128,7 +128,7 @@ export interface Replica {
   shared: { epoch: number; lastSeq: number; throughSeq: number };
   unresolved: UnresolvedWrite[];
   /** The positions that peers acknowledged while this replica was leader, by worker and local store. */
-  acks: Map<string, AckMemory>;
+  acks: Map<string, AcknowledgedPosition>;
   /** Monotonic time at which it was last known to have all committed entries, or null if unknown. */
   freshAt: number | null;
   /**
@@ -147,7 +147,7 @@ export interface Replica {
   archiveCursors: Set<ArchiveCursor> | null;
 }
 
-export function newReplica(partition: number): Replica {
+export function createReplica(partition: number): Replica {
   return recoveredReplica({
     partition,
     promisedEpoch: 0,
@@ -192,7 +192,7 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
     leftSeq: found.leftSeq,
     shared: { epoch: 0, lastSeq: 0, throughSeq: 0 },
     unresolved: [],
-    acks: new Map(found.acks.map((memory) => [storeKey(memory), memory])),
+    acks: new Map(found.acks.map((memory) => [localStoreKey(memory), memory])),
     freshAt: null,
     awaitedSeq: 0,
     awaitedAt: 0,
@@ -204,8 +204,8 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
 }
 
 /** Updates the staleness bound. Call this after receiving the leader's commit position. */
-export function heardCommit(replica: Replica, now: number): void {
-  if (replica.awaitedSeq > 0) caughtUp(replica);
+export function recordLeaderCommit(replica: Replica, now: number): void {
+  if (replica.awaitedSeq > 0) recordCaughtUp(replica);
   if (replica.awaitedSeq > 0) return;
   if (replica.log.durableCommitSeq >= replica.log.commitSeq) {
     replica.freshAt = now;
@@ -216,14 +216,14 @@ export function heardCommit(replica: Replica, now: number): void {
 }
 
 /** Updates the staleness bound. Call this after more of the log has become durable. */
-export function caughtUp(replica: Replica): void {
+export function recordCaughtUp(replica: Replica): void {
   if (replica.awaitedSeq === 0 || replica.log.durableCommitSeq < replica.awaitedSeq) return;
   replica.freshAt = replica.awaitedAt;
   replica.awaitedSeq = 0;
 }
 
 /** Returns the leading entries that fit in `bytesMax`. The first entry is always included. */
-export function firstWithin(entries: Entry[], bytesMax: number): Entry[] {
+export function takeEntriesWithin(entries: Entry[], bytesMax: number): Entry[] {
   let bytes = 0;
   const count = entries.findIndex((entry) => {
     bytes += entry.bytes.length;
@@ -278,14 +278,14 @@ export function isIdle(replica: Replica): boolean {
 }
 
 /** Returns the time at which all granted read leases have expired. A fence must wait until then. */
-export function grantsEnd(grants: Grants): number {
+export function grantedLeasesExpireAt(grants: GrantedLeases): number {
   return Math.max(grants.until, grants.olderUntil);
 }
 
 /** Records a read lease granted in `epoch` that expires at `until`. */
-export function grant(grants: Grants, epoch: number, until: number): void {
+export function recordLeaseGrant(grants: GrantedLeases, epoch: number, until: number): void {
   if (grants.epoch !== epoch) {
-    grants.olderUntil = grantsEnd(grants);
+    grants.olderUntil = grantedLeasesExpireAt(grants);
     grants.epoch = epoch;
     grants.until = until;
   } else {

@@ -6,19 +6,19 @@
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/entry.js';
-import type { AckMemory } from '../../protocol/log-command.js';
+import type { AcknowledgedPosition } from '../../protocol/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { oldestFormat } from '../../ring/data-format.js';
-import { storeKey } from '../../ring/ring-record.js';
-import { holds } from '../../rules.js';
+import { localStoreKey } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../rules.js';
 import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
-import type { Context } from '../state/context.js';
+import type { ReplicaContext } from '../state/context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
-import { historyShare } from '../state/history-share.js';
-import { forgetApplied } from '../state/leader.js';
+import { historyQuotaPerLog } from '../state/history-share.js';
+import { releaseAppliedEntries } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { releaseApplied } from '../state/replica.js';
-import { ApplyTurns } from './apply-turns.js';
+import { ApplySchedule } from './apply-turns.js';
 
 const batchEntriesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
@@ -63,7 +63,7 @@ export class Applier {
   private aheadBytesMax = Infinity;
   private restUntil = -Infinity;
   private waitingSinceTurn = 0;
-  private readonly turns: ApplyTurns;
+  private readonly turns: ApplySchedule;
   /** Number of entries in memory at the last measurement. */
   private entries = 0;
   /**
@@ -77,8 +77,8 @@ export class Applier {
   /** Total size of all logs at the latest checkpoint. */
   private allLogsBytes = 0;
 
-  constructor(private readonly context: Context) {
-    this.turns = new ApplyTurns(context.self.id, context.limits.applyDelayMs);
+  constructor(private readonly context: ReplicaContext) {
+    this.turns = new ApplySchedule(context.self.id, context.limits.applyDelayMs);
   }
 
   /** True if some applied entries have not been released from memory yet. */
@@ -270,7 +270,7 @@ export class Applier {
     if (replica.tableGeneration !== generation) return;
     replica.log.markApplied(entries.length);
     if (replica.leader !== null)
-      forgetApplied(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
+      releaseAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
     releaseApplied(replica);
     this.wake(replica);
   }
@@ -299,7 +299,7 @@ export class Applier {
       const seq = Math.min(replica.log.commitSeq, replica.log.durable.lastSeq);
       if (seq === replica.notedSeq) continue;
       replica.notedSeq = seq;
-      commits.push({ partition, seq, acks: holds('lost-acks-detected') ? acksOf(replica) : [] });
+      commits.push({ partition, seq, acks: isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [] });
     }
     if (commits.length > 0) this.context.submit({ type: 'note', commits });
   }
@@ -310,7 +310,7 @@ export class Applier {
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
     // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
     this.historyBytes = Math.min(
-      historyShare(sizes, limits.historyBytes),
+      historyQuotaPerLog(sizes, limits.historyBytes),
       limits.maxLogBytesPerPartition / 2,
     );
   }
@@ -335,7 +335,7 @@ export class Applier {
 
   private trim(replica: Replica): void {
     if (replica.tableBusy || replica.deleting || replica.stalled) return;
-    const everyone = replica.leader === null ? replica.allSeq : allSeq(replica);
+    const everyone = replica.leader === null ? replica.allSeq : fullyReplicatedSeq(replica);
     const { limits, diskPressure, peers } = this.context;
     const { log } = replica;
     const { baseSeq } = log.durable;
@@ -359,11 +359,11 @@ export class Applier {
 }
 
 /** Returns the positions that peers acknowledged to this replica, as the current or a former leader. */
-export function acksOf(replica: Replica): AckMemory[] {
+export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] {
   const acks = new Map(replica.acks);
   for (const { id, storeId, matchSeq } of replica.leader?.peers.values() ?? []) {
     if (matchSeq > 0)
-      acks.set(storeKey({ id, storeId }), { id, storeId, epoch: replica.leader?.epoch ?? 0, seq: matchSeq });
+      acks.set(localStoreKey({ id, storeId }), { id, storeId, epoch: replica.leader?.epoch ?? 0, seq: matchSeq });
   }
   const all = [...acks.values()];
   if (all.length <= acksMax) return all;
@@ -371,7 +371,7 @@ export function acksOf(replica: Replica): AckMemory[] {
 }
 
 /** Returns the position that all voters and learners have reached. */
-export function allSeq(replica: Replica): number {
+export function fullyReplicatedSeq(replica: Replica): number {
   const leader = replica.leader;
   if (leader === null) return replica.allSeq;
   let least = replica.log.durable.lastSeq;

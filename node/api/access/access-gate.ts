@@ -6,20 +6,20 @@
  *   observe    allows everything, but counts and audits requests that would be denied
  *   enforce    denies unauthorized requests
  */
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
-import type { Call } from '../calls.js';
+import type { ApiRequest } from '../calls.js';
 import { Auditor } from './auditor.js';
 import type { AuditSink } from './auditor.js';
-import { everybody, localPerson, NotProvedYet } from './gate.js';
-import type { ClientMemory, Gate, Identity, KnownClient, Visit } from './gate.js';
-import { KnownClients, strangerName, unlimited } from './known-clients.js';
-import { needText } from './need-text.js';
-import { mayWrite, needsOf } from './needs.js';
+import { anonymousIdentity, loopbackIdentity, VerificationPendingError } from './gate.js';
+import type { AuthenticationCache, RequestAuthorizer, ClientIdentity, AuthenticatedClient, AuthContext } from './gate.js';
+import { Authenticator, unauthenticatedSubject, createBuiltInClient } from './known-clients.js';
+import { formatPermission } from './need-text.js';
+import { isWriteRequest, requiredPermissions } from './needs.js';
 
-export interface AccessGateOptions {
+export interface PolicyAuthorizerOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
   isOwn(authorization: string): boolean;
   audit: AuditSink;
@@ -39,22 +39,22 @@ const usualHelp =
 /** How often an import checks whether the audit log has caught up. */
 const auditPollMs = 50;
 
-const localClient = unlimited(localPerson);
+const localClient = createBuiltInClient(loopbackIdentity);
 
-export class AccessGate implements Gate {
+export class PolicyAuthorizer implements RequestAuthorizer {
   /** Null until an access policy has been loaded. */
   private mode: AuthMode | null = null;
-  private readonly clients: KnownClients;
+  private readonly clients: Authenticator;
   private readonly watchers: (() => void)[] = [];
   private readonly auditor: Auditor;
   /** Number of requests that `observe` mode would have denied, by reason. */
   readonly wouldRefuse = { unauthenticated: 0, forbidden: 0, limited: 0 };
 
-  constructor(private readonly options: AccessGateOptions) {
+  constructor(private readonly options: PolicyAuthorizerOptions) {
     this.auditor = new Auditor(options.audit);
     const { help = usualHelp, wall = Date.now, now = () => performance.now(), workers = () => 1 } = options;
     const isOwn = (authorization: string) => options.isOwn(authorization);
-    this.clients = new KnownClients({ isOwn, help, wall, now, workers }, () => this.changed());
+    this.clients = new Authenticator({ isOwn, help, wall, now, workers }, () => this.changed());
   }
 
   get isClosed(): boolean {
@@ -65,7 +65,7 @@ export class AccessGate implements Gate {
     return this.mode === 'disabled';
   }
 
-  adopt(rules: AccessRules): void {
+  adopt(rules: CompiledPolicy): void {
     this.mode = rules.mode;
     if (rules.audit !== undefined) this.options.audit.level = rules.audit;
     this.clients.adopt(rules);
@@ -80,29 +80,29 @@ export class AccessGate implements Gate {
     for (const changed of this.watchers) changed();
   }
 
-  check(visit: Visit, call: Call): void {
+  check(visit: AuthContext, call: ApiRequest): void {
     if (this.mode === 'disabled') return;
-    let client: KnownClient;
+    let client: AuthenticatedClient;
     try {
       client = this.clientOf(visit);
     } catch (error) {
       return this.refuseStranger(visit, call, error);
     }
     visit.client = client;
-    const need = client.rights.lacking(needsOf(call));
+    const need = client.rights.lacking(requiredPermissions(call));
     if (need === null) return;
-    const error = new KvorumError('forbidden', `You are ${client.subject}, who may not ${needText(need)}.`);
+    const error = new KvorumError('forbidden', `You are ${client.subject}, who may not ${formatPermission(need)}.`);
     const isObserved = this.mode === 'permissive';
     this.auditor.denied(client.subject, visit, call, { need, status: error.kind.status, isObserved });
     if (!isObserved) throw error;
     this.wouldRefuse.forbidden += 1;
   }
 
-  permits({ client }: Visit, need: Need): boolean {
+  permits({ client }: AuthContext, need: RequiredPermission): boolean {
     return this.mode === 'disabled' || this.mode === 'permissive' || client?.rights.lacking([need]) === null;
   }
 
-  admit({ client = null }: Visit): void {
+  admit({ client = null }: AuthContext): void {
     const allowance = client?.allowance ?? null;
     if (client === null || allowance === null) return;
     if (allowance.isUsedUp) {
@@ -112,8 +112,8 @@ export class AccessGate implements Gate {
     allowance.spendRequest();
   }
 
-  start(visit: Visit, call: Call, bodyBytes: number): void {
-    if (this.auditor.isBacklogged && mayWrite(call))
+  start(visit: AuthContext, call: ApiRequest, bodyBytes: number): void {
+    if (this.auditor.isBacklogged && isWriteRequest(call))
       throw new KvorumError('overloaded', 'Nothing was applied: the audit log is full. Retry later.');
     const { client = null } = visit;
     // Concurrent uploads are all admitted before the first body is charged, so the limit is checked again.
@@ -121,51 +121,51 @@ export class AccessGate implements Gate {
     this.charge(visit, bodyBytes);
   }
 
-  charge({ client }: Visit, bytes: number): void {
+  charge({ client }: AuthContext, bytes: number): void {
     client?.allowance?.spendBytes(bytes);
   }
 
-  delayMs(visit: Visit): number {
+  delayMs(visit: AuthContext): number {
     if (this.mode === 'disabled') return 0;
     return this.auditor.isBacklogged ? auditPollMs : this.byteDelayMs(visit);
   }
 
-  private byteDelayMs({ client }: Visit): number {
+  private byteDelayMs({ client }: AuthContext): number {
     return this.mode === 'enforce' ? (client?.allowance?.byteDelayMs ?? 0) : 0;
   }
 
-  private refuseStranger(visit: Visit, call: Call, error: unknown): void {
+  private refuseStranger(visit: AuthContext, call: ApiRequest, error: unknown): void {
     const isObserved = this.mode === 'permissive';
     if (!(error instanceof KvorumError)) throw error;
     // The token has not been verified yet, so this is not an authentication failure.
-    if (error instanceof NotProvedYet || error.code === 'overloaded') {
+    if (error instanceof VerificationPendingError || error.code === 'overloaded') {
       if (isObserved) return;
       throw error;
     }
     const { status } = error.kind;
-    this.auditor.denied(strangerName(visit.authorization), visit, call, { need: null, status, isObserved });
+    this.auditor.denied(unauthenticatedSubject(visit.authorization), visit, call, { need: null, status, isObserved });
     if (!isObserved) throw error;
     this.wouldRefuse.unauthenticated += 1;
   }
 
-  answered(visit: Visit, call: Call, status: number | undefined, responseBytes = 0): void {
+  answered(visit: AuthContext, call: ApiRequest, status: number | undefined, responseBytes = 0): void {
     if (this.mode === 'disabled') return;
-    this.auditor.done(() => visit.client?.subject ?? strangerName(visit.authorization), visit, call, status);
+    this.auditor.done(() => visit.client?.subject ?? unauthenticatedSubject(visit.authorization), visit, call, status);
     this.charge(visit, responseBytes);
   }
 
   /**
    * Authenticates a request. A token overrides the loopback bypass, so that users can test its permissions.
    */
-  private clientOf({ authorization, isLocal, address, memory = newMemory() }: Visit): KnownClient {
+  private clientOf({ authorization, isLocal, address, memory = newMemory() }: AuthContext): AuthenticatedClient {
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)
       throw new KvorumError('policy-not-loaded', 'Nothing was applied: the log of the worker says why.');
     return this.clients.identify(authorization, memory, address);
   }
 
-  identify(authorization: string | null, address: string): Identity {
-    if (this.mode === 'disabled') return everybody;
+  identify(authorization: string | null, address: string): ClientIdentity {
+    if (this.mode === 'disabled') return anonymousIdentity;
     return this.clientOf({ authorization, requestId: '', address });
   }
 
@@ -173,15 +173,15 @@ export class AccessGate implements Gate {
     try {
       this.identify(authorization, address);
     } catch (error) {
-      if (error instanceof NotProvedYet) await error.proof;
+      if (error instanceof VerificationPendingError) await error.proof;
     }
   }
 }
 
-function limitReached({ subject }: KnownClient): KvorumError {
+function limitReached({ subject }: AuthenticatedClient): KvorumError {
   return new KvorumError('rate-limited', `Nothing was applied: rate limit exceeded for ${subject}.`);
 }
 
-function newMemory(): ClientMemory {
+function newMemory(): AuthenticationCache {
   return { authorization: null, client: null };
 }

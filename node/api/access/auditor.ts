@@ -1,21 +1,21 @@
 /** Decides which requests are recorded in the audit log, and builds their records. */
-import type { Need } from '../../../core/access/rights.js';
-import type { AuditLevel, AuditLine } from '../../../platform/access/audit-log.js';
-import type { Call } from '../calls.js';
-import type { Visit } from './gate.js';
-import { namesOf } from './need-text.js';
-import { isWrite, needsOf } from './needs.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
+import type { AuditLevel, AuditRecord } from '../../../platform/access/audit-log.js';
+import type { ApiRequest } from '../calls.js';
+import type { AuthContext } from './gate.js';
+import { permissionScope } from './need-text.js';
+import { isWritePermission, requiredPermissions } from './needs.js';
 
 export interface AuditSink {
   level: AuditLevel;
   /** Whether the backlog of unwritten records is full, so that new writes must be rejected. */
   readonly isBacklogged?: boolean;
-  tell(line: AuditLine): void;
+  tell(line: AuditRecord): void;
 }
 
 export interface Denial {
   /** The missing permission, or null if the client is unauthenticated. */
-  need: Need | null;
+  need: RequiredPermission | null;
   status: number;
   /** Whether the request was allowed anyway because of `observe` mode. */
   isObserved: boolean;
@@ -30,29 +30,29 @@ export class Auditor {
     return isBacklogged === true && (level === 'writes' || level === 'all');
   }
 
-  denied(subject: string, visit: Visit, call: Call, { need, status, isObserved }: Denial): void {
+  denied(subject: string, visit: AuthContext, call: ApiRequest, { need, status, isObserved }: Denial): void {
     if (this.log.level === 'none') return;
-    const [first] = needsOf(call);
+    const [first] = requiredPermissions(call);
     const missing = need ?? first;
-    const what = missing === undefined ? { verb: call.type } : { verb: missing.verb, ...namesOf(missing) };
+    const what = missing === undefined ? { verb: call.type } : { verb: missing.verb, ...permissionScope(missing) };
     const audit = isObserved ? 'would-deny' : 'denied';
     this.log.tell({ audit, subject, ...what, ...factsOf(visit, status) });
   }
 
   /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
-  done(subject: () => string, visit: Visit, call: Call, status: number | undefined): void {
+  done(subject: () => string, visit: AuthContext, call: ApiRequest, status: number | undefined): void {
     const { level } = this.log;
     // A request that was admitted and later denied has already been recorded.
     const isDenied = status === 401 || status === 403;
     if (level === 'none' || level === 'denied' || isDenied) return;
-    for (const need of needsOf(call)) {
-      if (level === 'writes' && !isWrite(need)) continue;
-      const what = { verb: need.verb, ...namesOf(need) };
+    for (const need of requiredPermissions(call)) {
+      if (level === 'writes' && !isWritePermission(need)) continue;
+      const what = { verb: need.verb, ...permissionScope(need) };
       this.log.tell({ audit: 'allowed', subject: subject(), ...what, ...factsOf(visit, status) });
     }
   }
 }
 
-function factsOf({ requestId, address }: Visit, status: number | undefined) {
+function factsOf({ requestId, address }: AuthContext, status: number | undefined) {
   return { status, requestId: requestId === '' ? undefined : requestId, address };
 }

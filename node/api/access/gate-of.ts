@@ -1,21 +1,21 @@
 /** Creates the authorizer and connects it to its policy source: an access file, or the cluster. */
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { followAccessFile } from '../../../platform/access/access-file.js';
-import { readRules, rulesOfFile } from '../../../platform/access/access-rules.js';
+import { watchPolicyFile } from '../../../platform/access/access-file.js';
+import { parsePolicy, compileFilePolicy } from '../../../platform/access/access-rules.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
 import type { AuditLevel } from '../../../platform/access/audit-log.js';
-import { isOwnAuthorization } from '../../../platform/access/own-token.js';
+import { isInternalAuthorization } from '../../../platform/access/own-token.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { Logger } from '../../../platform/logger.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { accessMetrics } from '../../metrics/worker-metrics.js';
 import type { RejectedConfiguration } from '../../status/rejected-configuration.js';
-import { textOf } from '../../storage/access-store.js';
-import type { AccessStore } from '../../storage/access-store.js';
-import { AccessGate } from './access-gate.js';
+import { policyText } from '../../storage/access-store.js';
+import type { PolicyFile } from '../../storage/access-store.js';
+import { PolicyAuthorizer } from './access-gate.js';
 
-export interface GateSettings {
+export interface AuthorizerSettings {
   /** Path of the access policy file, or an empty string for none. */
   accessPolicyFile: string;
   auditLevel: AuditLevel;
@@ -23,11 +23,11 @@ export interface GateSettings {
   waitForAccessPolicy: boolean;
 }
 
-export interface GateParts {
+export interface AuthorizerDependencies {
   /** The cluster keys, or null if the cluster has none. */
   keys: ClusterKeys | null;
   /** Holds the policy that the cluster distributes. Undefined if the policy comes from a file. */
-  kept: AccessStore | undefined;
+  kept: PolicyFile | undefined;
   metrics: Metrics;
   logger: Logger;
   /** Receives the problems of the access policy. */
@@ -42,11 +42,11 @@ const clusterHelp =
   "In a pod, mount a serviceAccountToken for the audience 'kvorum' and send what is in it; elsewhere " +
   "'kubectl create token ACCOUNT --audience kvorum' makes one.";
 
-export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
+export function createAuthorizer(settings: AuthorizerSettings, parts: AuthorizerDependencies): PolicyAuthorizer {
   const { keys, kept, metrics, logger, worker } = parts;
   const audit = new AuditLog(settings.auditLevel);
-  const gate = new AccessGate({
-    isOwn: (authorization) => isOwnAuthorization(keys, authorization),
+  const gate = new PolicyAuthorizer({
+    isOwn: (authorization) => isInternalAuthorization(keys, authorization),
     audit,
     workers: () => Object.keys(worker.ring()?.members ?? {}).length,
     ...(kept === undefined ? {} : { help: clusterHelp }),
@@ -67,12 +67,12 @@ export function gateOf(settings: GateSettings, parts: GateParts): AccessGate {
 }
 
 /** Applies the access file whenever it changes. Returns a function that reports its current problem. */
-function followFile(gate: AccessGate, file: string, logger: Logger): () => string {
+function followFile(gate: PolicyAuthorizer, file: string, logger: Logger): () => string {
   let current = '';
-  followAccessFile(file, ({ grants, problem }) => {
+  watchPolicyFile(file, ({ grants, problem }) => {
     current = problem;
     // A worker that has never loaded a valid document stays unready, so that clients try another one.
-    if (grants.length > 0 || !gate.isClosed) gate.adopt(rulesOfFile(grants));
+    if (grants.length > 0 || !gate.isClosed) gate.adopt(compileFilePolicy(grants));
     const inEffect = grants.map(({ name }) => name).join();
     if (problem === '') logger.info('who may do what has changed', { grants: inEffect });
     else
@@ -86,17 +86,17 @@ function followFile(gate: AccessGate, file: string, logger: Logger): () => strin
  * until it has a current one. Returns a function that reports the current problem of the policy.
  */
 function followCluster(
-  gate: AccessGate,
-  kept: AccessStore,
+  gate: PolicyAuthorizer,
+  kept: PolicyFile,
   mustWait: boolean,
-  { tls, logger }: GateParts,
+  { tls, logger }: AuthorizerDependencies,
 ): () => string {
   let current = '';
   const isNew = kept.found === null && kept.refused === 0;
   if (!mustWait && isNew) gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
   else logger.info('nobody is let in until another process has said who may do what');
   kept.adopt = ({ version, body }) => {
-    const { rules, leftOut } = readRules(textOf(body));
+    const { rules, leftOut } = parsePolicy(policyText(body));
     tls.mode = rules.tls ?? tls.mode;
     gate.adopt(rules);
     logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });

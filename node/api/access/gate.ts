@@ -1,13 +1,13 @@
 /** Authorizer interface and client identity types. Without an authorizer, all requests are allowed. */
 import { KvorumError } from '../../../core/errors.js';
-import { verbs } from '../../../core/access/rights.js';
-import type { Need, Rights } from '../../../core/access/rights.js';
+import { accessVerbs } from '../../../core/access/rights.js';
+import type { RequiredPermission, Permissions } from '../../../core/access/rights.js';
 import type { AccessRule } from '../../../platform/access/access-document.js';
-import type { SignedClaims } from '../../../platform/access/signed-tokens.js';
-import type { Call } from '../calls.js';
-import type { Allowance } from './token-bucket.js';
+import type { VerifiedClaims } from '../../../platform/access/signed-tokens.js';
+import type { ApiRequest } from '../calls.js';
+import type { ClientRateLimiter } from './token-bucket.js';
 
-export interface Identity {
+export interface ClientIdentity {
   /** Human-readable name of the authenticated identity. */
   subject: string;
   /** Names of the access policies that apply to this identity. */
@@ -16,36 +16,36 @@ export interface Identity {
 }
 
 /** Identity of all clients when authentication is disabled. */
-export const everybody: Identity = { subject: 'everybody', access: [], rules: [{ keys: ['*'], verbs }] };
+export const anonymousIdentity: ClientIdentity = { subject: 'everybody', access: [], rules: [{ keys: ['*'], verbs: accessVerbs }] };
 
 /** An authenticated client. */
-export interface KnownClient extends Identity {
-  rights: Rights;
+export interface AuthenticatedClient extends ClientIdentity {
+  rights: Permissions;
   /** Generation of the access policy from which this client's permissions were derived. */
   round: number;
   /** Expiry time of the credential, in Unix milliseconds. */
   endsAt: number;
   /** Verified token claims, or null if the credential is not a signed token. */
-  signed: SignedClaims | null;
+  signed: VerifiedClaims | null;
   /** Rate limit state, or null if the client is unlimited. */
-  allowance: Allowance | null;
+  allowance: ClientRateLimiter | null;
 }
 
 /** Identity of a client that uses the loopback authentication bypass without a token. */
-export const localPerson: Identity = {
+export const loopbackIdentity: ClientIdentity = {
   subject: 'somebody whom Kubernetes lets into the pod',
   access: [],
-  rules: [{ keys: ['*'], verbs }],
+  rules: [{ keys: ['*'], verbs: accessVerbs }],
 };
 
 /** Per-connection cache of the last `Authorization` header and the client that it identified. */
-export interface ClientMemory {
+export interface AuthenticationCache {
   authorization: string | null;
-  client: KnownClient | null;
+  client: AuthenticatedClient | null;
 }
 
 /** The authentication context of one request. */
-export interface Visit {
+export interface AuthContext {
   /** The `Authorization` header, or null if it is absent. */
   authorization: string | null;
   /**
@@ -57,15 +57,15 @@ export interface Visit {
   /** Remote address of the connection. */
   address: string;
   /** Cache used by the authorizer, because requests on a connection usually come from the same client. */
-  memory?: ClientMemory;
+  memory?: AuthenticationCache;
   /**
-   * Set by {@link Gate.check}: the client that this request is charged and attributed to, even if its token
+   * Set by {@link RequestAuthorizer.check}: the client that this request is charged and attributed to, even if its token
    * expires or is revoked before the request completes.
    */
-  client?: KnownClient | null;
+  client?: AuthenticatedClient | null;
 }
 
-export interface Gate {
+export interface RequestAuthorizer {
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /**
@@ -73,34 +73,34 @@ export interface Gate {
    *
    * @throws KvorumError unless the client may access everything that the request changes or reveals.
    */
-  check(visit: Visit, call: Call): void;
+  check(visit: AuthContext, call: ApiRequest): void;
   /** Returns whether a client that passed {@link check} has another permission. Records nothing. */
-  permits(visit: Visit, need: Need): boolean;
+  permits(visit: AuthContext, need: RequiredPermission): boolean;
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
    *
    * @throws KvorumError `rate-limited` if the limit is exhausted.
    */
-  admit(visit: Visit): void;
+  admit(visit: AuthContext): void;
   /**
    * Charges the request body. Call once per request, immediately before performing it.
    *
    * @throws KvorumError `rate-limited` if the byte limit is exhausted, or `overloaded` if the request is a
    * write that the audit log has no capacity to record.
    */
-  start(visit: Visit, call: Call, bodyBytes: number): void;
+  start(visit: AuthContext, call: ApiRequest, bodyBytes: number): void;
   /** Charges part of a streamed request body. */
-  charge(visit: Visit, bytes: number): void;
+  charge(visit: AuthContext, bytes: number): void;
   /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
-  delayMs(visit: Visit): number;
+  delayMs(visit: AuthContext): number;
   /**
    * Audits a completed request and charges its response body. Call whether or not the client is connected.
    *
    * @param status - The HTTP status; undefined if there is none, as for a row of an import.
    */
-  answered(visit: Visit, call: Call, status: number | undefined, responseBytes?: number): void;
+  answered(visit: AuthContext, call: ApiRequest, status: number | undefined, responseBytes?: number): void;
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
-  identify(authorization: string | null, address: string): Identity;
+  identify(authorization: string | null, address: string): ClientIdentity;
   /** Resolves once any pending signature verification of the token has finished. Never rejects. */
   proved(authorization: string | null, address: string): Promise<void>;
   /** Registers a callback that runs whenever permissions may have changed. */
@@ -108,7 +108,7 @@ export interface Gate {
 }
 
 /** Thrown while a token's signature is being verified. Repeat the check after `proof` resolves. */
-export class NotProvedYet extends KvorumError {
+export class VerificationPendingError extends KvorumError {
   constructor(readonly proof: Promise<void>) {
     super('unauthenticated', 'Nothing was applied. Your token has not been checked yet: ask again.');
   }

@@ -2,25 +2,25 @@
  * Authenticates bearer tokens, by hash lookup or signature verification. Results are cached until the token
  * expires or the access policy changes.
  */
-import { Rights } from '../../../core/access/rights.js';
+import { Permissions } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
-import { ruleOf } from '../../../platform/access/access-document.js';
-import type { AccessRule, Grant } from '../../../platform/access/access-document.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
-import { ownNamespace } from '../../../platform/access/key-pattern.js';
-import { SignedTokens, TokenRefused } from '../../../platform/access/signed-tokens.js';
-import type { SignedClaims } from '../../../platform/access/signed-tokens.js';
-import { hashOfToken, isToken } from '../../../platform/access/static-token.js';
-import { strictest } from '../../../platform/access/subject-limits.js';
-import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
-import { isMeant } from '../../../platform/access/subject.js';
-import type { Proof } from '../../../platform/access/subject.js';
-import { NotProvedYet } from './gate.js';
-import type { ClientMemory, Identity, KnownClient } from './gate.js';
-import { ProofTurns } from './proof-turns.js';
-import { Allowance } from './token-bucket.js';
+import { compileRule } from '../../../platform/access/access-document.js';
+import type { AccessRule, AccessGrant } from '../../../platform/access/access-document.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
+import { namespacePlaceholder } from '../../../platform/access/key-pattern.js';
+import { JwtVerifier, TokenRejectedError } from '../../../platform/access/signed-tokens.js';
+import type { VerifiedClaims } from '../../../platform/access/signed-tokens.js';
+import { hashToken, isStaticToken } from '../../../platform/access/static-token.js';
+import { strictestRateLimits } from '../../../platform/access/subject-limits.js';
+import type { RateLimits } from '../../../platform/access/subject-limits.js';
+import { matchesSubject } from '../../../platform/access/subject.js';
+import type { Credential } from '../../../platform/access/subject.js';
+import { VerificationPendingError } from './gate.js';
+import type { AuthenticationCache, ClientIdentity, AuthenticatedClient } from './gate.js';
+import { VerificationLimiter } from './proof-turns.js';
+import { ClientRateLimiter } from './token-bucket.js';
 
-export interface KnownClientsOptions {
+export interface AuthenticatorOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
   isOwn(authorization: string): boolean;
   /** Instructions for obtaining a token, appended to authentication errors. */
@@ -41,34 +41,34 @@ const recheckMs = 10_000;
 
 const views: readonly AccessRule[] = [{ keys: [], verbs: ['view'] }];
 
-export class KnownClients {
-  private grants: readonly Grant[] = [];
-  private tokens = new SignedTokens([]);
+export class Authenticator {
+  private grants: readonly AccessGrant[] = [];
+  private tokens = new JwtVerifier([]);
   private round = 0;
   /** Authenticated clients, by token hash. */
-  private readonly known = new Map<string, KnownClient>();
+  private readonly known = new Map<string, AuthenticatedClient>();
   private readonly proofs = new Map<string, Promise<void>>();
   /** Rate limits by subject, because all tokens of a ServiceAccount share one limit. */
-  private readonly allowances = new Map<string, Allowance>();
+  private readonly allowances = new Map<string, ClientRateLimiter>();
   /** The error with which the verification of a token failed, by the hash of the token. */
   private readonly refused = new Map<string, unknown>();
-  private readonly turns = new ProofTurns();
+  private readonly turns = new VerificationLimiter();
   /** Cached wall-clock time, updated every second so that requests need not read the clock. */
   private now: number;
   private nextEnd = Infinity;
   private seconds: NodeJS.Timeout | null = null;
 
   constructor(
-    private readonly options: KnownClientsOptions,
+    private readonly options: AuthenticatorOptions,
     /** Called when a credential may have expired. */
     private readonly ended: () => void,
   ) {
     this.now = options.wall();
   }
 
-  adopt({ grants, issuers }: AccessRules): void {
+  adopt({ grants, issuers }: CompiledPolicy): void {
     this.grants = grants;
-    this.tokens = new SignedTokens(issuers);
+    this.tokens = new JwtVerifier(issuers);
     this.round += 1;
     this.refused.clear();
     this.allowances.clear();
@@ -79,7 +79,7 @@ export class KnownClients {
   }
 
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
-  identify(authorization: string | null, memory: ClientMemory, address: string): KnownClient {
+  identify(authorization: string | null, memory: AuthenticationCache, address: string): AuthenticatedClient {
     const last = memory.client;
     if (last !== null && memory.authorization === authorization && this.isCurrent(last)) return last;
     const client = this.find(authorization, memory.authorization === authorization ? last : null, address);
@@ -88,27 +88,27 @@ export class KnownClients {
     return client;
   }
 
-  private isCurrent({ round, endsAt }: KnownClient): boolean {
+  private isCurrent({ round, endsAt }: AuthenticatedClient): boolean {
     return round === this.round && endsAt > this.now;
   }
 
-  private find(authorization: string | null, last: KnownClient | null, address: string): KnownClient {
+  private find(authorization: string | null, last: AuthenticatedClient | null, address: string): AuthenticatedClient {
     if (authorization === null) throw this.unknown(`Send 'Authorization: Bearer' and a token.`);
     const token = bearerIn(authorization);
     if (token === '') throw this.unknown(`What 'Authorization' says is not 'Bearer' and a token.`);
-    const hash = hashOfToken(token);
+    const hash = hashToken(token);
     const known = this.known.get(hash);
     if (known !== undefined && this.isCurrent(known)) return known;
-    if (isToken(token)) return this.remember(hash, this.byToken(hash));
+    if (isStaticToken(token)) return this.remember(hash, this.byToken(hash));
     if (this.options.isOwn(authorization)) return this.thisCluster();
     const signed = known?.signed ?? last?.signed ?? null;
     if (signed !== null && signed.endsAt > this.now && this.tokens.isValid(signed))
       return this.remember(hash, this.bySignature(signed));
     if (this.refused.has(hash)) this.reject(this.refused.get(hash));
-    throw new NotProvedYet(this.prove(hash, token, address));
+    throw new VerificationPendingError(this.prove(hash, token, address));
   }
 
-  private remember(hash: string, client: KnownClient): KnownClient {
+  private remember(hash: string, client: AuthenticatedClient): AuthenticatedClient {
     if (this.known.size >= knownMax) {
       this.known.clear();
       this.nextEnd = Math.min(this.nextEnd, this.now + recheckMs);
@@ -152,7 +152,7 @@ export class KnownClients {
 
   /** Throws `unauthenticated` for an invalid token, and any other error unchanged. */
   private reject(error: unknown): never {
-    throw error instanceof TokenRefused ? this.unknown(error.message) : error;
+    throw error instanceof TokenRejectedError ? this.unknown(error.message) : error;
   }
 
   private second(): void {
@@ -167,7 +167,7 @@ export class KnownClients {
     this.ended();
   }
 
-  private byToken(tokenSha256: string): KnownClient {
+  private byToken(tokenSha256: string): AuthenticatedClient {
     const client = this.clientOf({ tokenSha256 }, tokenSha256, null);
     if (client.access.length === 0) throw this.unknown(`Nobody is known by ${tokenName(tokenSha256)}.`);
     return { ...client, subject: `${client.access.join(' and ')}, by ${tokenName(tokenSha256)}` };
@@ -176,7 +176,7 @@ export class KnownClients {
   /**
    * Creates the client for a verified token. If no rule matches, it is authenticated but has no permissions.
    */
-  private bySignature(signed: SignedClaims): KnownClient {
+  private bySignature(signed: VerifiedClaims): AuthenticatedClient {
     const { serviceAccount, issuer, claims } = signed;
     const subject =
       serviceAccount === null
@@ -185,28 +185,28 @@ export class KnownClients {
     return this.clientOf({ signed }, subject, signed);
   }
 
-  private clientOf(proof: Proof, subject: string, signed: SignedClaims | null): KnownClient {
-    const own = this.grants.filter(({ subjects }) => subjects.some((one) => isMeant(one, proof)));
+  private clientOf(proof: Credential, subject: string, signed: VerifiedClaims | null): AuthenticatedClient {
+    const own = this.grants.filter(({ subjects }) => subjects.some((one) => matchesSubject(one, proof)));
     const namespace = signed?.serviceAccount?.namespace ?? null;
     const rules = own.flatMap((grant) => grant.rules).map((rule) => inNamespace(rule, namespace));
     return {
       subject,
       access: own.map(({ name }) => name),
       rules,
-      rights: new Rights(rules.map(ruleOf)),
+      rights: new Permissions(rules.map(compileRule)),
       round: this.round,
       endsAt: signed?.endsAt ?? Infinity,
       signed,
-      allowance: this.allowanceOf(subject, strictest(own.map(({ limits }) => limits))),
+      allowance: this.allowanceOf(subject, strictestRateLimits(own.map(({ limits }) => limits))),
     };
   }
 
-  private allowanceOf(subject: string, limits: SubjectLimits | null): Allowance | null {
+  private allowanceOf(subject: string, limits: RateLimits | null): ClientRateLimiter | null {
     if (limits === null) return null;
     const known = this.allowances.get(subject);
     if (known !== undefined) return known;
     const { options } = this;
-    const allowance = new Allowance(
+    const allowance = new ClientRateLimiter(
       limits,
       () => options.workers(),
       () => options.now(),
@@ -216,9 +216,9 @@ export class KnownClients {
     return allowance;
   }
 
-  private thisCluster(): KnownClient {
+  private thisCluster(): AuthenticatedClient {
     return {
-      ...unlimited({ subject: 'a process of this cluster', access: [], rules: views }),
+      ...createBuiltInClient({ subject: 'a process of this cluster', access: [], rules: views }),
       round: this.round,
     };
   }
@@ -229,15 +229,15 @@ export class KnownClients {
 }
 
 /** Creates a client for a built-in identity, with no expiry and no rate limit. */
-export function unlimited(identity: Identity): KnownClient {
-  const rights = new Rights(identity.rules.map(ruleOf));
+export function createBuiltInClient(identity: ClientIdentity): AuthenticatedClient {
+  const rights = new Permissions(identity.rules.map(compileRule));
   return { ...identity, rights, round: 0, endsAt: Infinity, signed: null, allowance: null };
 }
 
 /** Substitutes the client's namespace for the placeholder in a rule's key patterns. */
 function inNamespace(rule: AccessRule, namespace: string | null): AccessRule {
   if (namespace === null) return rule;
-  return { ...rule, keys: rule.keys.map((key) => key.replaceAll(ownNamespace, namespace)) };
+  return { ...rule, keys: rule.keys.map((key) => key.replaceAll(namespacePlaceholder, namespace)) };
 }
 
 /** Extracts the bearer token, or returns an empty string if there is none. */
@@ -246,9 +246,9 @@ function bearerIn(authorization: string): string {
 }
 
 /** Returns the audit log name of an unauthenticated client. */
-export function strangerName(authorization: string | null): string {
+export function unauthenticatedSubject(authorization: string | null): string {
   const token = bearerIn(authorization ?? '');
-  return token === '' ? 'nobody' : tokenName(hashOfToken(token));
+  return token === '' ? 'nobody' : tokenName(hashToken(token));
 }
 
 /** Names a token by a hash prefix that is long enough to find it in the policy. */

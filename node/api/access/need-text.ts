@@ -1,12 +1,12 @@
 /** Describes a required permission for error messages and the audit log. */
 import { Buffer } from 'node:buffer';
-import type { Need } from '../../../core/access/rights.js';
-import { endOfPrefix, firstPlace } from '../../../core/protocol/key-range.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
+import { endOfPrefix, minDataKey } from '../../../core/protocol/key-range.js';
 
 const shownMax = 200;
 
 /** The scope of a permission: one key, a prefix or a range. Empty for cluster-wide permissions. */
-export interface KeysNamed {
+export interface PermissionScope {
   key?: string;
   prefix?: string;
   from?: string;
@@ -14,11 +14,11 @@ export interface KeysNamed {
   to?: string;
 }
 
-export function namesOf({ keys }: Need): KeysNamed {
+export function permissionScope({ keys }: RequiredPermission): PermissionScope {
   if (keys === null) return {};
   if (keys instanceof Uint8Array) return { key: textOf(keys) };
   const { start, end } = keys;
-  const isFirst = Buffer.compare(start, firstPlace) === 0;
+  const isFirst = Buffer.compare(start, minDataKey) === 0;
   if (isFirst && end === null) return { prefix: '' };
   const behind = endOfPrefix(start);
   if (behind !== null && end !== null && Buffer.compare(behind, end) === 0) return { prefix: textOf(start) };
@@ -26,8 +26,8 @@ export function namesOf({ keys }: Need): KeysNamed {
 }
 
 /** Formats a permission, for example `read "shop/1"`. */
-export function needText(need: Need): string {
-  const { key, prefix, from, to } = namesOf(need);
+export function formatPermission(need: RequiredPermission): string {
+  const { key, prefix, from, to } = permissionScope(need);
   const quoted = (text: string) => JSON.stringify(text.slice(0, shownMax));
   if (key !== undefined) return `${need.verb} ${quoted(key)}`;
   if (prefix === '') return `${need.verb} all keys`;

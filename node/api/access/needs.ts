@@ -5,13 +5,13 @@
  * the result of an increment, and the first response in a retry. A conditional write therefore requires `read`.
  * Learning whether the key existed is part of `write`.
  */
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { permissionsOf } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/import-file.js';
-import type { Call } from '../calls.js';
+import type { ApiRequest } from '../calls.js';
 
-export function needsOf(call: Call): readonly Need[] {
+export function requiredPermissions(call: ApiRequest): readonly RequiredPermission[] {
   switch (call.type) {
     case 'row':
       return permissionsOfRow(call);
@@ -30,11 +30,11 @@ export function needsOf(call: Call): readonly Need[] {
 }
 
 /** Returns whether a permission is one that changes data. */
-export function isWrite({ verb }: Need): boolean {
+export function isWritePermission({ verb }: RequiredPermission): boolean {
   return verb === 'write' || verb === 'delete';
 }
 
 /** Returns whether a request can change data. */
-export function mayWrite(call: Call): boolean {
-  return call.type === 'import' || needsOf(call).some(isWrite);
+export function isWriteRequest(call: ApiRequest): boolean {
+  return call.type === 'import' || requiredPermissions(call).some(isWritePermission);
 }

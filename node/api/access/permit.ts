@@ -2,11 +2,11 @@
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/browser-guard.js';
-import type { LocalDoor } from '../../../platform/http/pod-door.js';
-import { requestIdField } from '../../../platform/http/reply.js';
-import { usableRequestId } from '../request-identity.js';
-import type { Call } from '../calls.js';
-import type { Gate, Visit } from './gate.js';
+import type { LoopbackBypass } from '../../../platform/http/pod-door.js';
+import { requestIdHeader } from '../../../platform/http/reply.js';
+import { sanitizeRequestId } from '../request-identity.js';
+import type { ApiRequest } from '../calls.js';
+import type { RequestAuthorizer, AuthContext } from './gate.js';
 
 /**
  * Authorizes and admits a request, and audits it when its response ends or its connection closes.
@@ -14,14 +14,14 @@ import type { Gate, Visit } from './gate.js';
  * @returns The request's identity, for further checks by the gate.
  * @throws KvorumError if the request is rejected.
  */
-export function permit(gate: Gate | null, request: Request, call: Call): Visit {
+export function authorizeRequest(gate: RequestAuthorizer | null, request: Request, call: ApiRequest): AuthContext {
   const { res: response, socket } = request;
-  const visit: Visit = {
+  const visit: AuthContext = {
     memory: { authorization: null, client: null },
-    authorization: gate === null ? null : authorizationOf(request),
-    requestId: usableRequestId(request.get(requestIdField) ?? null),
+    authorization: gate === null ? null : getAuthorizationHeader(request),
+    requestId: sanitizeRequestId(request.get(requestIdHeader) ?? null),
     address: socket.remoteAddress ?? '',
-    isLocal: isLocal(request),
+    isLocal: usesLoopbackBypass(request),
   };
   if (gate === null || gate.isOpen) return visit;
   gate.check(visit, call);
@@ -37,7 +37,7 @@ export function permit(gate: Gate | null, request: Request, call: Call): Visit {
  * Installs middleware that records whether the loopback authentication bypass applies. Call before adding
  * routes.
  */
-export function noteLocal(app: Express, door: LocalDoor): void {
+export function installLoopbackDetection(app: Express, door: LoopbackBypass): void {
   app.use(({ socket, headers }, { locals }, next) => {
     const { host = null, origin = null } = headers;
     const isForwarded = headers.forwarded !== undefined || headers['x-forwarded-for'] !== undefined;
@@ -46,14 +46,14 @@ export function noteLocal(app: Express, door: LocalDoor): void {
   });
 }
 
-export function isLocal({ res }: Request): boolean {
+export function usesLoopbackBypass({ res }: Request): boolean {
   return res?.locals.isLocal === true;
 }
 
 /**
  * Returns the `Authorization` header, or null if it is absent. Throws `malformed-header` if it is repeated.
  */
-export function authorizationOf(request: Request): string | null {
+export function getAuthorizationHeader(request: Request): string | null {
   // `request.headers` would silently keep only the first of several.
   const [authorization = null, ...others] = request.headersDistinct.authorization ?? [];
   if (others.length === 0) return authorization;

@@ -9,7 +9,7 @@ const perSecondMax = 200;
 const forgedMax = 20;
 const forgottenAfterSeconds = 10;
 
-export class ProofTurns {
+export class VerificationLimiter {
   private begun = 0;
   private readonly forged = new Map<string, number>();
   private seconds = 0;

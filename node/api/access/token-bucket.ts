@@ -2,7 +2,7 @@
  * Token bucket rate limiting, with a burst size of one second's worth of tokens. The balance can go negative,
  * in which case the client must wait until it has been refilled.
  */
-import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
+import type { RateLimits } from '../../../platform/access/subject-limits.js';
 
 const msPerSecond = 1_000;
 
@@ -39,13 +39,13 @@ export class TokenBucket {
  * One client's rate limits on this worker: an equal share of its cluster-wide limits, which follows the
  * worker count.
  */
-export class Allowance {
+export class ClientRateLimiter {
   private readonly requests: TokenBucket;
   private readonly bytes: TokenBucket;
   private sharedAt: number;
 
   constructor(
-    private readonly limits: SubjectLimits,
+    private readonly limits: RateLimits,
     /** Returns the number of workers, or 0 if it is not known yet. */
     private readonly workers: () => number,
     private readonly now: () => number,

@@ -2,21 +2,21 @@
 import { errorKinds, KvorumError } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import { batchBytesMax } from '../../service/operations/batch.js';
 import type { BatchCommand, BatchItemResult, BatchResult } from '../../service/operations/batch.js';
-import { timeLeft } from '../../service/row-form.js';
+import { remainingTtlSeconds } from '../../service/row-form.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../../service/versions.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { causeTexts, errorCodeOf, lockLostText } from '../kv-reply.js';
+import { preconditionFailureMessages, toErrorCode, lockLostMessage } from '../kv-reply.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
-import { json } from '../transactions/transaction-reply.js';
+import { jsonResponse } from '../transactions/transaction-reply.js';
 import { batchKeyLengthMax, parseBatch } from './batch-body.js';
 
 type BatchRequest = BatchCommand & { idempotencyKey: string };
@@ -59,17 +59,17 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
     _method: string,
     command: BatchRequest,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     this.service.execute(caller, command, batchReply, respond);
   }
 }
 
-function batchReply(_command: BatchCommand, result: BatchResult): Reply {
+function batchReply(_command: BatchCommand, result: BatchResult): HttpResponse {
   const results = result.results.map(itemJson);
   const status = statusOfAll(results);
-  return json(
+  return jsonResponse(
     status,
     { results },
     status === 429 || status === 503 || status === 507 ? ['Retry-After', '1'] : [],
@@ -87,14 +87,14 @@ function itemJson(result: BatchItemResult): ItemJson {
       return {
         status: result.created ? 201 : 200,
         version: formatVersion(result.version),
-        ...timeLeft(result.expiresInMs),
+        ...remainingTtlSeconds(result.expiresInMs),
         ...(result.heldForMs === undefined ? {} : { claimExpiresIn: result.heldForMs / 1_000 }),
         ...(result.replayed ? { replayed: true } : {}),
       };
     case 'notModified':
     case 'preconditionFailed': {
       const cause = 'cause' in result ? result.cause : undefined;
-      const item = cause === undefined ? { status: 412 } : failed('precondition-failed', causeTexts[cause]);
+      const item = cause === undefined ? { status: 412 } : failed('precondition-failed', preconditionFailureMessages[cause]);
       return result.current === null ? item : { ...item, version: formatVersion(result.current) };
     }
     case 'missing':
@@ -103,9 +103,9 @@ function itemJson(result: BatchItemResult): ItemJson {
     case 'responseFull':
       return failed('body-too-large', 'other values fill the response: request this key in another batch');
     case 'lockLost':
-      return failed('ttl-expired', lockLostText);
+      return failed('ttl-expired', lockLostMessage);
     case 'notApplied':
-      return failed(errorCodeOf(result.reason), result.detail);
+      return failed(toErrorCode(result.reason), result.detail);
     case 'unknown':
       return failed('outcome-unknown', result.reason);
   }

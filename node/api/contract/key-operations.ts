@@ -3,36 +3,36 @@ import { delaySecondsMax } from '../../../core/protocol/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import { tagPattern } from '../../service/write-fields.js';
 import {
-  expiresIn,
+  expiresInHeader,
   idempotencyKey,
   ifMatch,
   ifNoneMatch,
-  problems,
-  query,
+  errorResponses,
+  queryParameter,
   readParameters,
-  reading,
-  replayed,
+  readErrorCodes,
+  replayedHeader,
   requestId,
   requiredEtag,
-  stale,
+  staleHeader,
   versionParameter,
-  waited,
-  writing,
+  waitedHeader,
+  writeErrorCodes,
 } from './parts.js';
 import { keySchema, safeInteger, ttlSeconds } from './schema-parts.js';
 
 function valueResponses(content: object | null): Record<string, object> {
-  const times = { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited-Seconds': waited, 'Kvorum-Expires-In': expiresIn };
+  const times = { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedHeader, 'Kvorum-Expires-In': expiresInHeader };
   const headers = { ETag: requiredEtag, ...times };
   return {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
     '304': { description: 'The key is in the version that If-None-Match names.', headers },
-    ...reading,
-    ...problems('history-compacted'),
+    ...readErrorCodes,
+    ...errorResponses('history-compacted'),
   };
 }
 
-const timeToLive = query(
+const timeToLive = queryParameter(
   'ttl',
   'The TTL in seconds. `keep` preserves the expiry of an existing key, and fails if the key is absent.',
   // A positive number. The pattern cannot express the limit of 315,360,000 exactly.
@@ -41,22 +41,22 @@ const timeToLive = query(
     pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
   },
 );
-const owner = query('owner', 'Another key of the same {tag}: this one ends with it.', {
+const owner = queryParameter('owner', 'Another key of the same {tag}: this one ends with it.', {
   ...keySchema,
   pattern: tagPattern,
 });
-const pastVersion = query('version', 'The value that the key had in this version.', versionParameter);
-const withTime = query('includeTtl', 'With the header `Kvorum-Expires-In`.', {
+const pastVersion = queryParameter('version', 'The value that the key had in this version.', versionParameter);
+const withTime = queryParameter('includeTtl', 'With the header `Kvorum-Expires-In`.', {
   type: 'boolean',
   default: false,
 });
 const seconds = { type: 'integer', minimum: 0, maximum: 60 };
-const waitForLock = query(
+const waitForLock = queryParameter(
   'wait',
   'With `ttl` and `If-None-Match: *`: so many seconds for the key to be free.',
   seconds,
 );
-const waitForChange = query(
+const waitForChange = queryParameter(
   'wait',
   'Seconds to wait for a version that `If-None-Match` does not name; without it, for any value.',
   seconds,
@@ -66,7 +66,7 @@ const raw = { schema: { type: 'string', contentMediaType: 'application/octet-str
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const receiptResponse = (description: string) => ({
   description,
-  headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited-Seconds': waited },
+  headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader, 'Kvorum-Waited-Seconds': waitedHeader },
   content: { 'application/json': { schema: { $ref: '#/components/schemas/WriteResult' } } },
 });
 
@@ -75,28 +75,28 @@ const postOperation = (by: string) => ({
   summary:
     'Adds to a whole number, which is 0 where the key is absent; renews a value that ends, or a claim; appends a job',
   parameters: [
-    query('increment', 'What is added; may be negative.', safeInteger),
-    query('min', 'Nothing is applied if the number would be less.', safeInteger),
-    query('max', 'Nothing is applied if it would be more.', safeInteger),
-    query('ttl', 'Seconds after which the number ends, if this makes it.', ttlSeconds),
-    query(
+    queryParameter('increment', 'What is added; may be negative.', safeInteger),
+    queryParameter('min', 'Nothing is applied if the number would be less.', safeInteger),
+    queryParameter('max', 'Nothing is applied if it would be more.', safeInteger),
+    queryParameter('ttl', 'Seconds after which the number ends, if this makes it.', ttlSeconds),
+    queryParameter(
       'renew',
       'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
       ttlSeconds,
     ),
-    query('enqueue', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
-    query('delay', 'With `enqueue`: seconds before the job can be claimed.', {
+    queryParameter('enqueue', 'Instead: the body is a job of the queue that the key names, as `{jobs}/`.', flag),
+    queryParameter('delay', 'With `enqueue`: seconds before the job can be claimed.', {
       type: 'number',
       minimum: 0,
       maximum: delaySecondsMax,
     }),
-    query(
+    queryParameter(
       'release',
       'Instead: ends the claim on a job. It is retried after this many seconds, or after its exponential `backoff`; ' +
         'after its last attempt it is dead-lettered. `cancel` retries it at once and does not count the attempt.',
       { type: 'string', pattern: '^(backoff|cancel|[0-9]+([.][0-9]+)?)?$' },
     ),
-    query('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
+    queryParameter('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
       type: 'integer',
       minimum: 1,
       maximum: maxAttemptsLimit,
@@ -111,12 +111,12 @@ const postOperation = (by: string) => ({
     '201': receiptResponse('Appended, under the key that it tells.'),
     '200': {
       description: 'The new number; or what the value has.',
-      headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed },
+      headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
       content: { 'application/json': { schema: { $ref: '#/components/schemas/IncrementResult' } } },
     },
-    ...writing,
-    ...problems('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
-    ...problems('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
+    ...writeErrorCodes,
+    ...errorResponses('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
+    ...errorResponses('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
   },
 });
 
@@ -146,9 +146,9 @@ export const keyOperations = (parameter: object, by: string) => ({
     responses: {
       '200': receiptResponse('Replaced.'),
       '201': receiptResponse('Created.'),
-      ...writing,
-      ...problems('length-required', 'value-too-large', 'unsupported-media-type'),
-      ...problems('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
+      ...writeErrorCodes,
+      ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
+      ...errorResponses('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
     },
   },
   post: postOperation(by),
@@ -165,11 +165,11 @@ export const keyOperations = (parameter: object, by: string) => ({
             description: 'The version of the removal, for `minVersion`.',
             schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
           },
-          'Idempotency-Replayed': replayed,
+          'Idempotency-Replayed': replayedHeader,
         },
       },
-      ...writing,
-      ...problems('key-not-found'),
+      ...writeErrorCodes,
+      ...errorResponses('key-not-found'),
     },
   },
 });

@@ -2,15 +2,15 @@
 import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
 import { batchKeyLengthMax } from '../batch/batch-body.js';
 import {
-  header,
+  headerParameter,
   idempotencyKey,
-  problems,
-  query,
+  errorResponses,
+  queryParameter,
   queryKey,
-  reading,
-  replayed,
+  readErrorCodes,
+  replayedHeader,
   requestId,
-  writing,
+  writeErrorCodes,
 } from './parts.js';
 import { keySchema, prefixSchema } from './schema-parts.js';
 
@@ -22,9 +22,9 @@ const flag = { type: 'boolean', default: false };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
 
 const range = [
-  query('prefix', 'Selects the keys with this prefix.', prefixSchema),
-  query('start', 'Instead of `prefix`: the first key that counts.', prefixSchema),
-  query('end', 'The first key behind the range.', keySchema),
+  queryParameter('prefix', 'Selects the keys with this prefix.', prefixSchema),
+  queryParameter('start', 'Instead of `prefix`: the first key that counts.', prefixSchema),
+  queryParameter('end', 'The first key behind the range.', keySchema),
 ];
 /** A batch response: either per-operation results, or an error for the entire request. */
 const results = (description: string) => ({
@@ -42,7 +42,7 @@ export const batchOperations = {
     ],
     requestBody: { required: true, content: json('Batch') },
     responses: {
-      ...problems(
+      ...errorResponses(
         ...(['malformed-body', 'malformed-query', 'unknown-parameter', 'malformed-header'] as const),
         ...(['malformed-request', 'origin-not-allowed', 'method-not-allowed', 'request-timeout'] as const),
         ...(['value-too-large', 'body-too-large', 'uri-too-long', 'headers-too-large'] as const),
@@ -62,32 +62,32 @@ export const listOperations = {
     summary: 'The keys of a range, a page at a time',
     parameters: [
       ...range,
-      query('after', 'The last key of the page before.', keySchema),
-      query('limit', 'Keys on a page.', { type: 'integer', minimum: 1, maximum: 1_000, default: 1_000 }),
-      query('reverse', 'From the last key to the first.', flag),
-      query('delimiter', 'One level: keys that have this further on count as one row, `prefix`.', {
+      queryParameter('after', 'The last key of the page before.', keySchema),
+      queryParameter('limit', 'Keys on a page.', { type: 'integer', minimum: 1, maximum: 1_000, default: 1_000 }),
+      queryParameter('reverse', 'From the last key to the first.', flag),
+      queryParameter('delimiter', 'One level: keys that have this further on count as one row, `prefix`.', {
         ...keySchema,
         maxLength: delimiterBytesMax,
       }),
-      query('values', 'With their values, up to 8 MiB.', flag),
-      query('includeTtl', 'With the seconds that keys have which end by themselves.', flag),
-      query('count', 'How many there are, and nothing else.', flag),
-      query('consistency', '`eventual`: any replica may answer.', {
+      queryParameter('values', 'With their values, up to 8 MiB.', flag),
+      queryParameter('includeTtl', 'With the seconds that keys have which end by themselves.', flag),
+      queryParameter('count', 'How many there are, and nothing else.', flag),
+      queryParameter('consistency', '`eventual`: any replica may answer.', {
         ...text,
         enum: ['linearizable', 'eventual'],
         default: 'linearizable',
       }),
       requestId,
     ],
-    responses: { '200': { description: 'The page.', content: json('KeyList') }, ...reading },
+    responses: { '200': { description: 'The page.', content: json('KeyList') }, ...readErrorCodes },
   },
   delete: {
     operationId: 'deleteKeys',
     summary: 'Deletes the keys of a range, for about five seconds at a time',
     parameters: [
       ...range,
-      query('all', 'Needed where the range is everything.', flag),
-      query('dryRun', 'Only tells how many there are, as `count`.', flag),
+      queryParameter('all', 'Needed where the range is everything.', flag),
+      queryParameter('dryRun', 'Only tells how many there are, as `count`.', flag),
       requestId,
     ],
     responses: {
@@ -95,8 +95,8 @@ export const listOperations = {
         description: 'How many were deleted, and whether that is all.',
         content: json('DeleteRangeResult'),
       },
-      ...reading,
-      ...problems('outcome-unknown', 'disk-full'),
+      ...readErrorCodes,
+      ...errorResponses('outcome-unknown', 'disk-full'),
     },
   },
 };
@@ -107,18 +107,18 @@ export const historyOperations = {
     summary: 'The versions that a key had, the newest first, as far as the history reaches back',
     parameters: [
       queryKey,
-      query('limit', 'Versions in one answer.', {
+      queryParameter('limit', 'Versions in one answer.', {
         type: 'integer',
         minimum: 1,
         maximum: 1_000,
         default: 100,
       }),
-      query('after', 'Continues after the previous page.', { ...text, pattern: '^[1-9][0-9]{0,14}$' }),
-      query('values', 'With their values.', flag),
-      query('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
+      queryParameter('after', 'Continues after the previous page.', { ...text, pattern: '^[1-9][0-9]{0,14}$' }),
+      queryParameter('values', 'With their values.', flag),
+      queryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
       requestId,
     ],
-    responses: { '200': { description: 'The versions.', content: json('History') }, ...reading },
+    responses: { '200': { description: 'The versions.', content: json('History') }, ...readErrorCodes },
   },
 };
 
@@ -128,13 +128,13 @@ export const exportOperations = {
     summary: 'Exports the keys of a range with their values and expiry times',
     parameters: [
       ...range,
-      query('omitExpiring', 'Omits keys with a TTL and dependent keys.', flag),
-      query('limit', 'Returns one page of at most this many keys as JSON, instead of a stream.', {
+      queryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.', flag),
+      queryParameter('limit', 'Returns one page of at most this many keys as JSON, instead of a stream.', {
         type: 'integer',
         minimum: 1,
         maximum: 1_000,
       }),
-      query('after', 'Starts after this key.', keySchema),
+      queryParameter('after', 'Starts after this key.', keySchema),
       requestId,
     ],
     responses: {
@@ -142,8 +142,8 @@ export const exportOperations = {
         description: 'NDJSON that ends with the trailer `{"end":true,"rows":…}`; with `limit`, one page.',
         content: { ...lines, ...json('ExportPage') },
       },
-      ...reading,
-      ...problems('disk-full'),
+      ...readErrorCodes,
+      ...errorResponses('disk-full'),
     },
   },
 };
@@ -157,18 +157,18 @@ export const transactionOperations = {
     responses: {
       '200': {
         description: 'All is applied, and what was asked for is read.',
-        headers: { 'Idempotency-Replayed': replayed },
+        headers: { 'Idempotency-Replayed': replayedHeader },
         content: json('TransactionResult'),
       },
-      ...writing,
-      ...problems(
+      ...writeErrorCodes,
+      ...errorResponses(
         'malformed-body',
         'hash-tag-mismatch',
         'not-an-integer',
         'out-of-bounds',
         'upgrade-not-finalized',
       ),
-      ...problems('value-too-large', 'body-too-large'),
+      ...errorResponses('value-too-large', 'body-too-large'),
     },
   },
 };
@@ -178,28 +178,28 @@ export const watchOperations = {
     operationId: 'watch',
     summary: 'Changes as they are committed',
     parameters: [
-      query('key', 'A key to watch; up to 64 keys and prefixes.', {
+      queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', {
         type: 'array',
         maxItems: 64,
         items: keySchema,
       }),
-      query('prefix', 'A prefix to watch. An empty prefix selects all keys.', {
+      queryParameter('prefix', 'A prefix to watch. An empty prefix selects all keys.', {
         type: 'array',
         maxItems: 64,
         items: prefixSchema,
       }),
-      query('values', 'With their values.', flag),
-      query('initial', 'First the state, as events, then `synced`. Not with `wait`.', flag),
-      query('since', 'The cursor from which to resume.', {
+      queryParameter('values', 'With their values.', flag),
+      queryParameter('initial', 'First the state, as events, then `synced`. Not with `wait`.', flag),
+      queryParameter('since', 'The cursor from which to resume.', {
         ...text,
         pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
       }),
-      query('wait', 'Instead of a stream, one answer: after the first change, or so many seconds.', {
+      queryParameter('wait', 'Instead of a stream, one answer: after the first change, or so many seconds.', {
         type: 'integer',
         minimum: 0,
         maximum: 60,
       }),
-      header('Last-Event-ID', 'The newest `id` of a stream that broke: goes before `since`.'),
+      headerParameter('Last-Event-ID', 'The newest `id` of a stream that broke: goes before `since`.'),
       requestId,
     ],
     responses: {
@@ -207,8 +207,8 @@ export const watchOperations = {
         description: 'Server-sent events `put`, `delete`, `synced`, `reset` and `gap`; or one answer.',
         content: { 'text/event-stream': { schema: text }, ...json('Changes') },
       },
-      ...reading,
-      ...problems('history-compacted'),
+      ...readErrorCodes,
+      ...errorResponses('history-compacted'),
     },
   },
 };
@@ -217,14 +217,14 @@ const importing = (operationId: string) => ({
   operationId,
   summary: 'Stores what an export has given',
   parameters: [
-    query('partial', 'The file need not have the last line of an export.', flag),
-    query(
+    queryParameter('partial', 'The file need not have the last line of an export.', flag),
+    queryParameter(
       'onConflict',
       'Compares each row with what is there, and writes where there is no key; `replace`: also where it has another value.',
       { ...text, enum: ['skip', 'overwrite'] },
     ),
-    query('dryRun', 'With `onConflict`: only tells what would be written.', flag),
-    query(
+    queryParameter('dryRun', 'With `onConflict`: only tells what would be written.', flag),
+    queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
       {
@@ -237,14 +237,14 @@ const importing = (operationId: string) => ({
   requestBody: { required: true, content: lines },
   responses: {
     '200': { description: 'All is stored.', content: json('ImportResult') },
-    ...problems(
+    ...errorResponses(
       'invalid-import',
       'import-interrupted',
       'malformed-query',
       'unknown-parameter',
       'malformed-header',
     ),
-    ...problems(
+    ...errorResponses(
       'overloaded',
       'method-not-allowed',
       'origin-not-allowed',

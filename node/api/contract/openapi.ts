@@ -5,14 +5,14 @@
 import type { ErrorCode } from '../../../core/errors.js';
 import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './many-keys.js';
-import { pathKey, problems, queryKey } from './parts.js';
+import { pathKey, errorResponses, queryKey } from './parts.js';
 import { schemas } from './schemas.js';
 
 function view(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
   const content = { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } };
   const responses = {
     '200': { description: summary, content },
-    ...problems('unknown-parameter', 'method-not-allowed', 'internal', ...codes),
+    ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal', ...codes),
   };
   return { get: { operationId, summary, responses } };
 }
@@ -57,7 +57,7 @@ interface Operation {
 
 /** Adds bearer authentication and its error responses to all paths except `openPaths`. */
 function guarded<Paths extends Record<string, object>>(paths: Paths): Paths {
-  const refusals = problems(
+  const refusals = errorResponses(
     ...(['unauthenticated', 'forbidden', 'tls-required', 'origin-not-allowed'] as const),
     ...(['rate-limited', 'policy-not-loaded'] as const),
   );
@@ -102,7 +102,7 @@ export const openApiDocument = {
         summary: 'Metrics for Prometheus',
         responses: {
           '200': { description: 'Text format.', content: { 'text/plain': { schema: { type: 'string' } } } },
-          ...problems('unknown-parameter', 'method-not-allowed', 'internal'),
+          ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal'),
         },
       },
     },

@@ -11,19 +11,19 @@ const etag = {
   schema: { type: 'string', pattern: etagPattern },
 };
 export const requiredEtag = { ...etag, required: true };
-export const replayed = {
+export const replayedHeader = {
   description: 'Present if the answer is that of an earlier request with the same Idempotency-Key.',
   schema: { type: 'string', enum: ['true'] },
 };
-export const stale = {
+export const staleHeader = {
   description: 'On reads that any replica may answer: how old the answer may be, in milliseconds.',
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
-export const waited = {
+export const waitedHeader = {
   description: 'With `wait`: how many seconds had passed when the store was asked for this answer.',
   schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
 };
-export const expiresIn = {
+export const expiresInHeader = {
   description: 'With `includeTtl=true`, of a key that ends by itself: the seconds that it has.',
   schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
 };
@@ -39,7 +39,7 @@ const retryAfter = {
 };
 
 /** Returns OpenAPI responses for the error codes, grouped by HTTP status. */
-export function problems(...codes: ErrorCode[]): Record<string, object> {
+export function errorResponses(...codes: ErrorCode[]): Record<string, object> {
   const byStatus = new Map<number, ErrorCode[]>();
   for (const code of codes) {
     const { status } = errorKinds[code];
@@ -59,14 +59,14 @@ function problemHeaders(status: number): Record<string, object> {
 
 function ownHeaders(status: number): Record<string, object> {
   if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
-  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waited };
-  if (status === 404) return { 'Kvorum-Stale-Ms': stale, 'Kvorum-Waited-Seconds': waited };
+  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waitedHeader };
+  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedHeader };
   if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
   if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
   return {};
 }
 
-const always = problems(
+const always = errorResponses(
   'malformed-request',
   'malformed-key',
   'malformed-query',
@@ -85,16 +85,16 @@ const always = problems(
   'unavailable',
   'http-version-not-supported',
 );
-export const reading = { ...always, ...problems('key-not-found', 'precondition-failed') };
-export const writing = {
+export const readErrorCodes = { ...always, ...errorResponses('key-not-found', 'precondition-failed') };
+export const writeErrorCodes = {
   ...always,
-  ...problems('precondition-failed', 'idempotency-key-reused', 'outcome-unknown', 'disk-full'),
+  ...errorResponses('precondition-failed', 'idempotency-key-reused', 'outcome-unknown', 'disk-full'),
 };
 
-export function header(name: string, description: string, schema: object = { type: 'string' }) {
+export function headerParameter(name: string, description: string, schema: object = { type: 'string' }) {
   return { name, in: 'header', required: false, description, schema };
 }
-export function query(name: string, description: string, schema: object) {
+export function queryParameter(name: string, description: string, schema: object) {
   return { name, in: 'query', required: false, description, schema };
 }
 
@@ -115,32 +115,32 @@ const entityTag = '(W/)?"[!#-~]*"';
 const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
 /** A version, with or without the quotes of an entity tag. */
 export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
-export const ifMatch = header(
+export const ifMatch = headerParameter(
   'If-Match',
   'Only if the key is in one of these versions, or, with *, exists.',
   entityTags,
 );
-export const ifNoneMatch = header(
+export const ifNoneMatch = headerParameter(
   'If-None-Match',
   'Only if the key is in none of these versions, or, with *, absent.',
   entityTags,
 );
-export const idempotencyKey = header(
+export const idempotencyKey = headerParameter(
   'Idempotency-Key',
   '1 to 255 printable ASCII characters: a retry returns the first response. Scoped to the key that is written.',
   { type: 'string', minLength: 1, maxLength: 255, pattern: '^[ -~]+$' },
 );
-export const requestId = header(
+export const requestId = headerParameter(
   'X-Request-Id',
   '1 to 128 visible ASCII characters: the name of the request.',
 );
 export const readParameters = [
-  query('consistency', '`eventual`: any replica may answer, from committed data.', {
+  queryParameter('consistency', '`eventual`: any replica may answer, from committed data.', {
     type: 'string',
     enum: ['linearizable', 'eventual'],
     default: 'linearizable',
   }),
-  query('minVersion', 'A version: any replica may answer that has got that far.', versionParameter),
+  queryParameter('minVersion', 'A version: any replica may answer that has got that far.', versionParameter),
   ifMatch,
   ifNoneMatch,
   requestId,

@@ -1,16 +1,16 @@
 /** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
-import { claimSecondsMax, queueBytesMax } from '../../../core/protocol/queue.js';
+import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import { tagPattern } from '../../service/write-fields.js';
 import {
   idempotencyKey,
-  problems,
-  query,
-  replayed,
+  errorResponses,
+  queryParameter,
+  replayedHeader,
   requestId,
   requiredEtag,
-  waited,
-  writing,
+  waitedHeader,
+  writeErrorCodes,
 } from './parts.js';
 import { keySchema } from './schema-parts.js';
 
@@ -25,27 +25,27 @@ export const claimOperations = {
     summary: 'Claims the first available job of a queue',
     parameters: [
       {
-        ...query('prefix', 'The queue, such as `{jobs}/`.', {
+        ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', {
           type: 'string',
-          maxLength: queueBytesMax,
+          maxLength: maxQueueNameBytes,
           pattern: tagPattern,
         }),
         required: true,
       },
-      query('ttl', 'Seconds until the claim expires, unless it is renewed.', {
+      queryParameter('ttl', 'Seconds until the claim expires, unless it is renewed.', {
         type: 'number',
         exclusiveMinimum: 0,
         maximum: claimSecondsMax,
         default: 30,
       }),
-      query('wait', 'Seconds to wait if no job is available.', { type: 'integer', minimum: 0, maximum: 60 }),
-      query('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
+      queryParameter('wait', 'Seconds to wait if no job is available.', { type: 'integer', minimum: 0, maximum: 60 }),
+      queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
         type: 'integer',
         minimum: 0,
         maximum: maxAttemptsLimit,
         default: defaultRetryPolicy.maxAttempts,
       }),
-      query(
+      queryParameter(
         'retryAfter',
         'Seconds of backoff after the first attempt. It doubles with each further attempt.',
         {
@@ -53,7 +53,7 @@ export const claimOperations = {
           default: defaultRetryPolicy.retryAfterMs / 1_000,
         },
       ),
-      query(
+      queryParameter(
         'maxRetryAfter',
         'Maximum backoff in seconds. Defaults to 900, or to `retryAfter` if that is larger.',
         seconds,
@@ -64,12 +64,12 @@ export const claimOperations = {
     responses: {
       '200': {
         description: 'The job. `DELETE` with its version in `If-Match` completes it.',
-        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed, 'Kvorum-Waited-Seconds': waited },
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader, 'Kvorum-Waited-Seconds': waitedHeader },
         content: json('ClaimResult'),
       },
-      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited-Seconds': waited } },
-      ...writing,
-      ...problems('upgrade-not-finalized', 'ttl-expired'),
+      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited-Seconds': waitedHeader } },
+      ...writeErrorCodes,
+      ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
     },
   },
 };
@@ -80,7 +80,7 @@ export const redriveOperations = {
     summary: 'Moves a dead-lettered job back to its original key, and resets its attempt count',
     parameters: [
       {
-        ...query('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
+        ...queryParameter('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
           ...keySchema,
           pattern: `${tagPattern.slice(0, -1)}~dead/[^\\x00]*~[0-9a-z]+-[0-9a-z]+$`,
         }),
@@ -92,11 +92,11 @@ export const redriveOperations = {
     responses: {
       '200': {
         description: 'The job is in its queue again, under the returned key.',
-        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayed },
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
         content: json('WriteResult'),
       },
-      ...writing,
-      ...problems('key-not-found'),
+      ...writeErrorCodes,
+      ...errorResponses('key-not-found'),
     },
   },
 };

@@ -1,5 +1,5 @@
 /** Building blocks of the JSON schemas in the OpenAPI specification. */
-import { keyBytesMost } from '../../../core/limits.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
 import { ttlSecondsMax } from '../../service/write.js';
 
 /** Epochs and byte counts exceed 32 bits. */
@@ -15,7 +15,7 @@ export const safeInteger = {
 } as const;
 export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
 /** A prefix or a bound of a range. The limit is in bytes, so the server can reject a shorter non-ASCII text. */
-export const prefixSchema = { ...text, maxLength: keyBytesMost, pattern: '^[^\\x00]*$' } as const;
+export const prefixSchema = { ...text, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
 export const valueForms = {

@@ -1,19 +1,19 @@
 /** `/v1/history`: lists the retained versions of a key, latest first. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import { keyBytesMost } from '../../../core/limits.js';
-import type { PastChange } from '../../../core/protocol/history.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import type { HistoricalVersion } from '../../../core/protocol/history.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
 import type { Endpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../http/request-head.js';
-import { keyOf, parseQuery } from '../key-path.js';
+import { parseRequestKey, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { flagIn } from '../keys/range-call.js';
-import { failureReply, jsonReply } from '../keys/range-reply.js';
+import { parseBooleanParameter } from '../keys/range-call.js';
+import { failureResponse, rangeJsonResponse } from '../keys/range-reply.js';
 import { valueFields } from '../../../platform/value-fields.js';
 
 const limitUsual = 100;
@@ -31,37 +31,37 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
 
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
-    const key = keyOf(path, parameters, keyBytesMost, `${path}/`);
+    const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
     const limit = numberIn(parameters, 'limit') ?? limitUsual;
     if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
     const throughSeq = numberIn(parameters, 'after') ?? 0;
-    const asked = { key, version: null, throughSeq, limit, hasValues: flagIn(parameters, 'values') };
-    return { type: 'history', query: asked, withExpiry: flagIn(parameters, 'includeTtl') };
+    const asked = { key, version: null, throughSeq, limit, hasValues: parseBooleanParameter(parameters, 'values') };
+    return { type: 'history', query: asked, withExpiry: parseBooleanParameter(parameters, 'includeTtl') };
   }
 
   perform(
     _method: string,
     command: HistoryCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     this.service.execute(caller, command, historyReply, respond);
   }
 }
 
-function historyReply({ query: { key, hasValues } }: HistoryCommand, result: VersionsResult): Reply {
-  if (result.type === 'notApplied') return failureReply(result);
+function historyReply({ query: { key, hasValues } }: HistoryCommand, result: VersionsResult): HttpResponse {
+  if (result.type === 'notApplied') return failureResponse(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
     ...rowOf(change, hasValues),
     ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
   }));
   const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
-  return jsonReply({ key: Buffer.from(key).toString('utf8'), versions, ...after });
+  return rangeJsonResponse({ key: Buffer.from(key).toString('utf8'), versions, ...after });
 }
 
-function rowOf(change: PastChange, hasValue: boolean): object {
+function rowOf(change: HistoricalVersion, hasValue: boolean): object {
   const { isDelete, created, contentType, valueBytes, value } = change;
   const version = formatVersion(change.version);
   if (isDelete) return { version, deleted: true };

@@ -3,26 +3,26 @@
  * connections.
  */
 import type { Endpoint } from '../endpoint.js';
-import { ChunkedBody, SizedBody, wholeBody } from './body.js';
+import { ChunkedBody, SizedBody, takeBufferedBody } from './body.js';
 import type { Body } from './body.js';
 import type { RequestHead } from './request-head.js';
 
 /** Memory budget for the request bodies of all connections. */
-export interface BodyMemory {
+export interface BodyMemoryBudget {
   /** Reserves memory. Throws `overloaded` if the budget is exhausted. */
   reserve(bytes: number): void;
   release(bytes: number): void;
 }
 
-export class BodyIntake {
+export class BodyReader {
   private body: Body | null = null;
   private reserved = 0;
 
-  constructor(private readonly memory: BodyMemory) {}
+  constructor(private readonly memory: BodyMemoryBudget) {}
 
   /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
   takeAtOnce({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
-    return expect !== null || contentLength === null ? null : wholeBody(contentLength, unread);
+    return expect !== null || contentLength === null ? null : takeBufferedBody(contentLength, unread);
   }
 
   begin(head: RequestHead, endpoint: Endpoint): void {

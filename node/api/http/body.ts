@@ -50,7 +50,7 @@ class GatheredBytes {
 }
 
 /** Returns a copy of the body if `unread` already contains all of it, and null otherwise. */
-export function wholeBody(contentLength: number, unread: Buffer): Uint8Array | null {
+export function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | null {
   return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
 }
 

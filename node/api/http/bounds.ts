@@ -1,6 +1,6 @@
 /** Resource limits and timeouts of the HTTP server. Every wait and every buffer is bounded. */
 
-export interface HttpBounds {
+export interface HttpLimits {
   /** Maximum combined size of the request line and header fields. */
   headBytesMax: number;
   fieldsMax: number;
@@ -27,7 +27,7 @@ export interface HttpBounds {
   lingerMs: number;
 }
 
-export const defaultBounds: HttpBounds = {
+export const defaultHttpLimits: HttpLimits = {
   headBytesMax: 16 * 1024,
   fieldsMax: 64,
   connectionsMax: 4_096,

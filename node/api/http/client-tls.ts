@@ -13,19 +13,19 @@ import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import type { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 
 /** First byte of a TLS handshake record. No HTTP request starts with it. */
-export const tlsRecord = 0x16;
+export const tlsHandshakeByte = 0x16;
 
 const underKey = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const addressesMax = 20;
 
 /** Counts of plaintext requests received while TLS is enabled. */
-export interface PlainRequests {
+export interface PlaintextRequestCounts {
   served: number;
   refused: number;
 }
 
 export class ClientTls {
-  readonly plain: PlainRequests = { served: 0, refused: 0 };
+  readonly plain: PlaintextRequestCounts = { served: 0, refused: 0 };
   private readonly addresses = new Set<string>();
   private readonly keyContext: SecureContext | null;
 

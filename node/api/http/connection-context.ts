@@ -1,30 +1,30 @@
 /** Shared state and callbacks that the HTTP server provides to its connections. */
 import type { Socket } from 'node:net';
-import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
-import type { LocalDoor } from '../../../platform/http/pod-door.js';
-import type { RequestFaults } from '../../../platform/http/request-faults.js';
+import type { OriginGuard } from '../../../platform/http/browser-guard.js';
+import type { LoopbackBypass } from '../../../platform/http/pod-door.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-faults.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { ServedRoutes } from '../data-routes.js';
 import type { FailedRequest } from '../request-identity.js';
-import type { BodyMemory } from './body-intake.js';
+import type { BodyMemoryBudget } from './body-intake.js';
 import type { ClientTls } from './client-tls.js';
-import type { HttpBounds } from './bounds.js';
-import type { ReplyWriter } from './reply-bytes.js';
-import type { StreamCount } from './stream-count.js';
-import type { WaitingReplies } from './waiting-replies.js';
+import type { HttpLimits } from './bounds.js';
+import type { ResponseWriter } from './reply-bytes.js';
+import type { StreamLimiter } from './stream-count.js';
+import type { ResponseBacklog } from './waiting-replies.js';
 
 export interface ConnectionContext<Connection> {
   routes: ServedRoutes;
-  bounds: HttpBounds;
-  memory: BodyMemory;
-  writer: ReplyWriter;
-  guard: BrowserGuard;
+  bounds: HttpLimits;
+  memory: BodyMemoryBudget;
+  writer: ResponseWriter;
+  guard: OriginGuard;
   service: KvService;
   tls: ClientTls;
-  door: LocalDoor;
-  faults: RequestFaults;
-  waiting: WaitingReplies;
-  streams: StreamCount;
+  door: LoopbackBypass;
+  faults: RequestErrorBoundary;
+  waiting: ResponseBacklog;
+  streams: StreamLimiter;
   now(): number;
   isLeaving(): boolean;
   /** Reports a response with a 5xx status. */

@@ -16,18 +16,18 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { receiveBytes } from '../../../platform/socket-bytes.js';
-import { preflightFields } from '../../../platform/http/browser-guard.js';
-import type { SocketBytes } from '../../../platform/socket-bytes.js';
+import { preflightHeaders } from '../../../platform/http/browser-guard.js';
+import type { SocketSubscription } from '../../../platform/socket-bytes.js';
 import type { ServedRoute } from '../data-routes.js';
 import { splitTarget } from '../key-path.js';
-import { errorReply } from '../../../platform/http/reply.js';
-import type { Reply, ReplySource } from '../../../platform/http/reply.js';
-import { BodyIntake } from './body-intake.js';
-import { tlsRecord } from './client-tls.js';
+import { errorResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse, ResponseBodySource } from '../../../platform/http/reply.js';
+import { BodyReader } from './body-intake.js';
+import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { CurrentRequest } from './current-request.js';
-import { headTooLarge, looksMalformed, notHttp, parseHead } from './parse-head.js';
-import { ReplyStream } from './reply-stream.js';
+import { headTooLargeError, looksMalformed, notHttpError, parseHead } from './parse-head.js';
+import { ResponseStream } from './reply-stream.js';
 import type { RequestHead } from './request-head.js';
 
 type State = 'head' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
@@ -47,13 +47,13 @@ export class Connection {
   private readonly request: CurrentRequest;
   private isKept = true;
   private isVersion11 = true;
-  private stream: ReplyStream | null = null;
-  private readonly body: BodyIntake;
+  private stream: ResponseStream | null = null;
+  private readonly body: BodyReader;
   private discarded = 0;
   /** Whether the client has closed its sending side. */
   private isEnded = false;
   private isAdvancing = false;
-  private readonly bytes: SocketBytes;
+  private readonly bytes: SocketSubscription;
 
   constructor(
     private readonly socket: Socket,
@@ -62,7 +62,7 @@ export class Connection {
     private readonly isSpare: boolean,
   ) {
     this.deadline = context.now() + context.bounds.idleMs;
-    this.body = new BodyIntake(context.memory);
+    this.body = new BodyReader(context.memory);
     this.request = new CurrentRequest(context, socket, this);
     this.bytes = receiveBytes(socket, this.onData);
     socket.on('end', this.onEnd);
@@ -190,17 +190,17 @@ export class Connection {
       this.unread = this.unread.subarray(2);
     if (this.unread.length === 0) return false;
     const { bounds, tls } = this.context;
-    if (this.unread[0] === tlsRecord && tls.context !== null && !(this.socket instanceof TLSSocket)) {
+    if (this.unread[0] === tlsHandshakeByte && tls.context !== null && !(this.socket instanceof TLSSocket)) {
       this.leaveTo((socket, unread) => this.context.secure(socket, unread));
       return false;
     }
     const end = this.unread.indexOf(headEnd);
     if (end > bounds.headBytesMax || (end < 0 && this.unread.length > bounds.headBytesMax)) {
-      this.refuse(headTooLarge(this.unread, bounds.headBytesMax));
+      this.refuse(headTooLargeError(this.unread, bounds.headBytesMax));
       return false;
     }
     if (end < 0) {
-      if (looksMalformed(this.unread)) this.refuse(notHttp());
+      if (looksMalformed(this.unread)) this.refuse(notHttpError());
       else this.deadline = Math.min(this.deadline, this.context.now() + bounds.headMs);
       return false;
     }
@@ -231,7 +231,7 @@ export class Connection {
     this.isKept = isKept && !this.isEnded;
     const hasBody = head.isChunked || (head.contentLength ?? 0) > 0;
     if (!hasBody && this.context.guard.isPreflight(head)) {
-      this.reply({ status: 204, headers: preflightFields(served.allow), body: '' });
+      this.reply({ status: 204, headers: preflightHeaders(served.allow), body: '' });
       return true;
     }
     let value: Uint8Array | null = emptyValue;
@@ -296,13 +296,13 @@ export class Connection {
     this.reply(this.request.refusal(error));
   }
 
-  private reply(reply: Reply): void {
+  private reply(reply: HttpResponse): void {
     this.request.record(reply);
     if (this.state === 'closed' || this.state === 'closing') return;
     reply = this.context.waiting.admit(reply, this.request);
     this.body.release();
     const refusal = reply.source === undefined ? null : this.streamRefusal();
-    if (refusal !== null) reply = errorReply(refusal);
+    if (refusal !== null) reply = errorResponse(refusal);
     this.request.addFields(reply);
     if (reply.source !== undefined) return this.beginStream(reply, reply.source);
     const close = !this.isKept || this.context.isLeaving();
@@ -336,12 +336,12 @@ export class Connection {
     }
   }
 
-  private beginStream(reply: Reply, source: ReplySource): void {
+  private beginStream(reply: HttpResponse, source: ResponseBodySource): void {
     const { socket, isVersion11: isChunked } = this;
     this.isKept &&= isChunked && !this.context.isLeaving();
     this.state = 'streaming';
     socket.write(this.context.writer.streamHead(reply, isChunked, !this.isKept), 'latin1');
-    this.stream = new ReplyStream(socket, source, isChunked, this.context, () => {
+    this.stream = new ResponseStream(socket, source, isChunked, this.context, () => {
       this.stream = null;
       this.goOn(!this.isKept, !socket.writableNeedDrain);
     });

@@ -7,16 +7,16 @@ import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/browser-guard.js';
 import { randomId } from '../../../platform/random.js';
-import { errorReply, requestIdField } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { errorResponse, requestIdHeader } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { Caller, Tagged } from '../../service/operation.js';
-import { NotProvedYet } from '../access/gate.js';
-import type { ClientMemory, KnownClient, Visit } from '../access/gate.js';
-import { mayWrite } from '../access/needs.js';
-import type { Call } from '../calls.js';
+import { VerificationPendingError } from '../access/gate.js';
+import type { AuthenticationCache, AuthenticatedClient, AuthContext } from '../access/gate.js';
+import { isWriteRequest } from '../access/needs.js';
+import type { ApiRequest } from '../calls.js';
 import type { ServedRoute } from '../data-routes.js';
 import type { SplitTarget } from '../key-path.js';
-import { usableRequestId } from '../request-identity.js';
+import { sanitizeRequestId } from '../request-identity.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 
@@ -25,7 +25,7 @@ type Context = Pick<
   'service' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'
 >;
 
-export class CurrentRequest implements Visit, Caller {
+export class CurrentRequest implements AuthContext, Caller {
   method = '';
   served: ServedRoute | null = null;
   /** Client-supplied request ID, or an empty string. */
@@ -35,8 +35,8 @@ export class CurrentRequest implements Visit, Caller {
   bodyBytes = 0;
   authorized: Tagged | null = null;
   /** Authentication cache that persists across the connection's requests. */
-  readonly memory: ClientMemory = { authorization: null, client: null };
-  client: KnownClient | null = null;
+  readonly memory: AuthenticationCache = { authorization: null, client: null };
+  client: AuthenticatedClient | null = null;
   /** Read when the connection opens, because a closed socket has no remote address. */
   readonly address: string;
   isLocal = false;
@@ -46,7 +46,7 @@ export class CurrentRequest implements Visit, Caller {
   /** The `Origin` header of a browser request, or null. */
   private origin: string | null = null;
   /** The request as parsed by the route's endpoint. */
-  private call: Call | null = null;
+  private call: ApiRequest | null = null;
   /** Pending verification of a new token, which must finish before the request is executed. */
   private proof: Promise<void> | null = null;
   /** The request was passed to `KvService.execute`, which audits it. */
@@ -74,7 +74,7 @@ export class CurrentRequest implements Visit, Caller {
 
   /** Whether the request was accepted and can change data. */
   get mayWrite(): boolean {
-    return this.call !== null && mayWrite(this.call);
+    return this.call !== null && isWriteRequest(this.call);
   }
 
   /** Applies the transport checks common to all routes. Throws `tls-required` if plaintext is not allowed. */
@@ -87,7 +87,7 @@ export class CurrentRequest implements Visit, Caller {
 
   begin(head: RequestHead, served: ServedRoute): void {
     this.served = served;
-    this.requestId = usableRequestId(head.requestId);
+    this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
     this.authorization = head.authorization;
     this.traceparent = head.traceparent;
@@ -121,17 +121,17 @@ export class CurrentRequest implements Visit, Caller {
    * @returns Null if it is admitted, or a promise if the token's signature must be verified first.
    * @throws KvorumError if it is rejected.
    */
-  private proofFor(call: Call): Promise<void> | null {
+  private proofFor(call: ApiRequest): Promise<void> | null {
     try {
       this.context.service.authorize(this, call);
       return null;
     } catch (error) {
-      if (error instanceof NotProvedYet) return error.proof;
+      if (error instanceof VerificationPendingError) return error.proof;
       throw error;
     }
   }
 
-  perform(served: ServedRoute, body: Uint8Array, respond: (reply: Reply) => void): void {
+  perform(served: ServedRoute, body: Uint8Array, respond: (reply: HttpResponse) => void): void {
     let { call } = this;
     if (call === null) throw new Error('no request was accepted');
     if (this.proof !== null) {
@@ -164,9 +164,9 @@ export class CurrentRequest implements Visit, Caller {
   /** Resumes a request after its token verification has finished. */
   private performProved(
     served: ServedRoute,
-    call: Call,
+    call: ApiRequest,
     body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
   ): void {
     try {
       this.proof = this.proofFor(call);
@@ -203,24 +203,24 @@ export class CurrentRequest implements Visit, Caller {
     this.socket.destroy();
   }
 
-  refusal(error: KvorumError): Reply {
-    const reply = errorReply(error);
+  refusal(error: KvorumError): HttpResponse {
+    const reply = errorResponse(error);
     if (reply.status === 405) reply.headers.push('Allow', this.served?.allow ?? '');
     this.context.refused(this.method, reply.status);
     return reply;
   }
 
   /** Audits a request that was authorized but not executed as a command: a stream, or an aborted upload. */
-  record(reply: Reply): void {
+  record(reply: HttpResponse): void {
     if (this.call !== null && !this.isExecuted) this.context.service.record(this, this.call, reply);
   }
 
   /** Adds CORS headers, and a request ID if the client sent one or the status is 5xx. */
-  addFields(reply: Reply): void {
+  addFields(reply: HttpResponse): void {
     const { status, code = '' } = reply;
     if (this.requestId !== '' || status >= 500) {
       const requestId = this.requestId === '' ? randomId() : this.requestId;
-      reply.headers.push(requestIdField, requestId);
+      reply.headers.push(requestIdHeader, requestId);
       if (status >= 500) this.context.failed({ requestId, method: this.method, status, code });
     }
     if (this.origin !== null) reply.headers.push(...this.context.guard.sharedFields(this.origin));

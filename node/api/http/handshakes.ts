@@ -1,13 +1,13 @@
 /** Queues incoming TLS handshakes until the rate limiter admits them. */
 import type { Socket } from 'node:net';
-import type { RequestFaults } from '../../../platform/http/request-faults.js';
-import { HandshakeTurns } from '../../../platform/tls/handshake-turns.js';
-import { SecuredSocket } from '../../../platform/tls/secured-socket.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-faults.js';
+import { HandshakeLimiter } from '../../../platform/tls/handshake-turns.js';
+import { ServerTlsSocket } from '../../../platform/tls/secured-socket.js';
 import type { ClientTls } from './client-tls.js';
 
-export interface HandshakesOptions {
+export interface HandshakeQueueOptions {
   tls: ClientTls;
-  faults: RequestFaults;
+  faults: RequestErrorBoundary;
   /** Handshake timeout, counted from when the handshake leaves the queue. */
   withinMs: number;
   /** Receives the TLS socket, from which decrypted data can be read. */
@@ -17,11 +17,11 @@ export interface HandshakesOptions {
 /** Maximum bytes buffered for a queued handshake. A client sends only a ClientHello before the response. */
 const unansweredBytesMax = 64 * 1024;
 
-export class Handshakes {
-  private readonly turns = new HandshakeTurns();
+export class HandshakeQueue {
+  private readonly turns = new HandshakeLimiter();
   private readonly waiting = new Set<Socket>();
 
-  constructor(private readonly options: HandshakesOptions) {}
+  constructor(private readonly options: HandshakeQueueOptions) {}
 
   get count(): number {
     return this.waiting.size;
@@ -59,7 +59,7 @@ export class Handshakes {
     const secretOf = (identity: string) => tls.secretOf(identity);
     try {
       if (context === null) socket.destroy();
-      else begun(new SecuredSocket(socket, { context, secretOf, withinMs }));
+      else begun(new ServerTlsSocket(socket, { context, secretOf, withinMs }));
     } catch (error) {
       faults.contain(error);
       socket.destroy();

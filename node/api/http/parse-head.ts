@@ -4,7 +4,7 @@
  * disagree enable request smuggling.
  */
 import { KvorumError } from '../../../core/errors.js';
-import { addField, checkFraming, newHead } from './request-head.js';
+import { addHeader, checkFraming, createRequestHead } from './request-head.js';
 import type { RequestHead } from './request-head.js';
 
 export interface ParsedHead {
@@ -65,7 +65,7 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
     throw new KvorumError('http-version-not-supported', 'This server speaks HTTP/1.1.');
   }
   const isVersion11 = version === 'HTTP/1.1';
-  return { head: newHead(method, target), isVersion11, isKept: isVersion11 };
+  return { head: createRequestHead(method, target), isVersion11, isKept: isVersion11 };
 }
 
 function parseField(head: RequestHead, fields: ConnectionFields, line: string): void {
@@ -79,7 +79,7 @@ function parseField(head: RequestHead, fields: ConnectionFields, line: string): 
     head.host = value;
   } else if (name.length === 10 && name.toLowerCase() === 'connection') {
     for (const option of value.toLowerCase().split(',')) if (option.trim() === 'close') fields.isKept = false;
-  } else addField(head, name, value);
+  } else addHeader(head, name, value);
 }
 
 /**
@@ -111,12 +111,12 @@ export function looksMalformed(bytes: Buffer): boolean {
   return newline >= 0 && bytes[newline - 1] !== 0x0d;
 }
 
-export function notHttp(): KvorumError {
+export function notHttpError(): KvorumError {
   return new KvorumError('malformed-request', 'The request is not valid HTTP: lines end in CRLF.');
 }
 
 /** Returns the error for an oversized head: 414 if the request line is too long, and otherwise 431. */
-export function headTooLarge(unread: Buffer, headBytesMax: number): KvorumError {
+export function headTooLargeError(unread: Buffer, headBytesMax: number): KvorumError {
   const lineEnd = unread.indexOf('\r\n');
   const isTarget = lineEnd < 0 || lineEnd > headBytesMax;
   const detail = `Request line and header fields together are at most ${headBytesMax} bytes.`;

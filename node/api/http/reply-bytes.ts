@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 
 /**
  * Maximum body size that is copied into one buffer with the headers. Above it, a vectored write is cheaper.
@@ -15,9 +15,9 @@ const statusLines = new Map(
 );
 
 /** Part of a serialized response. Strings must be written as latin1. */
-export type ReplyPart = string | Buffer;
+export type ResponseChunk = string | Buffer;
 
-export class ReplyWriter {
+export class ResponseWriter {
   private date = '';
   private dateAt = -Infinity;
   private readonly keptField: string;
@@ -32,7 +32,7 @@ export class ReplyWriter {
   }
 
   /** Serializes a response. Pass `withBody` as false for HEAD, which has the same headers as GET. */
-  parts(reply: Reply, withBody: boolean, close: boolean): ReplyPart[] {
+  parts(reply: HttpResponse, withBody: boolean, close: boolean): ResponseChunk[] {
     const { status, body } = reply;
     let head = this.head(reply, close);
     if (status === 204 || status === 304) return [`${head}\r\n`];
@@ -47,11 +47,11 @@ export class ReplyWriter {
   }
 
   /** Serializes the headers of a streamed response. */
-  streamHead(reply: Reply, isChunked: boolean, close: boolean): string {
+  streamHead(reply: HttpResponse, isChunked: boolean, close: boolean): string {
     return `${this.head(reply, close)}${isChunked ? 'Transfer-Encoding: chunked\r\n' : ''}\r\n`;
   }
 
-  private head({ status, headers, fields }: Reply, close: boolean): string {
+  private head({ status, headers, fields }: HttpResponse, close: boolean): string {
     let head = (statusLines.get(status) ?? `HTTP/1.1 ${status} \r\n`) + this.dateField();
     for (let at = 0; at + 1 < headers.length; at += 2) head += `${headers[at]}: ${headers[at + 1]}\r\n`;
     if (fields !== undefined) head += fields;

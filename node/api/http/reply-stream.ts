@@ -4,8 +4,8 @@
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
-import type { ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
-import type { StreamCount } from './stream-count.js';
+import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/reply.js';
+import type { StreamLimiter } from './stream-count.js';
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
@@ -26,15 +26,15 @@ function chunkOf(bytes: Uint8Array): Buffer {
   return newest.chunk;
 }
 
-export class ReplyStream implements ReplyOutput {
+export class ResponseStream implements ResponseBodySink {
   private isOpen = true;
 
   /** @param ended - Called when the stream ends normally. */
   constructor(
     private readonly socket: Socket,
-    private readonly source: ReplySource,
+    private readonly source: ResponseBodySource,
     private readonly isChunked: boolean,
-    private readonly context: { bounds: { writeMs: number }; streams: StreamCount },
+    private readonly context: { bounds: { writeMs: number }; streams: StreamLimiter },
     private readonly ended: () => void,
   ) {
     context.streams.began(this);

@@ -34,7 +34,7 @@ export interface RequestHead {
   fetchMode: string | null;
 }
 
-export function newHead(method: string, target: string): RequestHead {
+export function createRequestHead(method: string, target: string): RequestHead {
   return {
     method,
     target,
@@ -62,7 +62,7 @@ export function newHead(method: string, target: string): RequestHead {
 /**
  * Records one header field in `head`, ignoring unknown fields. Throws `KvorumError` if the field is invalid.
  */
-export function addField(head: RequestHead, name: string, value: string): void {
+export function addHeader(head: RequestHead, name: string, value: string): void {
   switch (name.length) {
     case 6:
       if (isNamed(name, 'expect')) head.expect = joined(head.expect, value);

@@ -8,38 +8,38 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
-import type { BrowserGuard } from '../../../platform/http/browser-guard.js';
-import type { LocalDoor } from '../../../platform/http/pod-door.js';
-import type { RequestFaults } from '../../../platform/http/request-faults.js';
+import type { OriginGuard } from '../../../platform/http/browser-guard.js';
+import type { LoopbackBypass } from '../../../platform/http/pod-door.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-faults.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import type { KvService } from '../../service/kv-service.js';
-import type { Gate } from '../access/gate.js';
+import type { RequestAuthorizer } from '../access/gate.js';
 import type { ServedRoutes } from '../data-routes.js';
-import { errorReply } from '../../../platform/http/reply.js';
+import { errorResponse } from '../../../platform/http/reply.js';
 import type { FailedRequest } from '../request-identity.js';
-import type { HttpBounds } from './bounds.js';
-import type { BodyMemory } from './body-intake.js';
+import type { HttpLimits } from './bounds.js';
+import type { BodyMemoryBudget } from './body-intake.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { ClientTls } from './client-tls.js';
-import { Handshakes } from './handshakes.js';
-import { ReplyWriter } from './reply-bytes.js';
-import { StreamCount } from './stream-count.js';
-import { WaitingReplies } from './waiting-replies.js';
+import { HandshakeQueue } from './handshakes.js';
+import { ResponseWriter } from './reply-bytes.js';
+import { StreamLimiter } from './stream-count.js';
+import { ResponseBacklog } from './waiting-replies.js';
 
 export interface HttpServerOptions {
   routes: ServedRoutes;
   /** Handler for all requests that match none of `routes`. */
   others: RequestListener;
   clock: Clock;
-  bounds: HttpBounds;
-  guard: BrowserGuard;
+  bounds: HttpLimits;
+  guard: OriginGuard;
   service: KvService;
-  gate: Gate | null;
+  gate: RequestAuthorizer | null;
   tls: ClientTls;
-  door: LocalDoor;
-  faults: RequestFaults;
+  door: LoopbackBypass;
+  faults: RequestErrorBoundary;
   /** Reports a 5xx response on a data route. */
   failed(request: FailedRequest): void;
   /** Reports a request that was rejected without being executed. */
@@ -60,9 +60,9 @@ export class HttpServer {
   readonly server: Server;
   private readonly connections = new Set<Connection>();
   private readonly handedOver = new Set<Socket>();
-  private readonly handshakes: Handshakes;
+  private readonly handshakes: HandshakeQueue;
   private readonly fallback;
-  private readonly writer: ReplyWriter;
+  private readonly writer: ResponseWriter;
   private readonly context: ConnectionContext<Connection>;
   private buffered = 0;
   private leaving = false;
@@ -75,9 +75,9 @@ export class HttpServer {
   private readonly onEmpty = new Set<() => void>();
 
   constructor(private readonly options: HttpServerOptions) {
-    this.writer = new ReplyWriter(options.clock, options.bounds.idleMs);
+    this.writer = new ResponseWriter(options.clock, options.bounds.idleMs);
     this.context = this.createContext();
-    this.handshakes = new Handshakes({
+    this.handshakes = new HandshakeQueue({
       tls: options.tls,
       faults: options.faults,
       withinMs: options.bounds.headMs,
@@ -89,7 +89,7 @@ export class HttpServer {
       options.others(request, response);
     });
     this.fallback.on('clientError', (_error, socket) => {
-      const reply = errorReply(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
+      const reply = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
       if (!socket.writable) return;
       for (const part of this.writer.parts(reply, true, true)) socket.write(part, 'latin1');
       socket.end();
@@ -205,8 +205,8 @@ export class HttpServer {
       tls,
       door,
       faults,
-      waiting: new WaitingReplies(bounds.waitingBytesMax),
-      streams: new StreamCount(bounds.streamsMax, (count) => {
+      waiting: new ResponseBacklog(bounds.waitingBytesMax),
+      streams: new StreamLimiter(bounds.streamsMax, (count) => {
         this.server.maxConnections = bounds.connectionsMax + count + spareConnections;
       }),
       bounds,
@@ -229,7 +229,7 @@ export class HttpServer {
     };
   }
 
-  private bodyMemory(): BodyMemory {
+  private bodyMemory(): BodyMemoryBudget {
     return {
       reserve: (bytes) => {
         if (this.buffered + bytes > this.options.bounds.bufferedBytesMax)

@@ -1,7 +1,7 @@
 /**
  * Counts watch and response streams. They have a separate limit and are never evicted for other connections.
  */
-export class StreamCount {
+export class StreamLimiter {
   private readonly open = new Set<object>();
 
   constructor(

@@ -1,5 +1,5 @@
 /** Creates the client TLS policy from the settings, reloads the certificate, and logs plaintext clients. */
-import { tlsModeOf } from '../../../platform/configuration/tls-settings.js';
+import { effectiveTlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { TlsValues } from '../../../platform/configuration/tls-settings.js';
 import type { Logger } from '../../../platform/logger.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
@@ -10,14 +10,14 @@ import { ClientTls } from './client-tls.js';
 const plainToldMs = 60_000;
 
 /** Creates the `ClientTls`. `keys` are the cluster keys, or null if the cluster has none. */
-export function tlsOf(
+export function createClientTls(
   values: TlsValues,
   keys: ClusterKeys | null,
   logger: Logger,
   rejected: RejectedConfiguration,
 ): ClientTls {
   const certificate = values.tlsCert === '' ? null : new ServerCertificate(values, keys);
-  const tls = new ClientTls(tlsModeOf(values), certificate, keys);
+  const tls = new ClientTls(effectiveTlsMode(values), certificate, keys);
   rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
   certificate?.follow({
     changed: (endsAt) =>

@@ -1,7 +1,7 @@
 /** Limits the total size of buffered responses that slow clients have not read yet. */
 import type { Socket } from 'node:net';
-import { problemReply } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { problemResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 
 /** Responses up to this size are always sent, because the connection limit bounds their total. */
 const smallBytes = 16 * 1024;
@@ -9,7 +9,7 @@ const droppedResponse =
   'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
   'Retry with the same Idempotency-Key.';
 
-export class WaitingReplies {
+export class ResponseBacklog {
   private bytes = 0;
 
   constructor(private readonly bytesMax: number) {}
@@ -20,11 +20,11 @@ export class WaitingReplies {
    * @param request - The request that was performed. Claims, transactions and batches can both write and
    * have a large response, so their error must not state that nothing was applied.
    */
-  admit(reply: Reply, request: { readonly mayWrite: boolean }): Reply {
+  admit(reply: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
     const bodyBytes = reply.body.length;
     if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return reply;
-    if (request.mayWrite) return problemReply('outcome-unknown', droppedResponse);
-    return problemReply('overloaded', 'Too many clients are slow to take their replies.');
+    if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
+    return problemResponse('overloaded', 'Too many clients are slow to take their replies.');
   }
 
   /** Charges a socket's buffered bytes to the limit until they are flushed or the socket closes. */

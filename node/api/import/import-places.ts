@@ -9,18 +9,18 @@ const silentMs = 5_000;
 const bytesPerSecondMin = 16 * 1024;
 
 /** Thrown when a slow import is evicted to free its slot. */
-export class GaveWay extends Error {}
+export class ImportEvictedError extends Error {}
 
-export class ImportPlaces {
-  private readonly taken = new Set<ImportPlace>();
+export class ImportLimiter {
+  private readonly taken = new Set<ImportSlot>();
 
   /** @param now - Returns the monotonic time, in milliseconds. */
   constructor(private readonly now: () => number = () => performance.now()) {}
 
   /** Acquires a slot. Returns null if all are in use and none is slow enough to evict. */
-  take(): ImportPlace | null {
+  take(): ImportSlot | null {
     if (this.taken.size >= placesMax && !this.freeOne()) return null;
-    const place = new ImportPlace(this.now, () => this.taken.delete(place));
+    const place = new ImportSlot(this.now, () => this.taken.delete(place));
     this.taken.add(place);
     return place;
   }
@@ -33,12 +33,12 @@ export class ImportPlaces {
   }
 }
 
-export class ImportPlace {
+export class ImportSlot {
   private bytes = 0;
   private waitedMs = 0;
   /** When the current wait for client data started. Null while the server is processing. */
   private waitsSince: number | null = null;
-  private wake: (error: GaveWay) => void = () => undefined;
+  private wake: (error: ImportEvictedError) => void = () => undefined;
   private isOver = false;
 
   /** @param leave - Releases the slot. */
@@ -56,14 +56,14 @@ export class ImportPlace {
   giveWay(): void {
     this.isOver = true;
     this.leave();
-    this.wake(new GaveWay());
+    this.wake(new ImportEvictedError());
   }
 
-  /** Yields the chunks of the request body. Throws {@link GaveWay} if the import is evicted. */
+  /** Yields the chunks of the request body. Throws {@link ImportEvictedError} if the import is evicted. */
   async *pieces(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const iterator = body[Symbol.asyncIterator]();
     for (;;) {
-      if (this.isOver) throw new GaveWay();
+      if (this.isOver) throw new ImportEvictedError();
       this.waitsSince = this.now();
       const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
         this.wake = reject;

@@ -1,20 +1,20 @@
 /** `/v1/import`: passes the request body to the import operation as it arrives. */
 import type { Express, Request, Response } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import { json, refuseOtherMethods, send } from '../../../platform/http/probe-routes.js';
-import { asciiJson, problem, problemReply } from '../../../platform/http/reply.js';
+import { jsonResponse, rejectOtherMethods, sendResponse } from '../../../platform/http/probe-routes.js';
+import { toAsciiJson, problemDetails, problemResponse } from '../../../platform/http/reply.js';
 import { randomId } from '../../../platform/random.js';
 import { ImportError } from '../../service/import/import-file.js';
 import type { ImportResult, ImportSettings } from '../../service/import/import-file.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { Gate, Visit } from '../access/gate.js';
-import { permit } from '../access/permit.js';
+import type { RequestAuthorizer, AuthContext } from '../access/gate.js';
+import { authorizeRequest } from '../access/permit.js';
 import { parseQuery, splitTarget } from '../key-path.js';
-import { flagIn } from '../keys/range-call.js';
+import { parseBooleanParameter } from '../keys/range-call.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
-import { GaveWay, ImportPlaces } from './import-places.js';
-import { throttled, waitForCapacity } from './throttled-body.js';
+import { ImportEvictedError, ImportLimiter } from './import-places.js';
+import { throttleBody, waitForCapacity } from './throttled-body.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
@@ -22,15 +22,15 @@ const discardForMs = 2_000;
 
 interface ImportServices {
   service: KvService;
-  gate: Gate | null;
+  gate: RequestAuthorizer | null;
 }
 
 type RequestOptions = Pick<ImportSettings, 'isPartial' | 'existing' | 'isDryRun' | 'reportsOwnerless'>;
 
 export function addImportRoute(app: Express, { service, gate }: ImportServices): void {
-  const places = new ImportPlaces();
+  const places = new ImportLimiter();
   const handle = async (request: Request, response: Response) => {
-    const visit = permit(gate, request, { type: 'import' });
+    const visit = authorizeRequest(gate, request, { type: 'import' });
     const options = parseOptions(request);
     const file = service.createImport(toCaller(visit, request), {
       ...options,
@@ -41,10 +41,10 @@ export function addImportRoute(app: Express, { service, gate }: ImportServices):
     if (place === null)
       throw new KvorumError('overloaded', 'Nothing was applied: this worker is running too many imports.');
     try {
-      const body = place.pieces(gate === null ? request : throttled(request, gate, visit));
-      json(response, formatResult(await file.run(body), options));
+      const body = place.pieces(gate === null ? request : throttleBody(request, gate, visit));
+      jsonResponse(response, formatResult(await file.run(body), options));
     } catch (error) {
-      if (error instanceof GaveWay) {
+      if (error instanceof ImportEvictedError) {
         sendError(
           response,
           file.failure('import-interrupted', 'The upload was too slow, and others were waiting'),
@@ -62,11 +62,11 @@ export function addImportRoute(app: Express, { service, gate }: ImportServices):
   };
   app.put(importPath, handle);
   app.post(importPath, handle);
-  refuseOtherMethods(app, importPath, 'PUT, POST');
+  rejectOtherMethods(app, importPath, 'PUT, POST');
 }
 
 /** Extends the visit itself, because the gate stores the authenticated client in it. */
-function toCaller(visit: Visit, request: Request): Caller {
+function toCaller(visit: AuthContext, request: Request): Caller {
   const traceparent = request.get('traceparent') ?? null;
   const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
   return Object.assign(visit, fields, { traceparent, whenBarred: () => undefined });
@@ -80,14 +80,14 @@ function parseOptions(request: Request): RequestOptions {
   const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
   const onConflict = parameters.get('onConflict');
   const missingOwner = parameters.get('missingOwner');
-  const isDryRun = flagIn(parameters, 'dryRun');
+  const isDryRun = parseBooleanParameter(parameters, 'dryRun');
   if (onConflict !== undefined && onConflict !== 'skip' && onConflict !== 'overwrite')
     throw new KvorumError('malformed-query', 'onConflict must be skip or overwrite');
   const existing = onConflict === undefined ? null : onConflict === 'skip' ? 'keep' : 'replace';
   if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
   if (missingOwner !== undefined && missingOwner !== 'report')
     throw new KvorumError('malformed-query', 'missingOwner must be report');
-  const isPartial = flagIn(parameters, 'partial');
+  const isPartial = parseBooleanParameter(parameters, 'partial');
   return { isPartial, existing, isDryRun, reportsOwnerless: missingOwner !== undefined };
 }
 
@@ -106,9 +106,9 @@ function formatResult(result: ImportResult, { existing, reportsOwnerless }: Requ
 }
 
 function sendError(response: Response, { code, detail, applied }: ImportError): void {
-  send(response, {
-    ...problemReply(code, detail),
-    body: `${asciiJson({ ...problem(code, detail), applied })}\n`,
+  sendResponse(response, {
+    ...problemResponse(code, detail),
+    body: `${toAsciiJson({ ...problemDetails(code, detail), applied })}\n`,
   });
 }
 

@@ -1,6 +1,6 @@
 /** Reads the body of an import no faster than the client's byte limit and the audit log allow. */
 import type { IncomingMessage } from 'node:http';
-import type { Gate, Visit } from '../access/gate.js';
+import type { RequestAuthorizer, AuthContext } from '../access/gate.js';
 
 /** Bytes read between two checks. An import that is smaller than this is never delayed. */
 const burstBytes = 128 * 1024;
@@ -8,10 +8,10 @@ const burstBytes = 128 * 1024;
 const stepMsMax = 250;
 
 /** Yields the chunks of a request body, and charges each to the client. */
-export async function* throttled(
+export async function* throttleBody(
   request: IncomingMessage,
-  gate: Gate,
-  visit: Visit,
+  gate: RequestAuthorizer,
+  visit: AuthContext,
 ): AsyncGenerator<Uint8Array> {
   let uncheckedBytes = 0;
   for await (const chunk of request as AsyncIterable<Uint8Array>) {
@@ -28,8 +28,8 @@ export async function* throttled(
 /** Resolves when an import may continue. Rejects if the connection closes while it waits. */
 export async function waitForCapacity(
   { socket }: IncomingMessage,
-  gate: Gate | null,
-  visit: Visit,
+  gate: RequestAuthorizer | null,
+  visit: AuthContext,
 ): Promise<void> {
   for (;;) {
     // Time that the worker spends is not the client's inactivity, so it restarts the idle timeout.

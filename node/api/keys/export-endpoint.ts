@@ -5,7 +5,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import type { Reply, ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
+import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/reply.js';
 import type { Clock } from '../../ports.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
@@ -14,8 +14,8 @@ import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { flagIn, listQueryIn, rangeParameters } from './range-call.js';
-import { failureReply, jsonReply } from './range-reply.js';
+import { parseBooleanParameter, parseListQuery, rangeParameters } from './range-call.js';
+import { failureResponse, rangeJsonResponse } from './range-reply.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
@@ -42,8 +42,8 @@ export class ExportEndpoint implements Endpoint<ExportCall> {
 
   accept(_head: RequestHead, target: SplitTarget): ExportCall {
     const parameters = parseQuery(target.query, exportParameters);
-    const query = { ...listQueryIn(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
-    const omitsExpiring = flagIn(parameters, 'omitExpiring');
+    const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
+    const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
     return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
   }
 
@@ -52,33 +52,33 @@ export class ExportEndpoint implements Endpoint<ExportCall> {
     _method: string,
     call: ExportCall,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     const format = ({ isPaged }: ExportCall, page: ExportResult) => {
-      if (page.type !== 'found') return failureReply(page);
+      if (page.type !== 'found') return failureResponse(page);
       return isPaged ? pageReply(page) : streamReply(new ExportStream(this.clock, page));
     };
     this.service.execute(caller, call, format, respond);
   }
 }
 
-function pageReply({ rows, omitted, after }: ExportPage): Reply {
-  return jsonReply({
+function pageReply({ rows, omitted, after }: ExportPage): HttpResponse {
+  return rangeJsonResponse({
     keys: rows,
     omitted,
     nextAfter: after === null ? undefined : Buffer.from(after).toString(),
   });
 }
 
-function streamReply(source: ReplySource): Reply {
+function streamReply(source: ResponseBodySource): HttpResponse {
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
   return { status: 200, headers, body: '', source };
 }
 
-class ExportStream implements ReplySource {
+class ExportStream implements ResponseBodySource {
   readonly isEndless = false;
-  private output: ReplyOutput | null = null;
+  private output: ResponseBodySink | null = null;
   private rows = 0;
   private omitted = 0;
   private failingSince = Infinity;
@@ -90,7 +90,7 @@ class ExportStream implements ReplySource {
     private page: ExportPage | null,
   ) {}
 
-  begin(output: ReplyOutput): void {
+  begin(output: ResponseBodySink): void {
     this.output = output;
     this.writePage();
   }

@@ -1,7 +1,7 @@
 /** `/v1/keys`: lists, counts or deletes the keys in a range. */
 import { KvorumError } from '../../../core/errors.js';
-import { problemReply } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { problemResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
@@ -9,11 +9,11 @@ import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { errorCodeOf } from '../kv-reply.js';
+import { toErrorCode } from '../kv-reply.js';
 import { rejectConditions } from '../request-fields.js';
-import { deletionIn, deletionParameters, listCallIn, listParameters } from './range-call.js';
+import { parseRangeDelete, deletionParameters, parseListCommand, listParameters } from './range-call.js';
 import type { RangeCommand } from './range-call.js';
-import { jsonReply, listReply } from './range-reply.js';
+import { rangeJsonResponse, listResponse } from './range-reply.js';
 
 export class ListEndpoint implements Endpoint<RangeCommand> {
   readonly executesCommands = true;
@@ -26,28 +26,28 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
   }
 
   accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
-    if (head.method !== 'DELETE') return listCallIn(parseQuery(query, listParameters));
+    if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
     rejectConditions(head);
-    return deletionIn(parseQuery(query, deletionParameters));
+    return parseRangeDelete(parseQuery(query, deletionParameters));
   }
 
   perform(
     _method: string,
     command: RangeCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
-    if (command.type === 'list') this.service.execute(caller, command, listReply, respond);
+    if (command.type === 'list') this.service.execute(caller, command, listResponse, respond);
     else this.service.execute(caller, command, deleteRangeReply, respond);
   }
 }
 
-function deleteRangeReply(_command: unknown, result: DeleteRangeResult): Reply {
-  if (result.type === 'deleted') return jsonReply({ deleted: result.deleted, complete: result.complete });
+function deleteRangeReply(_command: unknown, result: DeleteRangeResult): HttpResponse {
+  if (result.type === 'deleted') return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
   const { failure } = result;
   if (failure.type === 'notApplied')
-    return problemReply(errorCodeOf(failure.reason), `Nothing was deleted: ${failure.detail}.`);
+    return problemResponse(toErrorCode(failure.reason), `Nothing was deleted: ${failure.detail}.`);
   const detail = `Some keys may or may not be deleted: ${failure.reason}. Repeat the request.`;
-  return problemReply('outcome-unknown', detail);
+  return problemResponse('outcome-unknown', detail);
 }

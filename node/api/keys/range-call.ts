@@ -4,14 +4,14 @@ import { KvorumError } from '../../../core/errors.js';
 import {
   commonPrefix,
   endOfPrefix,
-  firstPlace,
-  placeAfter,
-  placeBehindAll,
-  rangeFrom,
+  minDataKey,
+  positionAfterKey,
+  keyspaceEnd,
+  remainingRange,
   rangeOfPrefix,
 } from '../../../core/protocol/key-range.js';
 import type { KeyRange } from '../../../core/protocol/key-range.js';
-import { keyBytesMost } from '../../../core/limits.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
 import { delimiterBytesMax } from '../../../core/protocol/range-read.js';
 import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
@@ -42,21 +42,21 @@ function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array 
     if (start !== null || end !== null) throw malformed('prefix stands alone, or start and end do');
     return { range: rangeOfPrefix(prefix), prefix };
   }
-  const range = { start: start === null || start.length === 0 ? firstPlace : start, end };
+  const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
   if (end !== null && Buffer.compare(range.start, end) >= 0) throw malformed('start comes before end');
   return { range, prefix: commonPrefix(range) };
 }
 
-export function listCallIn(parameters: Parameters): ListCommand {
-  return { type: 'list', query: listQueryIn(parameters), withExpiry: flagIn(parameters, 'includeTtl') };
+export function parseListCommand(parameters: Parameters): ListCommand {
+  return { type: 'list', query: parseListQuery(parameters), withExpiry: parseBooleanParameter(parameters, 'includeTtl') };
 }
 
-export function listQueryIn(parameters: Parameters): RangeQuery {
+export function parseListQuery(parameters: Parameters): RangeQuery {
   const { range, prefix } = rangeIn(parameters);
-  const isReverse = flagIn(parameters, 'reverse');
+  const isReverse = parseBooleanParameter(parameters, 'reverse');
   const delimiter = bytesIn(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
   if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter is not empty');
-  const isCount = flagIn(parameters, 'count');
+  const isCount = parseBooleanParameter(parameters, 'count');
   if (isCount && [...parameters.keys()].some((name) => notOfCounts.has(name)))
     throw malformed(`a count takes none of ${[...notOfCounts].join(', ')}`);
   const consistency = parameters.get('consistency') ?? 'linearizable';
@@ -66,7 +66,7 @@ export function listQueryIn(parameters: Parameters): RangeQuery {
   // key.
   const levels = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
   const query = { range, isReverse, consistency, ...levels, limit: limitIn(parameters) } as const;
-  const wanted = isCount ? 'count' : flagIn(parameters, 'values') ? 'values' : 'keys';
+  const wanted = isCount ? 'count' : parseBooleanParameter(parameters, 'values') ? 'values' : 'keys';
   return { ...afterRow(query, bytesIn(parameters, 'after')), wanted, bytesMax: pageBytesMax };
 }
 
@@ -74,12 +74,12 @@ export function listQueryIn(parameters: Parameters): RangeQuery {
  * Parses a range delete. Deleting all keys requires `all=true`, because `prefix=$NAME` with an unset variable
  * is an empty prefix. A dry run becomes a count.
  */
-export function deletionIn(parameters: Parameters): RangeCommand {
+export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = rangeIn(parameters);
-  const isAll = range.end === null && Buffer.compare(range.start, firstPlace) === 0;
-  if (isAll !== flagIn(parameters, 'all'))
+  const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
+  if (isAll !== parseBooleanParameter(parameters, 'all'))
     throw malformed(isAll ? 'this would delete every key: say all=true if it should' : 'all takes no range');
-  if (!flagIn(parameters, 'dryRun')) return { type: 'deleteRange', range };
+  if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
   return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), withExpiry: false };
 }
 
@@ -95,15 +95,15 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
     delimiter.length > 0 &&
     after.length > prefix.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
-  const behind = isLevel ? (endOfPrefix(after) ?? placeBehindAll) : placeAfter(after);
+  const behind = isLevel ? (endOfPrefix(after) ?? keyspaceEnd) : positionAfterKey(after);
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
-    Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? placeBehindAll) < 0;
+    Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
   if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
-  return { ...query, range: rangeFrom(range, isReverse ? after : behind, isReverse) };
+  return { ...query, range: remainingRange(range, isReverse ? after : behind, isReverse) };
 }
 
-function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesMost): Buffer | null {
+function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesUpperBound): Buffer | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
@@ -113,7 +113,7 @@ function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesMost):
 }
 
 /** Parses a boolean parameter, which defaults to false. */
-export function flagIn(parameters: Parameters, name: string): boolean {
+export function parseBooleanParameter(parameters: Parameters, name: string): boolean {
   const text = parameters.get(name);
   if (text !== undefined && text !== 'true' && text !== 'false') throw malformed(`${name} is true or false`);
   return text === 'true';

@@ -4,22 +4,22 @@ import { KvorumError } from '../../../core/errors.js';
 import { claimSecondsMax } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
-import { problemReply } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { problemResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
-import { checkQueue, delayMsOf } from '../../service/queue-fields.js';
+import { checkQueue, toDelayMs } from '../../service/queue-fields.js';
 import { formatVersion } from '../../service/versions.js';
-import { invalid, ttlMsOf } from '../../service/write.js';
+import { validationError, toTtlMs } from '../../service/write.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
 import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { withWaited } from '../kv-reply.js';
-import { checkIdempotencyKey, decimalIn, rejectConditions } from '../request-fields.js';
-import { json, rejectionReply, replayedField, rowJson } from '../transactions/transaction-reply.js';
-import { waitIn } from '../watch/watch-call.js';
+import { withWaitedHeader } from '../kv-reply.js';
+import { checkIdempotencyKey, parseDecimal, rejectConditions } from '../request-fields.js';
+import { jsonResponse, rejectionResponse, replayedHeaders, rowJson } from '../transactions/transaction-reply.js';
+import { parseWaitMs } from '../watch/watch-call.js';
 
 const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
 
@@ -39,9 +39,9 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     rejectConditions(head);
     const queue = Buffer.from(parameters.get('prefix') ?? '');
     checkQueue(queue, 'prefix', null);
-    const ttl = decimalIn(parameters.get('ttl') ?? '30');
+    const ttl = parseDecimal(parameters.get('ttl') ?? '30');
     if (!(ttl > 0 && ttl <= claimSecondsMax))
-      throw invalid(
+      throw validationError(
         'malformed-query',
         null,
         `ttl must be a number of seconds above 0, up to ${claimSecondsMax}`,
@@ -50,8 +50,8 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     return {
       type: 'claim',
       queue,
-      ttlMs: ttlMsOf(ttl, 'ttl'),
-      waitMs: wait === undefined ? 0 : waitIn(wait),
+      ttlMs: toTtlMs(ttl, 'ttl'),
+      waitMs: wait === undefined ? 0 : parseWaitMs(wait),
       policy: parsePolicy(parameters),
       idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
     };
@@ -61,11 +61,11 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     _method: string,
     command: ClaimCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     const format = (_command: ClaimCommand, result: ClaimResult) =>
-      withWaited(claimReply(command, result), result.waitedMs);
+      withWaitedHeader(claimReply(command, result), result.waitedMs);
     this.service.execute(caller, command, format, respond);
   }
 }
@@ -73,11 +73,11 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
 function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
   const delayMs = (name: string) => {
     const text = parameters.get(name);
-    return text === undefined ? undefined : delayMsOf(decimalIn(text), claimSecondsMax, name);
+    return text === undefined ? undefined : toDelayMs(parseDecimal(text), claimSecondsMax, name);
   };
   const attempts = parameters.get('maxAttempts') ?? String(defaultRetryPolicy.maxAttempts);
   if (!/^\d+$/.test(attempts) || Number(attempts) > maxAttemptsLimit)
-    throw invalid(
+    throw validationError(
       'malformed-query',
       null,
       `maxAttempts must be an integer from 0 (no limit) to ${maxAttemptsLimit}`,
@@ -88,15 +88,15 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
   return { maxAttempts: Number(attempts), retryAfterMs, maxRetryAfterMs };
 }
 
-function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): Reply {
+function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): HttpResponse {
   if (result.type === 'empty') return { status: 204, headers: [], body: '' };
   if (result.type === 'claimLost')
-    return problemReply(
+    return problemResponse(
       'ttl-expired',
       'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.',
     );
-  if (result.type !== 'applied') return rejectionReply(result);
+  if (result.type !== 'applied') return rejectionResponse(result);
   const { job, attempt, version } = result;
-  const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedField(result)];
-  return json(200, { ...rowJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
+  const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedHeaders(result)];
+  return jsonResponse(200, { ...rowJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
 }

@@ -1,20 +1,20 @@
 /** `/v1/redrive`: moves a dead-lettered job back to its queue. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import { keyBytesMost } from '../../../core/limits.js';
-import { problemReply } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import { problemResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import { redrive } from '../../service/operations/redrive.js';
 import type { RedriveCommand, RedriveResult } from '../../service/operations/redrive.js';
 import type { Endpoint } from '../endpoint.js';
 import type { RequestHead } from '../http/request-head.js';
-import { checkedKey, parseQuery } from '../key-path.js';
+import { validateKey, parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
-import { receipt } from '../kv-reply.js';
+import { appliedWriteResponse } from '../kv-reply.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
-import { rejectionReply } from '../transactions/transaction-reply.js';
+import { rejectionResponse } from '../transactions/transaction-reply.js';
 
 export class RedriveEndpoint implements Endpoint<RedriveCommand> {
   readonly executesCommands = true;
@@ -27,7 +27,7 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
   }
 
   accept(head: RequestHead, { query }: SplitTarget): RedriveCommand {
-    const key = checkedKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesMost);
+    const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
     if (head.isChunked) throw this.bodyTooLarge();
     rejectConditions(head);
     const command = {
@@ -44,18 +44,18 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
     _method: string,
     command: RedriveCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     this.service.execute(caller, command, redriveReply, respond);
   }
 }
 
-function redriveReply(_command: unknown, result: RedriveResult): Reply {
-  if (result.type === 'applied') return receipt(result.job, result);
+function redriveReply(_command: unknown, result: RedriveResult): HttpResponse {
+  if (result.type === 'applied') return appliedWriteResponse(result.job, result);
   if (result.type === 'absent')
-    return problemReply('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');
-  if (result.type !== 'blocked') return rejectionReply(result);
+    return problemResponse('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');
+  if (result.type !== 'blocked') return rejectionResponse(result);
   const reason = "the job's original key is in use, or the job is a dependent key or an owner";
-  return problemReply('precondition-failed', `Nothing was applied: ${reason}.`);
+  return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`);
 }

@@ -1,7 +1,7 @@
 /** Parses the body of a transaction request. */
 import * as z from 'zod';
 import type { Limits } from '../../../core/limits.js';
-import { delaySecondsMax, queueBytesMax } from '../../../core/protocol/queue.js';
+import { delaySecondsMax, maxQueueNameBytes } from '../../../core/protocol/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/transaction.js';
 import { boundedArray, operationUnion, strictRow, validate } from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
@@ -40,7 +40,7 @@ const enqueue = strictRow(
   },
   {
     exactlyOne: fields.valueNames,
-    documented: [{ properties: { key: { pattern: fields.tagPattern, maxLength: queueBytesMax } } }],
+    documented: [{ properties: { key: { pattern: fields.tagPattern, maxLength: maxQueueNameBytes } } }],
   },
 );
 

@@ -1,7 +1,7 @@
 /** `/v1/txn`: atomic operations on keys of one `{tag}`. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { TransactionCommand } from '../../service/operations/transaction.js';
@@ -11,7 +11,7 @@ import { parseQuery } from '../key-path.js';
 import type { SplitTarget } from '../key-path.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
 import { parseTransaction } from './transaction-body.js';
-import { transactionReply } from './transaction-reply.js';
+import { transactionResponse } from './transaction-reply.js';
 
 export class TransactionEndpoint implements Endpoint<TransactionCommand> {
   readonly executesCommands = true;
@@ -46,9 +46,9 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     _method: string,
     command: TransactionCommand,
     _body: Uint8Array,
-    respond: (reply: Reply) => void,
+    respond: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
-    this.service.execute(caller, command, transactionReply, respond);
+    this.service.execute(caller, command, transactionResponse, respond);
   }
 }

@@ -1,7 +1,7 @@
 /** Serializes watch events as server-sent events or as rows of a long-poll response. */
 import { Buffer } from 'node:buffer';
-import { problemReply } from '../../../platform/http/reply.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import { problemResponse } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { Change } from '../../watch/change.js';
 import { formatVersion } from '../../service/versions.js';
 import { valueFields } from '../../../platform/value-fields.js';
@@ -17,20 +17,20 @@ export function changeRow(change: Change, hasValue: boolean): object {
 }
 
 /** Returns the error response of a stream that has not begun, or of a long poll. */
-export function watchFailureReply(reason: 'historyGone' | 'unavailable'): Reply {
+export function watchFailureResponse(reason: 'historyGone' | 'unavailable'): HttpResponse {
   return reason === 'unavailable'
-    ? problemReply(
+    ? problemResponse(
         'unavailable',
         'This worker cannot reach a quorum for the watched keys. Try another worker.',
       )
-    : problemReply(
+    : problemResponse(
         'history-compacted',
         'The history since the cursor was compacted. Start a new watch and read the keys again.',
       );
 }
 
 /** Formats a server-sent event. `id` is the cursor from which the client can resume. */
-export function eventText(name: string, data: object, id = ''): string {
+export function formatServerSentEvent(name: string, data: object, id = ''): string {
   return `event: ${name}\n${id === '' ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
 }
 
@@ -40,6 +40,6 @@ export function eventText(name: string, data: object, id = ''): string {
  */
 export function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer {
   return change.as(`${hasValue}${isPart}`, () =>
-    eventText(change.kind, { ...changeRow(change, hasValue), ...(isPart ? { more: true } : {}) }),
+    formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...(isPart ? { more: true } : {}) }),
   );
 }

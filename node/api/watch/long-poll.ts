@@ -1,13 +1,13 @@
 /** Formats the result of a long poll as a JSON response. */
 import { Buffer } from 'node:buffer';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import { systemTimers } from '../../../platform/time/clock.js';
 import { ChangePoll } from '../../service/watch/change-poll.js';
 import type { PollResult } from '../../service/watch/change-poll.js';
 import type { WatchScope } from '../../service/watch/watch-command.js';
-import { changeRow, watchFailureReply } from './event-text.js';
+import { changeRow, watchFailureResponse } from './event-text.js';
 
-type LongPollOptions = Omit<WatchScope, 'timers'> & Partial<WatchScope> & { respond: (reply: Reply) => void };
+type LongPollOptions = Omit<WatchScope, 'timers'> & Partial<WatchScope> & { respond: (reply: HttpResponse) => void };
 
 export class LongPoll extends ChangePoll {
   constructor({ respond, timers = systemTimers, ...scope }: LongPollOptions, waitMs: number) {
@@ -15,8 +15,8 @@ export class LongPoll extends ChangePoll {
   }
 }
 
-function replyOf(result: PollResult, hasValues: boolean): Reply {
-  if (result.type !== 'changes') return watchFailureReply(result.type);
+function replyOf(result: PollResult, hasValues: boolean): HttpResponse {
+  if (result.type !== 'changes') return watchFailureResponse(result.type);
   const changes = result.changes.map((change) => ({
     ...changeRow(change, hasValues),
     ...(change.kind === 'delete' ? { deleted: true } : {}),

@@ -1,6 +1,6 @@
 /** `/v1/watch`: committed changes, as server-sent events or by long polling. */
 import { KvorumError } from '../../../core/errors.js';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { WatchCommand } from '../../service/watch/watch-command.js';
@@ -38,11 +38,11 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
     method: string,
     command: WatchCommand,
     _body: Uint8Array,
-    send: (reply: Reply) => void,
+    send: (reply: HttpResponse) => void,
     caller: Caller,
   ): void {
     const { service, metrics } = this.services;
-    const respond = (reply: Reply) => {
+    const respond = (reply: HttpResponse) => {
       metrics.counted(method, reply.status);
       send(reply);
     };

@@ -4,18 +4,18 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
-import type { Reply, ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
+import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/reply.js';
 import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
-import { hasMore } from '../../watch/change.js';
+import { continuesTransaction } from '../../watch/change.js';
 import type { Change } from '../../watch/change.js';
 import { jsonRow } from '../keys/range-reply.js';
-import { changeEvent, eventText, watchFailureReply } from './event-text.js';
+import { changeEvent, formatServerSentEvent, watchFailureResponse } from './event-text.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
   /** Creates the watch whose events go to `sink`. */
   watch: (sink: ChangeSink) => ChangeStream;
-  respond: (reply: Reply) => void;
+  respond: (reply: HttpResponse) => void;
   /** Called once. */
   closed: (stream: WatchStream) => void;
 }
@@ -29,12 +29,12 @@ const headers = [
   ...['X-Accel-Buffering', 'no'],
 ];
 
-export class WatchStream implements ChangeSink, ReplySource {
+export class WatchStream implements ChangeSink, ResponseBodySource {
   readonly isEndless = true;
   /** False while the socket's buffer is full. */
   isWritable = true;
   private readonly watch: ChangeStream;
-  private output: ReplyOutput | null = null;
+  private output: ResponseBodySink | null = null;
   private hasResponded = false;
   private isClosed = false;
   private hasChangesSinceCursor = false;
@@ -51,22 +51,22 @@ export class WatchStream implements ChangeSink, ReplySource {
     const { hasValues } = this.options;
     // As in the event for a change, the content type accompanies the value.
     const data = (row: RangeRow) => jsonRow(hasValues ? row : { ...row, contentType: '' }, hasValues);
-    const events = rows.map((row) => Buffer.from(eventText('put', data(row))));
+    const events = rows.map((row) => Buffer.from(formatServerSentEvent('put', data(row))));
     return this.write([idLine(cursor), ...events]);
   }
 
   changes(changes: readonly Change[]): boolean {
     const { hasValues } = this.options;
     this.hasChangesSinceCursor = true;
-    return this.write(changes.map((change, at) => changeEvent(change, hasValues, hasMore(changes, at))));
+    return this.write(changes.map((change, at) => changeEvent(change, hasValues, continuesTransaction(changes, at))));
   }
 
   live(cursor: string): boolean {
-    return this.write([Buffer.from(eventText('synced', {}, cursor))]);
+    return this.write([Buffer.from(formatServerSentEvent('synced', {}, cursor))]);
   }
 
   reset(cursor: string): void {
-    this.write([Buffer.from(eventText('reset', {}, cursor))]);
+    this.write([Buffer.from(formatServerSentEvent('reset', {}, cursor))]);
   }
 
   failed(reason: 'historyGone' | 'unavailable', cursor: string | null): void {
@@ -74,14 +74,14 @@ export class WatchStream implements ChangeSink, ReplySource {
     this.close();
     if (!this.hasResponded) {
       this.hasResponded = true;
-      return this.options.respond(watchFailureReply(reason));
+      return this.options.respond(watchFailureResponse(reason));
     }
-    if (reason === 'historyGone') output?.write(Buffer.from(eventText('gap', {})));
+    if (reason === 'historyGone') output?.write(Buffer.from(formatServerSentEvent('gap', {})));
     if (cursor !== null) output?.write(idLine(cursor));
     output?.end();
   }
 
-  begin(output: ReplyOutput): void {
+  begin(output: ResponseBodySink): void {
     this.output = output;
     const retryMs = reconnectMs.min + Math.floor(Math.random() * reconnectMs.spread);
     output.write(Buffer.from(`retry: ${retryMs}\n\n`));

@@ -4,18 +4,18 @@
  * A session keeps running for a while after its controller disconnects, so that the next controller can
  * collect its files. The entries may have been compacted out of the logs by then.
  */
-import type { LogOrder, LogOrderOf, LogReport } from '../../../core/backup/log-message.js';
+import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import type { ReplicasToFollow } from '../committed-feed.js';
-import type { FromLogArchiver, LogPlace, ToLogArchiver } from './log-archive-ipc.js';
-import { LogRun } from './log-archive-session.js';
+import type { FeedReplicas } from '../committed-feed.js';
+import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
+import { LogArchiveSession } from './log-archive-session.js';
 import { startChild } from '../supervisor.js';
 import type { Child } from '../supervisor.js';
 
-export interface LogHostOptions {
+export interface LogArchiveSupervisorOptions {
   worker: string;
-  replicas: () => ReplicasToFollow;
-  report: (controller: string, report: LogReport) => void;
+  replicas: () => FeedReplicas;
+  report: (controller: string, report: LogArchiveReport) => void;
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
   startChild?: StartChild;
@@ -24,15 +24,15 @@ export interface LogHostOptions {
 }
 
 type StartChild = (
-  told: (message: FromLogArchiver) => void,
+  told: (message: LogArchiverReport) => void,
   ended: (reason: string) => void,
-) => Child<ToLogArchiver>;
+) => Child<LogArchiverCommand>;
 
 interface Hosted {
   /** The session's controller, or null if it has disconnected. */
   controller: string | null;
-  run: LogRun;
-  place: LogPlace;
+  run: LogArchiveSession;
+  place: LogArchiveLocation;
   /** Remaining polls before a session without a controller ends. */
   turnsLeft: number;
 }
@@ -42,20 +42,20 @@ const turnsAlone = 600;
 /** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
 const runsMax = 2;
 const startArchiver: StartChild = (told, ended) =>
-  startChild('log-archive', (message) => told(message as FromLogArchiver), ended);
+  startChild('log-archive', (message) => told(message as LogArchiverReport), ended);
 
 function repeatByTimer(everyMs: number, run: () => void): () => void {
   const timer = setInterval(run, everyMs);
   return () => clearInterval(timer);
 }
 
-export class LogHost {
+export class LogArchiveSupervisor {
   private runs: Hosted[] = [];
   private stopFeeding: (() => void) | null = null;
 
-  constructor(private readonly options: LogHostOptions) {}
+  constructor(private readonly options: LogArchiveSupervisorOptions) {}
 
-  order(controller: string, order: LogOrder): void {
+  order(controller: string, order: LogArchiveCommand): void {
     const hosted = this.runs.find(({ place }) => place.run === order.run);
     if (order.type === 'end') return this.end(hosted);
     if (order.type === 'gather') return this.gather(controller, order, hosted);
@@ -73,12 +73,12 @@ export class LogHost {
     this.begin(controller, order).order(order);
   }
 
-  private gather(controller: string, order: LogOrderOf<'gather'>, own: Hosted | undefined): void {
+  private gather(controller: string, order: LogArchiveCommandOf<'gather'>, own: Hosted | undefined): void {
     const { target, folder, branch, run } = order;
     const isSame = ({ place }: Hosted) =>
       place.target === target && place.folder === folder && place.branch === branch;
     const left = this.runs.find((hosted) => isLeft(hosted) && isSame(hosted));
-    const report = (told: LogReport) => this.options.report(controller, told);
+    const report = (told: LogArchiveReport) => this.options.report(controller, told);
     if (left === undefined) return report({ type: 'gathered', run });
     // The new controller's own session has only looked up the latest restore point, so it can be discarded.
     if (own !== left) this.end(own);
@@ -86,7 +86,7 @@ export class LogHost {
     left.run.gather(run, report);
   }
 
-  private begin(controller: string, order: LogOrderOf<'follow' | 'mark' | 'checkedMark' | 'look'>): LogRun {
+  private begin(controller: string, order: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
     const link: { hosted: Hosted | undefined } = { hosted: undefined };
     const child = start(
@@ -102,7 +102,7 @@ export class LogHost {
     );
     const { run: id, target, folder, branch } = order;
     const place = { run: id, target, folder, branch };
-    const run = new LogRun(id, replicas(), child, (told) => report(controller, told));
+    const run = new LogArchiveSession(id, replicas(), child, (told) => report(controller, told));
     link.hosted = { controller, run, place, turnsLeft: turnsAlone };
     this.runs.push(link.hosted);
     child.send({ type: 'begin', place, worker });

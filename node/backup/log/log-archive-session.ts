@@ -3,19 +3,19 @@
  * of the followed partitions to the child process and forwards the child's reports to the controller. If a
  * log is compacted before its entries were sent, it reports the gap and continues after it.
  */
-import { reasonText } from '../../../core/backup/backup-message.js';
-import type { LogOrder, LogOrderOf, LogReport, LogReportOf } from '../../../core/backup/log-message.js';
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-message.js';
 import { CommittedFeed } from '../committed-feed.js';
-import type { ReplicasToFollow } from '../committed-feed.js';
-import type { FromLogArchiver, ToLogArchiver } from './log-archive-ipc.js';
+import type { FeedReplicas } from '../committed-feed.js';
+import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
 import type { Child } from '../supervisor.js';
 
-type Place = LogOrderOf<'seal'>['items'][number];
+type Place = LogArchiveCommandOf<'seal'>['items'][number];
 
 /** Number of `stored` reports to retain. It exceeds the number of files between two restore points. */
 const storedMax = 128;
 
-export class LogRun {
+export class LogArchiveSession {
   private readonly committed: CommittedFeed;
   /** Positions that the current file must reach before it is closed, or null if no `seal` is pending. */
   private sealing: readonly Place[] | null = null;
@@ -23,14 +23,14 @@ export class LogRun {
   private markNumber: number | null = null;
   private isLooking = false;
   /** Reports of recently stored files, retained for the next controller. */
-  private readonly stored: LogReportOf<'stored'>[] = [];
+  private readonly stored: LogArchiveReportOf<'stored'>[] = [];
   private isOver = false;
 
   constructor(
     private run: string,
-    private readonly replicas: ReplicasToFollow,
-    private readonly child: Child<ToLogArchiver>,
-    private report: (report: LogReport) => void,
+    private readonly replicas: FeedReplicas,
+    private readonly child: Child<LogArchiverCommand>,
+    private report: (report: LogArchiveReport) => void,
   ) {
     this.committed = new CommittedFeed({
       replicas,
@@ -39,7 +39,7 @@ export class LogRun {
     });
   }
 
-  order(order: Exclude<LogOrder, { type: 'end' | 'gather' }>): void {
+  order(order: Exclude<LogArchiveCommand, { type: 'end' | 'gather' }>): void {
     switch (order.type) {
       case 'follow':
         return this.follow(order.items);
@@ -61,7 +61,7 @@ export class LogRun {
   }
 
   /** Hands the session over to a new controller: stops following, and reports all stored files to it. */
-  gather(run: string, report: (report: LogReport) => void): void {
+  gather(run: string, report: (report: LogArchiveReport) => void): void {
     this.run = run;
     this.report = report;
     this.committed.forgetAll();
@@ -76,7 +76,7 @@ export class LogRun {
     for (const stored of this.stored) this.report({ ...stored, run: this.run });
   }
 
-  private follow(items: LogOrderOf<'follow'>['items']): void {
+  private follow(items: LogArchiveCommandOf<'follow'>['items']): void {
     const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
     const begun: Place[] = [];
     const short: number[] = [];
@@ -104,10 +104,10 @@ export class LogRun {
     for (const partition of partitions) this.committed.forget(partition);
     const { run } = this;
     if (partitions.length > 0)
-      this.report({ type: 'lost', run, partitions: [...partitions], reason: reasonText(reason) });
+      this.report({ type: 'lost', run, partitions: [...partitions], reason: sanitizeReason(reason) });
   }
 
-  told(message: FromLogArchiver): void {
+  told(message: LogArchiverReport): void {
     if (this.isOver) return;
     switch (message.type) {
       case 'taken':
@@ -129,7 +129,7 @@ export class LogRun {
     }
   }
 
-  private remember(stored: LogReportOf<'stored'>): void {
+  private remember(stored: LogArchiveReportOf<'stored'>): void {
     this.stored.push(stored);
     if (this.stored.length > storedMax) this.stored.shift();
   }
@@ -163,7 +163,7 @@ export class LogRun {
   /** Ends the session after the child has failed, and reports all outstanding work as failed. */
   childEnded(reason: string): void {
     if (this.isOver) return;
-    const text = reasonText(`the process that archives the log has ended: ${reason}`);
+    const text = sanitizeReason(`the process that archives the log has ended: ${reason}`);
     const { run, markNumber, isLooking } = this;
     this.lost(this.committed.partitions, text);
     this.end();

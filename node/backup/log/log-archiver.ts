@@ -7,28 +7,28 @@
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { reasonText } from '../../../core/backup/backup-message.js';
-import { BadManifest } from '../../../core/backup/manifest.js';
-import type { LogOrderOf, LogReport, NewestMark } from '../../../core/backup/log-message.js';
-import { logFileName, logFolder, logMarkName } from '../../../core/backup/names.js';
-import type { NamedMark } from '../../../core/backup/restorable.js';
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { InvalidMetadataError } from '../../../core/backup/manifest.js';
+import type { LogArchiveCommandOf, LogArchiveReport, LatestRestorePoint } from '../../../core/backup/log-message.js';
+import { logFileName, logArchiveDirectory, restorePointFileName } from '../../../core/backup/names.js';
+import type { RestorePointFile } from '../../../core/backup/restorable.js';
 import { unpackGroups } from '../../storage/entry-batch.js';
-import { putData } from '../../../backup/format/data-files.js';
-import type { StoredData } from '../../../backup/format/data-files.js';
+import { writeDataFile } from '../../../backup/format/data-files.js';
+import type { StoredFileInfo } from '../../../backup/format/data-files.js';
 import { writePointer } from '../../../backup/format/latest-pointer.js';
-import { findMarks, readMark } from '../../../backup/read/restore-points.js';
-import type { FromLogArchiver, LogPlace, ToLogArchiver } from './log-archive-ipc.js';
-import { baseProblem, hasMark } from '../../../backup/verify/restore-point-dependencies.js';
+import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
+import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
+import { checkBaseBackup, hasRestorePoint } from '../../../backup/verify/restore-point-dependencies.js';
 import { TailFile } from '../log-tail-file.js';
-import { putChecked, TargetFailure } from '../../../backup/targets/target.js';
-import type { Target } from '../../../backup/targets/target.js';
+import { putAndVerify, TargetError } from '../../../backup/targets/target.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
 export interface LogArchiverOptions {
-  place: LogPlace;
+  place: LogArchiveLocation;
   worker: string;
-  target: Target;
+  target: BackupTarget;
   /** Unique attempt ID, included in all file names. */
   attempt: string;
   /** Size at which a file is closed and the next one is started. Defaults to 16 MiB. */
@@ -37,7 +37,7 @@ export interface LogArchiverOptions {
   restMs?: number;
   /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   wall: () => number;
-  send: (message: FromLogArchiver) => void;
+  send: (message: LogArchiverReport) => void;
 }
 
 const usualFileBytes = 16 * 1024 * 1024;
@@ -46,9 +46,9 @@ const usualRestMs = 5_000;
 const attemptLength = 6;
 
 /** Returns the message handler of the `log-archive` child process. */
-export function createHandler(send: (message: FromLogArchiver) => void) {
+export function createHandler(send: (message: LogArchiverReport) => void) {
   let archiver: Promise<LogArchiver> | null = null;
-  return async (message: ToLogArchiver): Promise<void> => {
+  return async (message: LogArchiverCommand): Promise<void> => {
     if (message.type !== 'begin') return (await archiver)?.take(message);
     const { place, worker } = message;
     const attempt = randomId().slice(0, attemptLength);
@@ -75,7 +75,7 @@ export class LogArchiver {
     this.tail = new TailFile(this.fileBytes);
   }
 
-  take(message: Exclude<ToLogArchiver, { type: 'begin' }>): void {
+  take(message: Exclude<LogArchiverCommand, { type: 'begin' }>): void {
     this.order = this.order.then(() => this.act(message)).catch((error: unknown) => this.fail(error));
   }
 
@@ -83,7 +83,7 @@ export class LogArchiver {
     this.options.send({ type: 'failed', reason: (error as Error).message });
   }
 
-  private act(message: Exclude<ToLogArchiver, { type: 'begin' }>): Promise<void> {
+  private act(message: Exclude<LogArchiverCommand, { type: 'begin' }>): Promise<void> {
     switch (message.type) {
       case 'entries':
         return this.add(message.packed);
@@ -98,7 +98,7 @@ export class LogArchiver {
     }
   }
 
-  private report(report: LogReport): void {
+  private report(report: LogArchiveReport): void {
     this.options.send({ type: 'report', report });
   }
 
@@ -129,31 +129,31 @@ export class LogArchiver {
   }
 
   /** Uploads a file, retrying until it succeeds. The returned name is relative to the log directory. */
-  private async store(name: string, content: Uint8Array): Promise<StoredData> {
+  private async store(name: string, content: Uint8Array): Promise<StoredFileInfo> {
     const { target, place, restMs = usualRestMs } = this.options;
     for (;;) {
       try {
-        const folder = `${logFolder(place.folder)}/`;
-        const stored = await putData(target, folder + name, content);
+        const folder = `${logArchiveDirectory(place.folder)}/`;
+        const stored = await writeDataFile(target, folder + name, content);
         return { ...stored, name: stored.name.slice(folder.length) };
       } catch (error) {
-        if (!(error instanceof TargetFailure)) throw error;
-        this.report({ type: 'delayed', run: place.run, reason: reasonText(error.message) });
+        if (!(error instanceof TargetError)) throw error;
+        this.report({ type: 'delayed', run: place.run, reason: sanitizeReason(error.message) });
         await pause(restMs);
       }
     }
   }
 
-  private async writeMark(order: LogOrderOf<'mark' | 'checkedMark'>): Promise<void> {
+  private async writeMark(order: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
     const { target, place, attempt } = this.options;
     const { run, folder } = place;
     const { number, wallMs, content } = order;
-    const name = `${logFolder(folder)}/${logMarkName(number, new Date(wallMs).toISOString(), attempt)}`;
+    const name = `${logArchiveDirectory(folder)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
     const reason = await failureOf(async () => {
       if (order.type === 'checkedMark') log.isIntact = await this.checkDependencies(order);
       if (!log.isIntact) return;
-      await putChecked(target, name, content);
+      await putAndVerify(target, name, content);
       this.lastMark = name;
       await writePointer(target, folder, 'mark', path.posix.basename(name));
     });
@@ -161,11 +161,11 @@ export class LogArchiver {
   }
 
   /** Reports an unusable base backup, and returns false if the previous restore point is missing. */
-  private async checkDependencies({ number, continues, base }: LogOrderOf<'checkedMark'>): Promise<boolean> {
+  private async checkDependencies({ number, continues, base }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { target, place } = this.options;
-    const problem = base === '' ? null : await baseProblem(target, place.folder, base);
+    const problem = base === '' ? null : await checkBaseBackup(target, place.folder, base);
     if (problem !== null) this.report({ type: 'unusableBase', run: place.run, id: base, problem });
-    return !continues || hasMark(target, place.folder, number - 1, this.lastMark);
+    return !continues || hasRestorePoint(target, place.folder, number - 1, this.lastMark);
   }
 
   private async gather(): Promise<void> {
@@ -176,12 +176,12 @@ export class LogArchiver {
 
   private async look(): Promise<void> {
     const { target, place } = this.options;
-    const found: { mark: NamedMark | undefined; newest: NewestMark | null } = {
+    const found: { mark: RestorePointFile | undefined; newest: LatestRestorePoint | null } = {
       mark: undefined,
       newest: null,
     };
     const reason = await failureOf(async () => {
-      found.mark = (await findMarks(target, place.folder)).at(-1);
+      found.mark = (await listRestorePoints(target, place.folder)).at(-1);
       if (found.mark !== undefined) found.newest = await this.newest(found.mark);
     });
     const number = found.mark?.number ?? 0;
@@ -191,24 +191,24 @@ export class LogArchiver {
   /**
    * Reads the latest restore point. Returns null if it is corrupt or unsupported, which starts a new range.
    */
-  private async newest(named: NamedMark): Promise<NewestMark | null> {
+  private async newest(named: RestorePointFile): Promise<LatestRestorePoint | null> {
     try {
-      const { partitions, ...mark } = await readMark(this.options.target, named);
+      const { partitions, ...mark } = await readRestorePoint(this.options.target, named);
       return { ...mark, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
     } catch (error) {
-      if (error instanceof BadManifest) return null;
+      if (error instanceof InvalidMetadataError) return null;
       throw error;
     }
   }
 }
 
-/** Runs `act`, and returns the message of its `TargetFailure`, or '' on success. */
+/** Runs `act`, and returns the message of its `TargetError`, or '' on success. */
 async function failureOf(act: () => Promise<unknown>): Promise<string> {
   try {
     await act();
     return '';
   } catch (error) {
-    if (!(error instanceof TargetFailure)) throw error;
-    return reasonText(error.message === '' ? error.kind : error.message);
+    if (!(error instanceof TargetError)) throw error;
+    return sanitizeReason(error.message === '' ? error.kind : error.message);
   }
 }

@@ -6,17 +6,17 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../core/assert.js';
-import { resultInEpoch, valueInEpoch } from '../../../core/backup/new-epoch.js';
-import type { RestoreOrder } from '../../../core/backup/restore-message.js';
+import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/new-epoch.js';
+import type { RestoreCommand } from '../../../core/backup/restore-message.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { LogCommand } from '../../../core/protocol/log-command.js';
-import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { LogFile } from '../../storage/log/log-file.js';
-import { StorageFailure } from '../../storage/storage-error.js';
+import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
-import { replyChecksum, rowChecksum } from '../../../platform/row-checksum.js';
-import type { CopyRecord } from '../../storage/table/table-row.js';
-import type { StoredReply, StoredRow } from '../../../platform/row-checksum.js';
+import { idempotencyRecordChecksum, rowChecksum } from '../../../platform/row-checksum.js';
+import type { SnapshotRecord } from '../../storage/table/table-row.js';
+import type { StoredIdempotencyRecord, StoredRow } from '../../../platform/row-checksum.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {
@@ -24,17 +24,17 @@ export interface RestoredPartition {
   readonly seq: number;
   readonly logTime: number;
   rows(): Iterable<StoredRow>;
-  replies(): Iterable<StoredReply>;
+  replies(): Iterable<StoredIdempotencyRecord>;
   close(): void;
 }
 
-export interface StoreToMake {
+export interface LocalStorePlan {
   folder: string;
   clusterId: string;
   /** A random local store ID, used if the files do not exist yet. */
   newStoreId: string;
-  limits: RememberedLimits;
-  order: Pick<RestoreOrder, 'epoch' | 'partitions'>;
+  limits: IdempotencyLimits;
+  order: Pick<RestoreCommand, 'epoch' | 'partitions'>;
 }
 
 /** Amount of data that is buffered and written in one transaction. */
@@ -47,10 +47,10 @@ const copyNumber = 1;
 /**
  * Creates the local store in `folder`, or resumes creating it, and returns its ID.
  *
- * @throws `StorageFailure` if the data cannot be stored.
+ * @throws `StorageError` if the data cannot be stored.
  */
-export async function makeStore(
-  { folder, clusterId, newStoreId, limits, order }: StoreToMake,
+export async function buildLocalStore(
+  { folder, clusterId, newStoreId, limits, order }: LocalStorePlan,
   read: (partition: number) => Promise<RestoredPartition>,
   loaded: (count: number) => void,
 ): Promise<string> {
@@ -89,7 +89,7 @@ function refuseHalfFiles(folder: string): void {
     (name) => (statSync(path.join(folder, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
   );
   if (left !== undefined)
-    throw new StorageFailure(`${left} could not be emptied: the disk is full, or in use`);
+    throw new StorageError(`${left} could not be emptied: the disk is full, or in use`);
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -101,12 +101,12 @@ function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: numb
 function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
   const { partition, seq } = source;
   let chunk = 0;
-  let records: CopyRecord[] = [];
+  let records: SnapshotRecord[] = [];
   let bytes = 0;
   const stage = (last: boolean) => {
     const place = { number: copyNumber, atSeq: seq, chunk, last };
     const outcome = table.stageRecords(partition, place, records);
-    if (outcome === 'full') throw new StorageFailure('there is no room on the disk for the backup');
+    if (outcome === 'full') throw new StorageError('there is no room on the disk for the backup');
     assert(outcome === 'staged', 'the parts of a copy come in their order');
     chunk += 1;
     records = [];
@@ -125,18 +125,18 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   const command: LogCommand = { type: 'sync', partition, epoch, cutTo: seq, epochStarts, entries, copy };
   const [result] = log.commit([command]);
   const isFull = result?.status !== 'done' || table.installCopy(partition, copyNumber) === 'full';
-  if (isFull) throw new StorageFailure(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
+  if (isFull) throw new StorageError(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
 }
 
-function contentBytes(record: CopyRecord): number {
+function contentBytes(record: SnapshotRecord): number {
   if (record.type === 'row') return record.value.length;
   return record.type === 'transactionReply' ? record.result.length : 0;
 }
 
-function* recordsOf(source: RestoredPartition, epoch: number): Generator<CopyRecord> {
+function* recordsOf(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
   for (const { key, seq: at, contentType, value: old } of source.rows()) {
-    const row = { key, epoch, seq: at, contentType, value: valueInEpoch(key, old, epoch) };
+    const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
     yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
   }
   for (const { result, ...reply } of source.replies())
@@ -148,12 +148,12 @@ function* recordsOf(source: RestoredPartition, epoch: number): Generator<CopyRec
 
 function replyRecord(
   partition: number,
-  reply: Omit<StoredReply, 'result'>,
+  reply: Omit<StoredIdempotencyRecord, 'result'>,
   result: string | undefined,
-): CopyRecord {
-  if (result === undefined) return { type: 'reply', ...reply, checksum: replyChecksum(partition, reply) };
-  const renewed = resultInEpoch(Buffer.from(result, 'latin1'), reply.epoch);
+): SnapshotRecord {
+  if (result === undefined) return { type: 'reply', ...reply, checksum: idempotencyRecordChecksum(partition, reply) };
+  const renewed = rewriteResultEpoch(Buffer.from(result, 'latin1'), reply.epoch);
   const text = Buffer.from(renewed).toString('latin1');
-  const checksum = replyChecksum(partition, { ...reply, result: text });
+  const checksum = idempotencyRecordChecksum(partition, { ...reply, result: text });
   return { type: 'transactionReply', ...reply, checksum, result: renewed };
 }

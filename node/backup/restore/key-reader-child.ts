@@ -2,7 +2,7 @@
 import { KeySource } from '../../../backup/read/key-source.js';
 import { KeyReaderFailure } from '../../../backup/restore-keys.js';
 import type { KeyPart } from '../../../backup/restore-keys.js';
-import { privateFolder } from '../../../platform/private-folder.js';
+import { createPrivateDirectory } from '../../../platform/private-folder.js';
 import type { FromKeyReader, ToKeyReader } from './key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */
@@ -11,7 +11,7 @@ export function createHandler(send: (message: FromKeyReader) => void) {
   return async (message: ToKeyReader): Promise<void> => {
     try {
       if (message.type === 'begin') {
-        const workFolder = privateFolder(message.task.workFolder, 'kvorum-keys-');
+        const workFolder = createPrivateDirectory(message.task.workFolder, 'kvorum-keys-');
         const source = await KeySource.open({ ...message.task, workFolder }, () => Date.now());
         parts = source.parts();
         send({ type: 'found', found: source.found });

@@ -2,7 +2,7 @@
  * The worker's side of the child process that reads keys from a backup. The child sends exactly one response
  * per request, so it is never more than one batch ahead of the consumer.
  */
-import type { FoundSource, KeyReaderTask } from '../../../backup/read/key-source.js';
+import type { SelectedSource, KeyReaderTask } from '../../../backup/read/key-source.js';
 import { KeyReaderFailure } from '../../../backup/restore-keys.js';
 import type { KeyPart } from '../../../backup/restore-keys.js';
 import { startChild } from '../supervisor.js';
@@ -10,7 +10,7 @@ import { startChild } from '../supervisor.js';
 export type ToKeyReader = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
 
 export type FromKeyReader =
-  | { type: 'found'; found: FoundSource }
+  | { type: 'found'; found: SelectedSource }
   | { type: 'part'; part: KeyPart }
   | { type: 'over' }
   /** `mayPass` indicates a transient failure that can be retried. */
@@ -32,7 +32,7 @@ export class KeyReader {
    *
    * @throws KeyReaderFailure if the backup cannot be read.
    */
-  async begin(task: KeyReaderTask): Promise<FoundSource> {
+  async begin(task: KeyReaderTask): Promise<SelectedSource> {
     const response = await this.request({ type: 'begin', task });
     if (response.type !== 'found') throw toFailure(response);
     return response.found;

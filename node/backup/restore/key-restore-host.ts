@@ -3,29 +3,29 @@
  * backup, and this worker writes them like client writes. A restore stops when its controller disconnects,
  * and the next controller resumes from the reported progress.
  */
-import { reasonText } from '../../../core/backup/backup-message.js';
-import { namedMax, noKeys } from '../../../core/backup/key-restore-message.js';
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { maxSampleKeys, emptyKeyRestoreCounts } from '../../../core/backup/key-restore-message.js';
 import type {
-  KeyRestoreOrder,
+  KeyRestoreCommand,
   KeyRestoreReport,
-  KeyRestoreWork,
+  KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
-import { parseWanted } from '../../../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { KeyReader } from './key-reader.js';
 import { KeyReaderFailure, restoreKeys } from '../../../backup/restore-keys.js';
-import type { KeyPart, ReturnedRow } from '../../../backup/restore-keys.js';
+import type { KeyPart, RestoredRow } from '../../../backup/restore-keys.js';
 import { SystemClock } from '../../../platform/time/clock.js';
-import { parseImportRow, rowProblem } from '../../service/import/import-row.js';
+import { parseImportRow, describeRowError } from '../../service/import/import-row.js';
 import type { ImportRow } from '../../service/import/import-row.js';
 import { RowWriter } from '../../service/import/row-writer.js';
-import type { KeyRestores, Store } from '../../ports.js';
+import type { KeyRestoreHandler, KvBackend } from '../../ports.js';
 
 export type KeyRows = Pick<KeyReader, 'begin' | 'next' | 'end'>;
 
-export interface KeyRestoreHostOptions {
-  store: () => Store;
+export interface KeyRestoreSupervisorOptions {
+  store: () => KvBackend;
   limits: Limits;
   /** Directory for backup files while they are being read. */
   workFolder: string;
@@ -44,13 +44,13 @@ interface Hosted {
 const reportMs = 1_000;
 const runsMax = 2;
 
-export class KeyRestoreHost implements KeyRestores {
+export class KeyRestoreSupervisor implements KeyRestoreHandler {
   private readonly runs = new Map<string, Hosted>();
   private timer: NodeJS.Timeout | null = null;
 
-  constructor(private readonly options: KeyRestoreHostOptions) {}
+  constructor(private readonly options: KeyRestoreSupervisorOptions) {}
 
-  order(controller: string, order: KeyRestoreOrder): void {
+  order(controller: string, order: KeyRestoreCommand): void {
     if (order.type === 'end') return this.end(order.run);
     if (this.runs.has(order.run)) return;
     const report = begunReport(order);
@@ -68,10 +68,10 @@ export class KeyRestoreHost implements KeyRestores {
     );
   }
 
-  private async work(hosted: Hosted, order: KeyRestoreWork): Promise<void> {
+  private async work(hosted: Hosted, order: KeyRestoreTask): Promise<void> {
     const { store, limits, workFolder } = this.options;
     const { existing, isDryRun, atMs, from } = order;
-    const wanted = parseWanted(order.wanted);
+    const wanted = parseRestoreSpec(order.wanted);
     if (wanted === null) throw new KeyReaderFailure('The backup is not described.', false);
     const prefix = Buffer.from(order.prefix).toString('utf8');
     const { reader } = hosted;
@@ -90,7 +90,7 @@ export class KeyRestoreHost implements KeyRestores {
         return { counts: { ...writer.counts, ownerless: ownerless.length }, samples: writer.samples };
       },
       onProgress({ counts, samples }, done) {
-        const encode = (keys: readonly string[]) => keys.slice(0, namedMax).map((key) => Buffer.from(key));
+        const encode = (keys: readonly string[]) => keys.slice(0, maxSampleKeys).map((key) => Buffer.from(key));
         const changed = encode([...samples.created, ...samples.replaced]);
         hosted.report = { ...hosted.report, done, counts, changed, kept: encode(samples.kept) };
       },
@@ -140,7 +140,7 @@ async function* partsOf(hosted: Hosted): AsyncGenerator<KeyPart> {
  *
  * @throws Error if the cluster does not accept the row, for example because it exceeds a limit.
  */
-function importRowOf(row: ReturnedRow, limits: Limits): ImportRow {
+function importRowOf(row: RestoredRow, limits: Limits): ImportRow {
   try {
     return parseImportRow(
       { ...row },
@@ -150,12 +150,12 @@ function importRowOf(row: ReturnedRow, limits: Limits): ImportRow {
     );
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new Error(`${rowProblem({ ...row }, error)}. Keys restored before it remain.`, { cause: error });
+    throw new Error(`${describeRowError({ ...row }, error)}. Keys restored before it remain.`, { cause: error });
   }
 }
 
-function begunReport({ run, from }: KeyRestoreWork): KeyRestoreReport {
-  const progress = { id: '', instantMs: null, partitions: 0, done: from, counts: noKeys };
+function begunReport({ run, from }: KeyRestoreTask): KeyRestoreReport {
+  const progress = { id: '', instantMs: null, partitions: 0, done: from, counts: emptyKeyRestoreCounts };
   return { run, state: 'working', reason: '', ...progress, changed: [], kept: [] };
 }
 
@@ -164,5 +164,5 @@ function failureOf(error: unknown): Pick<KeyRestoreReport, 'state' | 'reason'> {
     (error instanceof KeyReaderFailure && error.mayPass) ||
     (error instanceof KvorumError && error.code === 'import-interrupted');
   const text = error instanceof KvorumError ? error.detail : (error as Error).message;
-  return { state: mayPass ? 'waiting' : 'failed', reason: reasonText(text) };
+  return { state: mayPass ? 'waiting' : 'failed', reason: sanitizeReason(text) };
 }

@@ -4,43 +4,43 @@
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
-import { formatInstant } from '../../../core/backup/restorable.js';
-import { parseWanted } from '../../../core/backup/wanted-restore.js';
-import type { WantedRestore } from '../../../core/backup/wanted-restore.js';
+import { formatRecoveryPoint } from '../../../core/backup/restorable.js';
+import { parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
+import type { RestoreSpec } from '../../../core/backup/wanted-restore.js';
 import { missingPartitions, missingPartitionsWarning } from '../../../core/backup/manifest.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
-import type { FoundBackup, RestoreOrder } from '../../../core/backup/restore-message.js';
-import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
+import type { FoundBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { randomId } from '../../../platform/random.js';
-import { BackupCatalog, RefusedSelection } from '../../../backup/read/backup-catalog.js';
-import { DamagedBackup } from '../../../backup/read/downloaded-files.js';
+import { BackupCatalog, BackupSelectionError } from '../../../backup/read/backup-catalog.js';
+import { CorruptBackupError } from '../../../backup/read/downloaded-files.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { StoreAt } from '../../../backup/read/point-in-time.js';
-import type { Target } from '../../../backup/targets/target.js';
+import { PointInTimeReader } from '../../../backup/read/point-in-time.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
 import { describeError } from '../../storage/storage-error.js';
-import { makeStore } from './build-local-store.js';
+import { buildLocalStore } from './build-local-store.js';
 import type { RestoredPartition } from './build-local-store.js';
-import { RestoredStore } from './staging-directory.js';
+import { RestoreStagingDirectory } from './staging-directory.js';
 
 export interface LoaderTask {
-  /** A `WantedRestore` as JSON. */
+  /** A `RestoreSpec` as JSON. */
   wanted: string;
   /** The partitions to load, or null to only select the backup. */
-  order: RestoreOrder | null;
+  order: RestoreCommand | null;
   dataDir: string;
   clusterId: string;
-  limits: RememberedLimits;
+  limits: IdempotencyLimits;
 }
 
 /** A progress or result message from the loader to the worker. */
-export type LoaderWord =
+export type LoaderReport =
   | { type: 'found'; found: FoundBackup }
   | { type: 'loaded'; count: number }
   | { type: 'whole'; storeId: string }
   /** `isPermanent`: retrying the same request cannot succeed. */
   | { type: 'failed'; reason: string; isPermanent: boolean };
 
-type Send = (word: LoaderWord) => void;
+type Send = (word: LoaderReport) => void;
 
 /** Returns the message handler of the `loader` child process. The worker terminates it after the result. */
 export function createHandler(send: Send) {
@@ -54,30 +54,30 @@ export function createHandler(send: Send) {
 }
 
 /** Runs a task and returns its result. `send` receives the progress messages. */
-async function run(task: LoaderTask, send: Send): Promise<LoaderWord> {
-  const wanted = parseWanted(task.wanted);
-  if (wanted === null) throw new RefusedSelection('The restore request is malformed.', false);
+async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
+  const wanted = parseRestoreSpec(task.wanted);
+  if (wanted === null) throw new BackupSelectionError('The restore request is malformed.', false);
   const target = await openTarget(wanted.target);
   const { order } = task;
   if (order === null) return { type: 'found', found: await choose(target, wanted) };
   try {
     return { type: 'whole', storeId: await load(target, order, task, send) };
   } catch (error) {
-    if (!(error instanceof DamagedBackup)) throw error;
+    if (!(error instanceof CorruptBackupError)) throw error;
     throw await (await BackupCatalog.open(target)).explain(error, wanted, order.folder);
   }
 }
 
 /** Builds the local store and returns its ID. */
-async function load(target: Target, order: RestoreOrder, task: LoaderTask, send: Send): Promise<string> {
+async function load(target: BackupTarget, order: RestoreCommand, task: LoaderTask, send: Send): Promise<string> {
   const { wanted: text, dataDir, clusterId, limits } = task;
-  const store = new RestoredStore(dataDir);
+  const store = new RestoreStagingDirectory(dataDir);
   const files = path.join(store.folder, 'files');
   // Remove temporary files left by a loader that was killed.
   rmSync(files, { recursive: true, force: true });
   const { partitions } = order;
   const options = { partitions, rememberMs: limits.idempotencyTtlMs };
-  const source = await StoreAt.open(target, order.folder, files, options);
+  const source = await PointInTimeReader.open(target, order.folder, files, options);
   try {
     const { manifest, instantMs, highestEpoch } = source;
     const found = foundBackup(order.folder, manifest, { instantMs, highestEpoch });
@@ -87,7 +87,7 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask, send:
     if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
     const { folder } = store;
     const making = { folder, clusterId, newStoreId: randomId(), limits, order };
-    const storeId = await makeStore(
+    const storeId = await buildLocalStore(
       making,
       (partition) => readPartition(source, partition),
       (count) => send({ type: 'loaded', count }),
@@ -100,7 +100,7 @@ async function load(target: Target, order: RestoreOrder, task: LoaderTask, send:
 }
 
 /** Returns an empty partition in place of one that a partial backup lacks. */
-async function readPartition(source: StoreAt, partition: number): Promise<RestoredPartition> {
+async function readPartition(source: PointInTimeReader, partition: number): Promise<RestoredPartition> {
   const { manifest } = source;
   if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
     return source.partition(partition);
@@ -108,7 +108,7 @@ async function readPartition(source: StoreAt, partition: number): Promise<Restor
 }
 
 /** Selects the recovery point. Its data files are checked while they are loaded. */
-async function choose(target: Target, wanted: WantedRestore): Promise<FoundBackup> {
+async function choose(target: BackupTarget, wanted: RestoreSpec): Promise<FoundBackup> {
   const catalog = await BackupCatalog.open(target);
   const instant = await catalog.selectIntact(wanted, (point) => catalog.checkKeys(point));
   const warning = catalog.newerPartialWarning(wanted, instant);
@@ -116,12 +116,12 @@ async function choose(target: Target, wanted: WantedRestore): Promise<FoundBacku
   const { manifest } = instant.backup;
   const mark = instant.mark === null ? null : await catalog.readMark(instant.mark);
   const highestEpoch = Math.max(manifest.highestEpoch, mark?.highestEpoch ?? 0);
-  return foundBackup(formatInstant(instant), manifest, { instantMs: instant.wallMs, highestEpoch });
+  return foundBackup(formatRecoveryPoint(instant), manifest, { instantMs: instant.wallMs, highestEpoch });
 }
 
 /** Errors of the target or the local disk, a missing key and an empty target can be fixed while retrying. */
 function isPermanent(error: unknown): boolean {
-  return error instanceof DamagedBackup || (error instanceof RefusedSelection && !error.isEmpty);
+  return error instanceof CorruptBackupError || (error instanceof BackupSelectionError && !error.isEmpty);
 }
 
 function foundBackup(

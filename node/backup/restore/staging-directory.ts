@@ -25,22 +25,22 @@ import {
   writeSync,
 } from 'node:fs';
 import path from 'node:path';
-import { isSameOrder } from '../../../core/backup/restore-message.js';
-import type { FoundBackup, RestoreOrder } from '../../../core/backup/restore-message.js';
-import { syncFolder } from '../../storage/put-aside.js';
-import { StoreFolder } from '../../storage/store-folder.js';
+import { isSameRestoreCommand } from '../../../core/backup/restore-message.js';
+import type { FoundBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
+import { syncDirectory } from '../../storage/put-aside.js';
+import { LocalStoreDirectory } from '../../storage/store-folder.js';
 
-export interface BegunRestore {
-  /** A `WantedRestore` as JSON. */
+export interface StartedRestore {
+  /** A `RestoreSpec` as JSON. */
   wanted: string;
-  order: RestoreOrder;
+  order: RestoreCommand;
   found: FoundBackup;
 }
 
 const databases = ['table.db', 'log.db'] as const;
 const name = 'restored';
 
-export class RestoredStore {
+export class RestoreStagingDirectory {
   readonly folder: string;
 
   constructor(private readonly dataDir: string) {
@@ -48,8 +48,8 @@ export class RestoredStore {
   }
 
   /** Returns the restore that was started, or null if there is none that can be resumed. */
-  begun(): BegunRestore | null {
-    return readIn(this.folder, 'order.json') as BegunRestore | null;
+  begun(): StartedRestore | null {
+    return readIn(this.folder, 'order.json') as StartedRestore | null;
   }
 
   /** The ID of the restored local store, or '' until it is complete. */
@@ -68,7 +68,7 @@ export class RestoredStore {
    * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
    * retained otherwise.
    */
-  begin(begun: BegunRestore): void {
+  begin(begun: StartedRestore): void {
     const before = this.begun();
     if (before !== null && isSame(before, begun)) return;
     const { storeId } = this;
@@ -102,12 +102,12 @@ export class RestoredStore {
    * boot completes it.
    *
    * @returns Whether a local store was marked.
-   * @throws `StoreLocked` or `ForeignStore` if the data directory is in use or belongs to another worker.
+   * @throws `DataDirectoryLockedError` or `ForeignStoreError` if the data directory is in use or belongs to another worker.
    */
   takeIfWanted(clusterId: string, worker: string): boolean {
     const folder = this.folders().find((one) => existsSync(path.join(one, 'take')));
     if (folder === undefined) return false;
-    const held = new StoreFolder(this.dataDir);
+    const held = new LocalStoreDirectory(this.dataDir);
     try {
       for (const database of databases) {
         const file = path.join(folder, database);
@@ -119,7 +119,7 @@ export class RestoredStore {
           held.putAside('disowned');
         }
         renameSync(file, path.join(this.dataDir, database));
-        syncFolder(this.dataDir);
+        syncDirectory(this.dataDir);
       }
     } finally {
       held.release();
@@ -163,10 +163,10 @@ function writeWhole(folder: string, file: string, text: string): void {
     closeSync(descriptor);
   }
   renameSync(`${place}.new`, place);
-  syncFolder(folder);
+  syncDirectory(folder);
 }
 
-function isSame(one: BegunRestore, other: BegunRestore): boolean {
+function isSame(one: StartedRestore, other: StartedRestore): boolean {
   const areAlike = one.wanted === other.wanted && one.order.folder === other.order.folder;
-  return areAlike && isSameOrder(one.order, other.order);
+  return areAlike && isSameRestoreCommand(one.order, other.order);
 }

@@ -2,14 +2,14 @@
  * Restores a worker's local store from a backup. Starts the loader process, tracks its progress, and restarts
  * the worker on the restored local store once the ring lists it.
  */
-import { isPermanentFailure, isSameOrder, permanentFailure } from '../../../core/backup/restore-message.js';
-import type { RestoreOrder, RestoreState } from '../../../core/backup/restore-message.js';
-import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
-import { isNamedIn } from '../../../core/ring/ring-record.js';
+import { isPermanentFailure, isSameRestoreCommand, formatPermanentFailure } from '../../../core/backup/restore-message.js';
+import type { RestoreCommand, RestoreState } from '../../../core/backup/restore-message.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import { hostsAnyReplica } from '../../../core/ring/ring-record.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, Restorer } from '../../ports.js';
-import type { LoaderTask, LoaderWord } from './loader.js';
-import { RestoredStore } from './staging-directory.js';
+import type { LoaderTask, LoaderReport } from './loader.js';
+import { RestoreStagingDirectory } from './staging-directory.js';
 import { startChild } from '../supervisor.js';
 import type { Child } from '../supervisor.js';
 
@@ -17,7 +17,7 @@ export interface RestorerOptions {
   worker: string;
   clusterId: string;
   dataDir: string;
-  limits: RememberedLimits;
+  limits: IdempotencyLimits;
   clock: Clock;
   /** Exits the process, so that the next boot uses the restored local store. */
   restart: (reason: string) => void;
@@ -28,8 +28,8 @@ const nothing: RestoreState = { failed: '', found: null, made: null };
 const restMs = 3_000;
 const reasonLengthMax = 512;
 
-export class StoreRestorer implements Restorer {
-  private readonly store: RestoredStore;
+export class LocalStoreRestorer implements Restorer {
+  private readonly store: RestoreStagingDirectory;
   private state: RestoreState = nothing;
   private child: Child<LoaderTask> | null = null;
   /** The task that the loader was last started with, as JSON. */
@@ -39,7 +39,7 @@ export class StoreRestorer implements Restorer {
   private mayBeNamed = true;
 
   constructor(private readonly options: RestorerOptions) {
-    this.store = new RestoredStore(options.dataDir);
+    this.store = new RestoreStagingDirectory(options.dataDir);
     const begun = this.store.begun();
     if (begun === null) return;
     const { found, order, wanted } = begun;
@@ -49,7 +49,7 @@ export class StoreRestorer implements Restorer {
     this.state = { failed: '', found, made: { ...order, loaded, storeId } };
   }
 
-  take(wanted: string, order: RestoreOrder | null): RestoreState {
+  take(wanted: string, order: RestoreCommand | null): RestoreState {
     // Discard the progress of a different restore request.
     if (this.wanted !== wanted) this.state = nothing;
     this.wanted = wanted;
@@ -61,14 +61,14 @@ export class StoreRestorer implements Restorer {
     return this.state;
   }
 
-  private isDone(order: RestoreOrder | null): boolean {
+  private isDone(order: RestoreCommand | null): boolean {
     const { found, made } = this.state;
     if (order === null) return found !== null;
-    const isSame = found?.folder === order.folder && made !== null && isSameOrder(order, made);
+    const isSame = found?.folder === order.folder && made !== null && isSameRestoreCommand(order, made);
     return isSame && made.storeId !== '';
   }
 
-  private start(wanted: string, order: RestoreOrder | null): void {
+  private start(wanted: string, order: RestoreCommand | null): void {
     const { dataDir, clusterId, limits, clock } = this.options;
     const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
     const remembered = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
@@ -82,7 +82,7 @@ export class StoreRestorer implements Restorer {
     this.child = startChild(
       'loader',
       (message) => {
-        const word = message as LoaderWord;
+        const word = message as LoaderReport;
         this.heard(word);
         if (word.type === 'failed' || word.type === (order === null ? 'found' : 'whole')) this.close();
       },
@@ -94,11 +94,11 @@ export class StoreRestorer implements Restorer {
     this.child.send(whole);
   }
 
-  private heard(word: LoaderWord): void {
+  private heard(word: LoaderReport): void {
     const { made } = this.state;
     if (word.type === 'found') this.state = { ...this.state, found: word.found };
     else if (word.type === 'failed')
-      this.fail(word.isPermanent ? permanentFailure(word.reason) : word.reason);
+      this.fail(word.isPermanent ? formatPermanentFailure(word.reason) : word.reason);
     else if (made !== null && word.type === 'loaded')
       this.state = { ...this.state, made: { ...made, loaded: word.count } };
     else if (made !== null && word.type === 'whole')
@@ -115,8 +115,8 @@ export class StoreRestorer implements Restorer {
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
     if (!this.mayBeNamed) return;
-    const named = this.store.wholeIds.find((id) => isNamedIn(ring, { id: worker, storeId: id }));
-    if (named !== undefined && !isNamedIn(ring, { id: worker, storeId })) {
+    const named = this.store.wholeIds.find((id) => hostsAnyReplica(ring, { id: worker, storeId: id }));
+    if (named !== undefined && !hostsAnyReplica(ring, { id: worker, storeId })) {
       this.store.wantTaken(named);
       return restart('the ring names the store that was made from a backup');
     }

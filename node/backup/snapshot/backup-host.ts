@@ -2,42 +2,42 @@
  * Hosts the backup sessions that controllers have started on this worker. Each session has a child process,
  * and ends when the connection to its controller closes, because its results are then no longer needed.
  */
-import type { BackupOrder, BackupReport } from '../../../core/backup/backup-message.js';
+import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import { ArchiveRun } from './backup-session.js';
-import type { ArchiveChild, ArchivedReplicas } from './backup-session.js';
-import type { BackupPlace, FromArchiver } from './backup-ipc.js';
+import { BackupSession } from './backup-session.js';
+import type { BackupWriterProcess, BackupReplicas } from './backup-session.js';
+import type { BackupLocation, BackupWriterReport } from './backup-ipc.js';
 import { startChild as startProgram } from '../supervisor.js';
 
-export interface ArchiveHostOptions {
+export interface BackupSupervisorOptions {
   worker: string;
   tablePath: string;
-  replicas: () => ArchivedReplicas;
+  replicas: () => BackupReplicas;
   report: (controller: string, report: BackupReport) => void;
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
-  startChild?: (told: (message: FromArchiver) => void, ended: (reason: string) => void) => ArchiveChild;
+  startChild?: (told: (message: BackupWriterReport) => void, ended: (reason: string) => void) => BackupWriterProcess;
 }
 
 interface Hosted {
   controller: string;
-  run: ArchiveRun;
+  run: BackupSession;
 }
 
 const feedMs = 1_000;
 /** Maximum number of concurrent sessions per worker, counting both backups and backup listings. */
 const runsMax = 4;
 
-const startArchiver: NonNullable<ArchiveHostOptions['startChild']> = (told, ended) =>
-  startProgram('backup', (message) => told(message as FromArchiver), ended);
+const startArchiver: NonNullable<BackupSupervisorOptions['startChild']> = (told, ended) =>
+  startProgram('backup', (message) => told(message as BackupWriterReport), ended);
 
-export class ArchiveHost {
+export class BackupSupervisor {
   private readonly runs = new Map<string, Hosted>();
   private timer: NodeJS.Timeout | null = null;
 
-  constructor(private readonly options: ArchiveHostOptions) {}
+  constructor(private readonly options: BackupSupervisorOptions) {}
 
-  order(controller: string, order: BackupOrder): void {
+  order(controller: string, order: BackupCommand): void {
     const hosted = this.runs.get(order.run);
     if (order.type === 'end') return this.end(order.run);
     if (hosted !== undefined) return hosted.run.order(order);
@@ -53,17 +53,17 @@ export class ArchiveHost {
   }
 
   /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
-  private refuse(controller: string, order: Exclude<BackupOrder, { type: 'end' }>): void {
+  private refuse(controller: string, order: Exclude<BackupCommand, { type: 'end' }>): void {
     const { replicas, report } = this.options;
     const nobody = { send: () => undefined, end: () => undefined };
-    const refused = new ArchiveRun(order.run, replicas(), nobody, (told) => report(controller, told));
+    const refused = new BackupSession(order.run, replicas(), nobody, (told) => report(controller, told));
     refused.order(order);
     refused.childEnded('too many backups are being made at once');
   }
 
-  private begin(controller: string, place: BackupPlace): ArchiveRun {
+  private begin(controller: string, place: BackupLocation): BackupSession {
     const { worker, tablePath, replicas, report, logger, startChild = startArchiver } = this.options;
-    const link: { run: ArchiveRun | null } = { run: null };
+    const link: { run: BackupSession | null } = { run: null };
     const child = startChild(
       (message) => {
         link.run?.told(message);
@@ -76,7 +76,7 @@ export class ArchiveHost {
         this.end(place.run);
       },
     );
-    const run = new ArchiveRun(place.run, replicas(), child, (told) => report(controller, told));
+    const run = new BackupSession(place.run, replicas(), child, (told) => report(controller, told));
     link.run = run;
     this.runs.set(place.run, { controller, run });
     child.send({ type: 'begin', place, worker, tablePath });

@@ -1,11 +1,11 @@
 /** IPC messages between a worker and the child process that writes its part of a full backup. */
-import type { BackupOrderOf, BackupReport } from '../../../core/backup/backup-message.js';
+import type { BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
 
 /** Identifies a backup and its location. */
-export type BackupPlace = Pick<BackupOrderOf<'archive'>, 'run' | 'target' | 'folder' | 'id'>;
+export type BackupLocation = Pick<BackupCommandOf<'archive'>, 'run' | 'target' | 'folder' | 'id'>;
 
-export type ToArchiver =
-  | { type: 'begin'; place: BackupPlace; worker: string; tablePath: string }
+export type BackupWriterCommand =
+  | { type: 'begin'; place: BackupLocation; worker: string; tablePath: string }
   | { type: 'archive'; partitions: number[] }
   /** Entries committed after `afterSeq` will be sent from now on. `turn` identifies this read attempt. */
   | { type: 'following'; partition: number; turn: number; epoch: number; afterSeq: number }
@@ -16,9 +16,9 @@ export type ToArchiver =
   /** All entries up to these positions have been sent. */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
-  | { type: 'survey'; order: BackupOrderOf<'survey' | 'prune'> };
+  | { type: 'survey'; order: BackupCommandOf<'survey' | 'prune'> };
 
-export type FromArchiver =
+export type BackupWriterReport =
   /** The child is about to read the partition and requests its committed entries. */
   | { type: 'follow'; partition: number }
   /** Acknowledges that `bytes` of entries have been processed. */

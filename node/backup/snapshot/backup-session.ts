@@ -3,40 +3,40 @@
  * assigned partitions to the child process and forwards the child's reports to the controller. If a log is
  * compacted before its entries were sent, the partition is reported as lost so that it is read again.
  */
-import type { BackupOrder, BackupOrderOf, BackupReport } from '../../../core/backup/backup-message.js';
-import { reasonText } from '../../../core/backup/backup-message.js';
+import type { BackupCommand, BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
 import { epochAt } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import type { FromArchiver, ToArchiver } from './backup-ipc.js';
+import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
 import { CommittedFeed } from '../committed-feed.js';
-import type { ReplicasToFollow } from '../committed-feed.js';
+import type { FeedReplicas } from '../committed-feed.js';
 
 /** The worker's replicas, as needed by a backup session. */
-export interface ArchivedReplicas extends ReplicasToFollow {
+export interface BackupReplicas extends FeedReplicas {
   foundCorruption(partition: number | null): void;
 }
 
-export interface ArchiveChild {
-  send(message: ToArchiver): void;
+export interface BackupWriterProcess {
+  send(message: BackupWriterCommand): void;
   end(): void;
 }
 
-export class ArchiveRun {
+export class BackupSession {
   /** Partitions assigned to the child, including those that are still queued. */
   private readonly ordered = new Set<number>();
   /** ID of the current read attempt of each partition that the child is reading or has read. */
   private readonly turns = new Map<number, number>();
   private turn = 0;
   private readonly committed: CommittedFeed;
-  private finishing: BackupOrderOf<'finish'> | null = null;
+  private finishing: BackupCommandOf<'finish'> | null = null;
   /** The report that the child still has to send for a `publish`, `survey` or `prune` command. */
   private awaited: 'published' | 'surveyed' | null = null;
   private isOver = false;
 
   constructor(
     private readonly run: string,
-    private readonly replicas: ArchivedReplicas,
-    private readonly child: ArchiveChild,
+    private readonly replicas: BackupReplicas,
+    private readonly child: BackupWriterProcess,
     private readonly report: (report: BackupReport) => void,
   ) {
     this.committed = new CommittedFeed({
@@ -49,7 +49,7 @@ export class ArchiveRun {
     });
   }
 
-  order(order: Exclude<BackupOrder, { type: 'end' }>): void {
+  order(order: Exclude<BackupCommand, { type: 'end' }>): void {
     switch (order.type) {
       case 'archive':
         for (const partition of order.partitions) {
@@ -74,7 +74,7 @@ export class ArchiveRun {
    * Replaces a `seq` of 0 with the replica's current commit position. The end must be fixed, because the feed
    * never runs empty while clients keep writing.
    */
-  private withEnd({ partition, seq }: BackupOrderOf<'finish'>['items'][number]) {
+  private withEnd({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
   }
 
@@ -83,7 +83,7 @@ export class ArchiveRun {
     if (this.turns.delete(partition)) this.child.send({ type: 'drop', partition });
   }
 
-  told(message: FromArchiver): void {
+  told(message: BackupWriterReport): void {
     if (this.isOver) return;
     switch (message.type) {
       case 'follow':
@@ -140,7 +140,7 @@ export class ArchiveRun {
       this.forget(partition);
       this.child.send({ type: 'drop', partition });
     }
-    this.report({ type: 'lost', run: this.run, partitions, reason: reasonText(reason) });
+    this.report({ type: 'lost', run: this.run, partitions, reason: sanitizeReason(reason) });
   }
 
   /** Sends newly committed entries to the child. Call it periodically. */
@@ -180,7 +180,7 @@ export class ArchiveRun {
     if (this.isOver) return;
     const partitions = [...this.ordered];
     this.end();
-    const text = reasonText(`the process that archives has ended: ${reason}`);
+    const text = sanitizeReason(`the process that archives has ended: ${reason}`);
     const { run, awaited } = this;
     if (partitions.length > 0) this.report({ type: 'lost', run, partitions, reason: text });
     if (awaited === 'published') this.report({ type: 'published', run, reason: text });

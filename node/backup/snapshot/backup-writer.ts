@@ -5,34 +5,34 @@
  */
 import path from 'node:path';
 import type { BackupReport } from '../../../core/backup/backup-message.js';
-import { reasonText } from '../../../core/backup/backup-message.js';
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
 import type { BackupFile } from '../../../core/backup/manifest.js';
-import { backupFolder, partitionFileName, tailFileName } from '../../../core/backup/names.js';
+import { backupDirectory, partitionFileName, tailFileName } from '../../../core/backup/names.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { holds } from '../../../core/rules.js';
+import { isRuleEnabled } from '../../../core/rules.js';
 import { unpackGroups } from '../../storage/entry-batch.js';
-import type { BackupPlace, FromArchiver, ToArchiver } from './backup-ipc.js';
-import { fullFileBytes } from '../data-file-builder.js';
+import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
+import { targetFileBytes } from '../data-file-builder.js';
 import type { SealedFile } from '../data-file-builder.js';
-import { putData } from '../../../backup/format/data-files.js';
-import { DamagedPartition, TableArchive } from './partition-dump.js';
+import { writeDataFile } from '../../../backup/format/data-files.js';
+import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { TailFile } from '../log-tail-file.js';
-import type { Target } from '../../../backup/targets/target.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
 import { survey } from '../../../backup/retention/prune-backups.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
-export interface ArchiverOptions {
-  place: BackupPlace;
+export interface BackupWriterOptions {
+  place: BackupLocation;
   worker: string;
   tablePath: string;
-  target: Target;
+  target: BackupTarget;
   /** Unique attempt ID, included in all file names. */
   attempt: string;
-  /** Size at which a file is closed and the next one is started. Defaults to `fullFileBytes`. */
+  /** Size at which a file is closed and the next one is started. Defaults to `targetFileBytes`. */
   fileBytes?: number;
-  send: (message: FromArchiver) => void;
+  send: (message: BackupWriterReport) => void;
 }
 
 /** State of a partition whose rows are being read or have been read. */
@@ -49,14 +49,14 @@ interface Reading {
 const attemptLength = 6;
 
 /** Returns the message handler of the `backup` child process. */
-export function createHandler(send: (message: FromArchiver) => void) {
-  let archiver: Promise<Archiver> | null = null;
-  return async (message: ToArchiver): Promise<void> => {
+export function createHandler(send: (message: BackupWriterReport) => void) {
+  let archiver: Promise<BackupWriter> | null = null;
+  return async (message: BackupWriterCommand): Promise<void> => {
     if (message.type === 'begin') {
       const { place, worker, tablePath } = message;
       const attempt = randomId().slice(0, attemptLength);
       archiver = openSerializedTarget(place.target).then(
-        (target) => new Archiver({ place, worker, tablePath, target, attempt, send }),
+        (target) => new BackupWriter({ place, worker, tablePath, target, attempt, send }),
       );
       await archiver;
     } else if (message.type === 'survey') {
@@ -72,7 +72,7 @@ export function createHandler(send: (message: FromArchiver) => void) {
   };
 }
 
-export class Archiver {
+export class BackupWriter {
   private readonly queue: number[] = [];
   private readonly readings = new Map<number, Reading>();
   private isWorking = false;
@@ -86,15 +86,15 @@ export class Archiver {
   private upload: Promise<void> = Promise.resolve();
   /** Promise chain that processes messages sequentially, in order of arrival. */
   private order: Promise<void> = Promise.resolve();
-  private readonly table: TableArchive;
+  private readonly table: PartitionDumper;
 
-  constructor(private readonly options: ArchiverOptions) {
-    this.fileBytes = options.fileBytes ?? fullFileBytes;
-    this.table = new TableArchive(options.tablePath, this.fileBytes);
+  constructor(private readonly options: BackupWriterOptions) {
+    this.fileBytes = options.fileBytes ?? targetFileBytes;
+    this.table = new PartitionDumper(options.tablePath, this.fileBytes);
     this.tail = new TailFile(this.fileBytes);
   }
 
-  take(message: Exclude<ToArchiver, { type: 'begin' | 'survey' }>): void {
+  take(message: Exclude<BackupWriterCommand, { type: 'begin' | 'survey' }>): void {
     switch (message.type) {
       case 'archive':
         this.queue.push(...message.partitions);
@@ -153,8 +153,8 @@ export class Archiver {
       }
       if (isWanted()) this.report({ type: 'archived', run, partition, files }, turn);
     } catch (error) {
-      const reason = reasonText((error as Error).message);
-      if (error instanceof DamagedPartition) this.options.send({ type: 'damaged', partition, reason });
+      const reason = sanitizeReason((error as Error).message);
+      if (error instanceof CorruptPartitionError) this.options.send({ type: 'damaged', partition, reason });
       if (!isWanted()) return;
       this.readings.delete(partition);
       this.report({ type: 'lost', run, partitions: [partition], reason }, turn);
@@ -172,7 +172,7 @@ export class Archiver {
     return reading;
   }
 
-  private begin({ partition, turn, epoch, afterSeq }: Extract<ToArchiver, { type: 'following' }>): void {
+  private begin({ partition, turn, epoch, afterSeq }: Extract<BackupWriterCommand, { type: 'following' }>): void {
     const reading = this.readings.get(partition);
     if (reading === undefined) return;
     Object.assign(reading, { turn, epoch, afterSeq, through: afterSeq });
@@ -181,8 +181,8 @@ export class Archiver {
 
   private async store(name: string, { content, ...about }: SealedFile): Promise<BackupFile> {
     const { place, target } = this.options;
-    const folder = backupFolder(place.folder, place.id);
-    const stored = await putData(target, `${folder}/${name}`, content);
+    const folder = backupDirectory(place.folder, place.id);
+    const stored = await writeDataFile(target, `${folder}/${name}`, content);
     return { ...stored, name: path.posix.basename(stored.name), ...about };
   }
 
@@ -201,7 +201,7 @@ export class Archiver {
     const reading = this.readings.get(partition);
     const [first] = entries;
     if (reading === undefined || first === undefined) return;
-    if (first.seq !== reading.through + 1 && holds('backup-without-gaps')) {
+    if (first.seq !== reading.through + 1 && isRuleEnabled('backup-without-gaps')) {
       this.drop(partition);
       const reason = `what was committed in partition ${partition} has a gap`;
       const { run } = this.options.place;
@@ -228,7 +228,7 @@ export class Archiver {
     this.tailFiles.push(await this.store(name, await tail.seal()));
   }
 
-  private async finish({ round, items }: Extract<ToArchiver, { type: 'finish' }>): Promise<void> {
+  private async finish({ round, items }: Extract<BackupWriterCommand, { type: 'finish' }>): Promise<void> {
     await this.endTail();
     await this.upload;
     const { run } = this.options.place;
@@ -240,12 +240,12 @@ export class Archiver {
     const partitions = [...this.readings.keys()];
     for (const partition of partitions) this.drop(partition);
     const { run } = this.options.place;
-    this.report({ type: 'lost', run, partitions, reason: reasonText(reason) });
+    this.report({ type: 'lost', run, partitions, reason: sanitizeReason(reason) });
   }
 
   private async publish(manifest: Uint8Array): Promise<void> {
     const { place, target } = this.options;
-    const reason = await publishManifest(target, backupFolder(place.folder, place.id), manifest);
-    this.report({ type: 'published', run: place.run, reason: reasonText(reason) });
+    const reason = await publishManifest(target, backupDirectory(place.folder, place.id), manifest);
+    this.report({ type: 'published', run: place.run, reason: sanitizeReason(reason) });
   }
 }

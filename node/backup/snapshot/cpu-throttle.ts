@@ -13,17 +13,17 @@ const restsPerWork = 6;
 const restMsMax = 500;
 
 /** Runs a step of a few milliseconds, then yields to the event loop, or sleeps if the CPU was contended. */
-export async function gently<Result>(work: () => Result): Promise<Result> {
+export async function runThrottled<Result>(work: () => Result): Promise<Result> {
   const startedAtMs = performance.now();
   const before = process.cpuUsage();
   const result = work();
   const { user, system } = process.cpuUsage(before);
-  const restMs = restAfter(performance.now() - startedAtMs, (user + system) / 1_000);
+  const restMs = throttleDelayMs(performance.now() - startedAtMs, (user + system) / 1_000);
   await (restMs === 0 ? nextTurn() : pause(restMs));
   return result;
 }
 
 /** Returns how long to sleep after a step that took `workedMs` of elapsed time and `usedMs` of CPU time. */
-export function restAfter(workedMs: number, usedMs: number): number {
+export function throttleDelayMs(workedMs: number, usedMs: number): number {
   return usedMs >= workedMs * undisturbed ? 0 : Math.min(restMsMax, usedMs * restsPerWork);
 }

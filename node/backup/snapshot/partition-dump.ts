@@ -9,20 +9,20 @@
  * replaced by a snapshot transfer between two transactions.
  */
 import Database from 'better-sqlite3';
-import { StorageFailure, storageFailure } from '../../storage/storage-error.js';
+import { StorageError, toStorageError } from '../../storage/storage-error.js';
 import { parseBlock } from '../../storage/table/reply-blocks.js';
-import type { Reply } from '../../storage/table/reply-blocks.js';
-import { FileBeingFilled } from '../data-file-builder.js';
+import type { IdempotencyRow } from '../../storage/table/reply-blocks.js';
+import { DataFileBuilder } from '../data-file-builder.js';
 import type { SealedFile } from '../data-file-builder.js';
-import { gently } from './cpu-throttle.js';
-import { isSound, JoinedRows, sliceBytes } from '../../../backup/format/bulk-row-reader.js';
+import { runThrottled } from './cpu-throttle.js';
+import { hasValidChecksum, BulkRowReader, sliceBytes } from '../../../backup/format/bulk-row-reader.js';
 
 /** A row of this replica does not match its checksum, so the partition must be read from another replica. */
-export class DamagedPartition extends Error {
-  override readonly name = 'DamagedPartition';
+export class CorruptPartitionError extends Error {
+  override readonly name = 'CorruptPartitionError';
 }
 
-export interface ArchivedPartition {
+export interface DumpedPartition {
   partition: number;
   /** Epoch in which this replica is synced. */
   epoch: number;
@@ -43,15 +43,15 @@ const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
 const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
-export class TableArchive {
+export class PartitionDumper {
   /** @param fileBytes - Size at which a file is closed and the next one is started. */
   constructor(
     private readonly path: string,
     private readonly fileBytes: number,
   ) {}
 
-  /** Yields the files of a partition in key order. @throws DamagedPartition, StorageFailure */
-  async *files(archived: ArchivedPartition): AsyncGenerator<SealedFile> {
+  /** Yields the files of a partition in key order. @throws CorruptPartitionError, StorageError */
+  async *files(archived: DumpedPartition): AsyncGenerator<SealedFile> {
     let after: Uint8Array | null = new Uint8Array(0);
     for (let part = 1; after !== null; part += 1) {
       const read = await this.readPart(archived, part, after);
@@ -60,22 +60,22 @@ export class TableArchive {
     }
   }
 
-  private begin(): FileBeingFilled {
+  private begin(): DataFileBuilder {
     try {
       const table = new Database(this.path, { readonly: true, fileMustExist: true });
       table.pragma(`main.cache_size = -${cacheKibibytes}`);
-      return new FileBeingFilled('partition', this.fileBytes, table);
+      return new DataFileBuilder('partition', this.fileBytes, table);
     } catch (error) {
-      throw storageFailure('opening the table for a backup', error);
+      throw toStorageError('opening the table for a backup', error);
     }
   }
 
   /** Fills one file with the rows that follow `after`. `lastKey` is null if no rows remain. */
   private async readPart(
-    { partition, epoch, afterSeq }: ArchivedPartition,
+    { partition, epoch, afterSeq }: DumpedPartition,
     part: number,
     after: Uint8Array,
-  ): Promise<{ file: FileBeingFilled; seq: number; lastKey: Uint8Array | null }> {
+  ): Promise<{ file: DataFileBuilder; seq: number; lastKey: Uint8Array | null }> {
     const file = this.begin();
     const { database } = file;
     try {
@@ -86,20 +86,20 @@ export class TableArchive {
         .raw();
       // A partition that was never written to has no row in `replicas`.
       const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
-      if (seq < afterSeq) throw new StorageFailure(`partition ${partition} was taken away`);
+      if (seq < afterSeq) throw new StorageError(`partition ${partition} was taken away`);
       database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
       if (part === 1) copyReplies(partition, slot, database);
       const copySlice = sliceCopier(partition, slot, file);
       let lastKey: Uint8Array | null = after;
       while (lastKey !== null && !file.isFull) {
         const from: Uint8Array = lastKey;
-        lastKey = await gently(() => copySlice(from));
+        lastKey = await runThrottled(() => copySlice(from));
       }
       return { file, seq, lastKey };
     } catch (error) {
       file.discard();
-      if (error instanceof DamagedPartition) throw error;
-      throw storageFailure('reading the table for a backup', error);
+      if (error instanceof CorruptPartitionError) throw error;
+      throw toStorageError('reading the table for a backup', error);
     }
   }
 }
@@ -112,12 +112,12 @@ export class TableArchive {
 function sliceCopier(
   partition: number,
   slot: number,
-  file: FileBeingFilled,
+  file: DataFileBuilder,
 ): (after: Uint8Array) => Uint8Array | null {
   const { database } = file;
   const lengths = database.prepare<[number, Uint8Array], number>(lengthsSql).pluck();
   const copy = database.prepare<[number, Uint8Array, number]>(copySql);
-  const copied = new JoinedRows(database);
+  const copied = new BulkRowReader(database);
   const lastKey = database.prepare<[number], Uint8Array>(lastKeySql).pluck();
 
   return (after) => {
@@ -132,7 +132,7 @@ function sliceCopier(
     }
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
-      if (!isSound(partition, row)) throw new DamagedPartition(`a row of partition ${partition} is damaged`);
+      if (!hasValidChecksum(partition, row)) throw new CorruptPartitionError(`a row of partition ${partition} is damaged`);
     return isAll ? null : (lastKey.get(file.rows) ?? null);
   };
 }
@@ -146,17 +146,17 @@ function copyReplies(partition: number, slot: number, table: Database.Database):
     for (const reply of parsedBlock(partition, ...block)) insert(reply);
 }
 
-function parsedBlock(partition: number, lastSeq: number, text: string, sum: number): Reply[] {
+function parsedBlock(partition: number, lastSeq: number, text: string, sum: number): IdempotencyRow[] {
   try {
     return parseBlock(partition, lastSeq, text, sum);
   } catch (error) {
-    if (error instanceof StorageFailure) throw new DamagedPartition(error.message);
+    if (error instanceof StorageError) throw new CorruptPartitionError(error.message);
     throw error;
   }
 }
 
 /** Returns a function that inserts an idempotency record into the `replies` table of a partition file. */
-function replyInsert(database: Database.Database): (reply: Reply) => void {
+function replyInsert(database: Database.Database): (reply: IdempotencyRow) => void {
   const statement = database.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
   return ({ seq, epoch, idempotencyKey, kind, created, digest, logTime, result }) => {
     const packed = result === undefined ? null : Buffer.from(result, 'latin1');

@@ -3,7 +3,7 @@
  * prefix.
  */
 import { Buffer } from 'node:buffer';
-import type { Levels } from '../../../core/protocol/range-query.js';
+import type { DelimiterGrouping } from '../../../core/protocol/range-query.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
 
 const noValue = new Uint8Array(0);
@@ -12,7 +12,7 @@ const noValue = new Uint8Array(0);
  * Returns the row that represents a key in a hierarchical listing: the key's own row, or one for its common
  * prefix.
  */
-export function rowAtLevel(row: RangeRow, { prefix, delimiter }: Levels): RangeRow {
+export function groupByDelimiter(row: RangeRow, { prefix, delimiter }: DelimiterGrouping): RangeRow {
   if (delimiter.length === 0) return row;
   const key = Buffer.from(row.key.buffer, row.key.byteOffset, row.key.length);
   const at = key.indexOf(delimiter, prefix.length);

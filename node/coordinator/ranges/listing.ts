@@ -4,32 +4,32 @@
  * responded, the results are merged.
  */
 import { decode, encode, WireError } from '../../../core/protocol/wire.js';
-import { rangeFrom } from '../../../core/protocol/key-range.js';
+import { remainingRange } from '../../../core/protocol/key-range.js';
 import type { NotAppliedReason } from '../../../core/protocol/operation.js';
-import { cutPart, rangeAnswerCodec, rangeQuestionCodec } from '../../../core/protocol/range-read.js';
-import type { RangeAnswer, RangeQuestion, RangeRow } from '../../../core/protocol/range-read.js';
-import { hasTag, partitionOf } from '../../../core/ring/hash.js';
+import { truncateChunk, rangeResponseCodec, rangeRequestCodec } from '../../../core/protocol/range-read.js';
+import type { RangeResponse, RangeRequest, RangeRow } from '../../../core/protocol/range-read.js';
+import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import type { TurnBudget } from '../../turn-budget.js';
-import { unansweredText } from '../questions.js';
-import type { Questions, Unanswered } from '../questions.js';
+import type { EventLoopBudget } from '../../turn-budget.js';
+import { describeRpcFailure } from '../questions.js';
+import type { PeerRpc, RpcFailure } from '../questions.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
-import { mergeParts } from './merge-parts.js';
-import { PartitionsPage } from './partitions-page.js';
+import { mergeRangeResults } from './merge-parts.js';
+import { LocalPageReader } from './partitions-page.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 import { thresholds } from '../../../core/thresholds.js';
 
-export interface ListingOptions {
+export interface RangeScanOptions {
   id: WorkerId;
   clock: Clock;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: Questions;
-  turns: TurnBudget;
+  questions: PeerRpc;
+  turns: EventLoopBudget;
 }
 
-export const rangeKind = 'range';
+export const rangeRpcKind = 'range';
 const patienceMs = 1_000;
 const pauseFirstMs = 25;
 const pauseMaxMs = 200;
@@ -38,7 +38,7 @@ const pauseMaxMs = 200;
  */
 const deviationsMost = 4;
 
-type Partitions = RangeQuestion['partitions'];
+type Partitions = RangeRequest['partitions'];
 
 interface Missing {
   reason: NotAppliedReason;
@@ -48,13 +48,13 @@ interface Missing {
 const notAsked: Missing = { reason: 'unavailable', detail: 'not asked yet' };
 const noRing: Missing = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
-export class Listing {
+export class RangeScan {
   private rows: RangeRow[] = [];
   private bytes = 0;
   private count = 0;
   private range;
   /** The responses received in this round. */
-  private answers: RangeAnswer[] = [];
+  private answers: RangeResponse[] = [];
   /** Partitions without a response in this round, with the reason. Null until there is a ring. */
   private missing: Map<number, Missing> | null = null;
   private asking = 0;
@@ -65,7 +65,7 @@ export class Listing {
   private isOver = false;
 
   constructor(
-    private readonly options: ListingOptions,
+    private readonly options: RangeScanOptions,
     private readonly query: RangeQuery,
     private readonly deadline: number,
     /** Called exactly once. */
@@ -92,7 +92,7 @@ export class Listing {
     const ring = this.options.local.ring();
     if (ring === null) return this.pause();
     const { prefix } = this.query;
-    const partitions = hasTag(prefix)
+    const partitions = hasHashTag(prefix)
       ? [partitionOf(prefix, ring.partitionCount)]
       : Array.from({ length: ring.partitionCount }, (_, partition) => partition);
     this.answers = [];
@@ -144,11 +144,11 @@ export class Listing {
     const { id, local, turns, questions, clock } = this.options;
     const question = this.questionFor(partitions, limit);
     if (worker === id) {
-      new PartitionsPage(local, turns, question, (answer) => this.answered(partitions, answer)).start();
+      new LocalPageReader(local, turns, question, (answer) => this.answered(partitions, answer)).start();
       return;
     }
     const leftMs = Math.min(patienceMs * (1 + this.attempts), this.deadline - clock.now());
-    questions.ask(worker, rangeKind, encode(rangeQuestionCodec, question), leftMs, (answer) => {
+    questions.ask(worker, rangeRpcKind, encode(rangeRequestCodec, question), leftMs, (answer) => {
       if (answer instanceof Uint8Array) this.answered(partitions, decodeAnswer(answer));
       else this.unanswered(worker, partitions, answer);
     });
@@ -166,7 +166,7 @@ export class Listing {
     return Math.min(missing, Math.ceil(missing * share + deviationsMost * deviation));
   }
 
-  private questionFor(partitions: Partitions, limit: number): RangeQuestion {
+  private questionFor(partitions: Partitions, limit: number): RangeRequest {
     const { wanted, isReverse, bytesMax, consistency, prefix, delimiter } = this.query;
     return {
       ...{ partitions, wanted, isReverse, consistency, prefix, delimiter },
@@ -176,14 +176,14 @@ export class Listing {
     };
   }
 
-  private unanswered(worker: WorkerId, partitions: Partitions, why: Unanswered): void {
-    const detail = `${worker} ${unansweredText[why]}`;
+  private unanswered(worker: WorkerId, partitions: Partitions, why: RpcFailure): void {
+    const detail = `${worker} ${describeRpcFailure[why]}`;
     const reason = why === 'overloaded' ? 'overloaded' : 'unavailable';
     for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
     this.settled();
   }
 
-  private answered(partitions: Partitions, answer: RangeAnswer | null): void {
+  private answered(partitions: Partitions, answer: RangeResponse | null): void {
     if (answer !== null) {
       for (const { partition } of partitions) this.missing?.delete(partition);
       for (const { partition, ...refusal } of answer.refused) this.missing?.set(partition, refusal);
@@ -201,8 +201,8 @@ export class Listing {
 
   private endRound(): void {
     const { limit, bytesMax, isReverse, wanted } = this.query;
-    const merged = mergeParts(this.answers, limit - this.rows.length, isReverse);
-    const part = cutPart({ ...merged, count: 0 }, limit, bytesMax - this.bytes, isReverse);
+    const merged = mergeRangeResults(this.answers, limit - this.rows.length, isReverse);
+    const part = truncateChunk({ ...merged, count: 0 }, limit, bytesMax - this.bytes, isReverse);
     this.rows.push(...part.rows);
     for (const { value } of part.rows) this.bytes += value.length;
     for (const { count } of this.answers) this.count += count;
@@ -212,7 +212,7 @@ export class Listing {
       this.rows.length >= limit || this.bytes >= bytesMax || part.rows.length < merged.rows.length;
     if (next === null || isFull || wanted === 'count')
       return this.finish({ type: 'found', rows: this.rows, count: this.count, next });
-    this.range = rangeFrom(this.range, next, isReverse);
+    this.range = remainingRange(this.range, next, isReverse);
     this.beginRound();
   }
 
@@ -229,9 +229,9 @@ export class Listing {
 }
 
 /** Decodes a response. Returns null if it is malformed, in which case the request is retried. */
-function decodeAnswer(bytes: Uint8Array): RangeAnswer | null {
+function decodeAnswer(bytes: Uint8Array): RangeResponse | null {
   try {
-    return decode(rangeAnswerCodec, bytes);
+    return decode(rangeResponseCodec, bytes);
   } catch (error) {
     if (error instanceof WireError) return null;
     throw error;

@@ -1,10 +1,10 @@
 /** Runs the range queries of this worker's clients, and serves the range requests of other workers. */
 import type { Limits } from '../../../core/limits.js';
-import { rangeAnswerCodec, rangeQuestionCodec } from '../../../core/protocol/range-read.js';
+import { rangeResponseCodec, rangeRequestCodec } from '../../../core/protocol/range-read.js';
 import { decode, encode } from '../../../core/protocol/wire.js';
-import { Listing, rangeKind } from './listing.js';
-import type { ListingOptions } from './listing.js';
-import { PartitionsPage } from './partitions-page.js';
+import { RangeScan, rangeRpcKind } from './listing.js';
+import type { RangeScanOptions } from './listing.js';
+import { LocalPageReader } from './partitions-page.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
 
 /**
@@ -13,18 +13,18 @@ import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query
  */
 const listingsMax = { keys: 256, values: 24, count: 64 };
 
-export class Listings {
-  private readonly open = new Set<Listing>();
+export class RangeScanService {
+  private readonly open = new Set<RangeScan>();
   private readonly inWork = { keys: 0, values: 0, count: 0 };
 
   constructor(
-    private readonly options: ListingOptions,
+    private readonly options: RangeScanOptions,
     private readonly limits: Limits,
   ) {
-    options.questions.answer(rangeKind, (body, answer) => {
-      const question = decode(rangeQuestionCodec, body);
-      new PartitionsPage(options.local, options.turns, question, (found) =>
-        answer(encode(rangeAnswerCodec, found)),
+    options.questions.answer(rangeRpcKind, (body, answer) => {
+      const question = decode(rangeRequestCodec, body);
+      new LocalPageReader(options.local, options.turns, question, (found) =>
+        answer(encode(rangeResponseCodec, found)),
       ).start();
     });
   }
@@ -38,7 +38,7 @@ export class Listings {
       return done({ type: 'notApplied', reason: 'overloaded', detail: 'this worker lists too much already' });
     this.inWork[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
-    const listing = new Listing(this.options, query, deadline, (result) => {
+    const listing = new RangeScan(this.options, query, deadline, (result) => {
       this.inWork[wanted] -= 1;
       this.open.delete(listing);
       done(result);

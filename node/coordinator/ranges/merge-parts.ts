@@ -1,35 +1,35 @@
 /** Merges the range results of several partitions or workers into one ordered list. */
-import { keyText } from '../../../core/protocol/entry.js';
-import { placeBehind } from '../../../core/protocol/range-read.js';
-import type { RangePart, RangeRow } from '../../../core/protocol/range-read.js';
-import { inOrder } from '../../../core/replication/primary/range-merge.js';
-import type { NamedRow } from '../../../core/replication/primary/range-merge.js';
-import { holds } from '../../../core/rules.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { resumePositionAfter } from '../../../core/protocol/range-read.js';
+import type { RangeChunk, RangeRow } from '../../../core/protocol/range-read.js';
+import { isInKeyOrder } from '../../../core/replication/primary/range-merge.js';
+import type { KeyedRow } from '../../../core/replication/primary/range-merge.js';
+import { isRuleEnabled } from '../../../core/rules.js';
 
-export type ListedPart = Pick<RangePart, 'rows' | 'next'>;
+export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
 
 /**
  * Returns the first `limit` rows of all parts. The result ends no later than the earliest point at which a
  * part was truncated, because that part may have unread rows beyond it.
  */
-export function mergeParts(parts: readonly ListedPart[], limit: number, isReverse: boolean): ListedPart {
+export function mergeRangeResults(parts: readonly PartitionRangeResult[], limit: number, isReverse: boolean): PartitionRangeResult {
   const next = boundaryOf(parts, isReverse);
   const [only] = parts;
   const isAlone = parts.length === 1 && only !== undefined;
-  const sorted = isAlone ? only.rows : inOrder(rowsUpTo(parts, next, isReverse), isReverse);
+  const sorted = isAlone ? only.rows : isInKeyOrder(rowsUpTo(parts, next, isReverse), isReverse);
   const rows = sorted.filter(isFirstOfItsKind);
   const last = rows[limit - 1];
   if (rows.length <= limit || last === undefined) return { rows, next };
-  return { rows: rows.slice(0, limit), next: placeBehind(last, isReverse) };
+  return { rows: rows.slice(0, limit), next: resumePositionAfter(last, isReverse) };
 }
 
 /** Returns the earliest position, in read order, at which a part was truncated, or null if none was. */
-function boundaryOf(parts: readonly ListedPart[], isReverse: boolean): Uint8Array | null {
-  const takesSmallest = isReverse !== holds('partial-results-bound-page');
+function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
+  const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');
   let found: { place: Uint8Array; text: string } | null = null;
   for (const { next } of parts) {
     if (next === null) continue;
-    const text = keyText(next);
+    const text = toKeyString(next);
     if (found === null || (takesSmallest ? text < found.text : text > found.text))
       found = { place: next, text };
   }
@@ -40,12 +40,12 @@ function boundaryOf(parts: readonly ListedPart[], isReverse: boolean): Uint8Arra
  * Collects the rows that precede `next`. Each part is ordered, so its scan stops at the first row beyond that
  * position.
  */
-function rowsUpTo(parts: readonly ListedPart[], next: Uint8Array | null, isReverse: boolean): NamedRow[] {
-  const place = next === null ? null : keyText(next);
-  const found: NamedRow[] = [];
+function rowsUpTo(parts: readonly PartitionRangeResult[], next: Uint8Array | null, isReverse: boolean): KeyedRow[] {
+  const place = next === null ? null : toKeyString(next);
+  const found: KeyedRow[] = [];
   for (const { rows } of parts) {
     for (const row of rows) {
-      const text = keyText(row.key);
+      const text = toKeyString(row.key);
       if (place !== null && (isReverse ? text < place : text >= place)) break;
       found.push({ row, text });
     }
@@ -57,5 +57,5 @@ function rowsUpTo(parts: readonly ListedPart[], next: Uint8Array | null, isRever
 function isFirstOfItsKind(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];
   if (row.version !== null || before?.version !== null) return true;
-  return keyText(row.key) !== keyText(before.key);
+  return toKeyString(row.key) !== toKeyString(before.key);
 }

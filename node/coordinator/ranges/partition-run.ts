@@ -1,21 +1,21 @@
 /** The scan state of a range read in one local partition. */
-import { keyText } from '../../../core/protocol/entry.js';
-import { rangeFrom } from '../../../core/protocol/key-range.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { remainingRange } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
-import { placeBehind } from '../../../core/protocol/range-read.js';
+import { resumePositionAfter } from '../../../core/protocol/range-read.js';
 import type {
   RangeOutcome,
-  RangeQuestion,
+  RangeRequest,
   RangeRead,
   RangeRow,
-  Wanted,
+  RangeProjection,
 } from '../../../core/protocol/range-read.js';
-import { rowAtLevel } from './levels.js';
+import { groupByDelimiter } from './levels.js';
 
 /** Number of keys that one step of a count scans. */
 const countedAtOnce = 20_000;
 
-export class PartitionRun {
+export class PartitionScan {
   readonly rows: RangeRow[] = [];
   count = 0;
   refusal: NotApplied | null = null;
@@ -24,8 +24,8 @@ export class PartitionRun {
   constructor(
     readonly partition: number,
     readonly epoch: number,
-    private readonly question: RangeQuestion,
-    private readonly wanted: Wanted,
+    private readonly question: RangeRequest,
+    private readonly wanted: RangeProjection,
     /** The position at which to resume, or null if the range is exhausted. */
     public next: Uint8Array | null,
     /** Number of rows at which the scan pauses. */
@@ -46,7 +46,7 @@ export class PartitionRun {
   step(next: Uint8Array): RangeRead {
     const { start, end, isReverse, bytesMax, consistency } = this.question;
     return {
-      range: rangeFrom({ start, end }, next, isReverse),
+      range: remainingRange({ start, end }, next, isReverse),
       wanted: this.wanted,
       isReverse,
       limit: this.wanted === 'count' ? countedAtOnce : this.enough - this.rows.length,
@@ -62,16 +62,16 @@ export class PartitionRun {
     }
     this.next = outcome.next;
     this.count += outcome.count;
-    for (const row of outcome.rows) this.add(rowAtLevel(row, this.question));
+    for (const row of outcome.rows) this.add(groupByDelimiter(row, this.question));
   }
 
   private add(row: RangeRow): void {
     const last = this.rows.at(-1);
     if (row.version === null) {
       // Skip the remaining keys with this common prefix.
-      const behind = placeBehind(row, this.question.isReverse);
+      const behind = resumePositionAfter(row, this.question.isReverse);
       if (this.next !== null) this.next = this.furthest(this.next, behind);
-      if (last?.version === null && keyText(last.key) === keyText(row.key)) return;
+      if (last?.version === null && toKeyString(last.key) === toKeyString(row.key)) return;
     }
     this.rows.push(row);
     this.bytes += row.value.length;
@@ -79,6 +79,6 @@ export class PartitionRun {
 
   private furthest(a: Uint8Array, b: Uint8Array | null): Uint8Array | null {
     if (b === null) return null;
-    return keyText(a) > keyText(b) === this.question.isReverse ? b : a;
+    return toKeyString(a) > toKeyString(b) === this.question.isReverse ? b : a;
   }
 }

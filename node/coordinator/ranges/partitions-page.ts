@@ -3,20 +3,20 @@
  * are read from each partition at first. If that does not fill the page, only the partition whose truncation
  * bounds the result is read further.
  */
-import { withTimeLeft } from '../../../core/protocol/deadline-rows.js';
-import { keyText } from '../../../core/protocol/entry.js';
-import { isHidden, ownerOf } from '../../../core/protocol/expiry.js';
-import { placeBehindAll } from '../../../core/protocol/key-range.js';
+import { withRemainingTtl } from '../../../core/protocol/deadline-rows.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { isInternalKey, dataKeyOf } from '../../../core/protocol/expiry.js';
+import { keyspaceEnd } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
-import { cutPart } from '../../../core/protocol/range-read.js';
-import type { RangeAnswer, RangeQuestion, RangeRead, RangeRow } from '../../../core/protocol/range-read.js';
+import { truncateChunk } from '../../../core/protocol/range-read.js';
+import type { RangeResponse, RangeRequest, RangeRead, RangeRow } from '../../../core/protocol/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { LocalReplicas } from '../../ports.js';
-import type { TurnBudget } from '../../turn-budget.js';
-import { mergeParts } from './merge-parts.js';
-import type { ListedPart } from './merge-parts.js';
-import { PartitionRun } from './partition-run.js';
+import type { EventLoopBudget } from '../../turn-budget.js';
+import { mergeRangeResults } from './merge-parts.js';
+import type { PartitionRangeResult } from './merge-parts.js';
+import { PartitionScan } from './partition-run.js';
 import { readValues } from './read-values.js';
 
 /**
@@ -31,18 +31,18 @@ const stepCost = 20;
 const rowCost = 1;
 const countedCost = 0.2;
 
-export class PartitionsPage {
-  private readonly runs: PartitionRun[];
+export class LocalPageReader {
+  private readonly runs: PartitionScan[];
   private lookedAt = 0;
   private reading = 0;
   private more: number;
 
   constructor(
     private readonly local: LocalReplicas,
-    private readonly turns: TurnBudget,
-    private readonly question: RangeQuestion,
+    private readonly turns: EventLoopBudget,
+    private readonly question: RangeRequest,
     /** Called exactly once. */
-    private readonly done: (answer: RangeAnswer) => void,
+    private readonly done: (answer: RangeResponse) => void,
   ) {
     const { partitions, start, end, isReverse, wanted, limit } = question;
     const isAlone = partitions.length === 1;
@@ -51,9 +51,9 @@ export class PartitionsPage {
     const enough = wanted === 'count' ? Infinity : this.more;
     // With several partitions, read only keys first, and then the values that are needed.
     const first = wanted === 'values' && !isAlone ? 'keys' : wanted;
-    const next = isReverse ? (end ?? placeBehindAll) : start;
+    const next = isReverse ? (end ?? keyspaceEnd) : start;
     this.runs = partitions.map(
-      ({ partition, epoch }) => new PartitionRun(partition, epoch, question, first, next, enough),
+      ({ partition, epoch }) => new PartitionScan(partition, epoch, question, first, next, enough),
     );
   }
 
@@ -74,7 +74,7 @@ export class PartitionsPage {
     }
   }
 
-  private lookAt(run: PartitionRun, read: RangeRead): void {
+  private lookAt(run: PartitionScan, read: RangeRead): void {
     this.local.readRange(run.partition, run.epoch, read, (outcome) => {
       run.take(outcome);
       this.lookedAt += 1;
@@ -82,13 +82,13 @@ export class PartitionsPage {
     });
   }
 
-  private readOn(runs: readonly PartitionRun[]): void {
+  private readOn(runs: readonly PartitionScan[]): void {
     this.reading = runs.length;
     if (runs.length === 0) return this.settled();
     for (const run of runs) this.advance(run);
   }
 
-  private advance(run: PartitionRun): void {
+  private advance(run: PartitionScan): void {
     while (!run.isSettled && run.next !== null) {
       if (this.turns.isSpent) return this.turns.wait(() => this.advance(run));
       const step = { isAnswered: false, isLate: false };
@@ -109,7 +109,7 @@ export class PartitionsPage {
   private settled(): void {
     const { limit, isReverse, wanted } = this.question;
     const answering = this.runs.filter(({ refusal }) => refusal === null);
-    const merged = mergeParts(answering, limit, isReverse);
+    const merged = mergeRangeResults(answering, limit, isReverse);
     const short = wanted === 'count' ? [] : this.runsToReadOn(answering, merged);
     if (short.length === 0) return this.finish(merged);
     this.more *= 2;
@@ -118,14 +118,14 @@ export class PartitionsPage {
   }
 
   /** Returns the scans that bound the merged result and must continue, or none if the page is complete. */
-  private runsToReadOn(answering: readonly PartitionRun[], { rows, next }: ListedPart): PartitionRun[] {
+  private runsToReadOn(answering: readonly PartitionScan[], { rows, next }: PartitionRangeResult): PartitionScan[] {
     if (next === null || rows.length >= this.question.limit) return [];
-    const place = keyText(next);
-    const bounding = answering.filter((run) => run.next !== null && keyText(run.next) === place);
+    const place = toKeyString(next);
+    const bounding = answering.filter((run) => run.next !== null && toKeyString(run.next) === place);
     return bounding.some((run) => run.isFull) ? [] : bounding;
   }
 
-  private finish(merged: ListedPart): void {
+  private finish(merged: PartitionRangeResult): void {
     const { wanted, partitions } = this.question;
     if (wanted !== 'values' || partitions.length === 1) return this.answer(merged, []);
     readValues({ local: this.local, turns: this.turns }, this.question, merged, (part, refused) =>
@@ -133,7 +133,7 @@ export class PartitionsPage {
     );
   }
 
-  private answer(merged: ListedPart, refusedValues: { partition: number; refusal: NotApplied }[]): void {
+  private answer(merged: PartitionRangeResult, refusedValues: { partition: number; refusal: NotApplied }[]): void {
     const { bytesMax, limit, isReverse, start, wanted } = this.question;
     let count = 0;
     const refused = refusedValues.map(({ partition, refusal }) => ({ partition, ...fieldsOf(refusal) }));
@@ -141,15 +141,15 @@ export class PartitionsPage {
       if (refusal === null) count += counted;
       else refused.push({ partition, ...fieldsOf(refusal) });
     }
-    const part = cutPart({ ...merged, count }, limit, bytesMax, isReverse);
-    const isOfDeadlines = wanted === 'values' && isHidden(keyText(start));
+    const part = truncateChunk({ ...merged, count }, limit, bytesMax, isReverse);
+    const isOfDeadlines = wanted === 'values' && isInternalKey(toKeyString(start));
     const rows = isOfDeadlines ? part.rows.map((row) => this.toldOutside(row)) : part.rows;
     this.done({ ...part, rows, refused, ringVersion: this.local.ring()?.version ?? 0 });
   }
 
   private toldOutside(row: RangeRow): RangeRow {
-    const partition = partitionOf(ownerOf(row.key), this.local.ring()?.partitionCount ?? 1);
-    return withTimeLeft(row, this.local.logTime(partition));
+    const partition = partitionOf(dataKeyOf(row.key), this.local.ring()?.partitionCount ?? 1);
+    return withRemainingTtl(row, this.local.logTime(partition));
   }
 }
 

@@ -4,28 +4,28 @@
  * point during the request.
  */
 import { partitionOf } from '../../../core/ring/hash.js';
-import { ownerOf } from '../../../core/protocol/expiry.js';
+import { dataKeyOf } from '../../../core/protocol/expiry.js';
 import type { NotApplied, ReadOutcome } from '../../../core/protocol/operation.js';
-import { placeBehind } from '../../../core/protocol/range-read.js';
-import type { RangeQuestion, RangeRow } from '../../../core/protocol/range-read.js';
+import { resumePositionAfter } from '../../../core/protocol/range-read.js';
+import type { RangeRequest, RangeRow } from '../../../core/protocol/range-read.js';
 import type { LocalReplicas } from '../../ports.js';
-import type { TurnBudget } from '../../turn-budget.js';
-import type { ListedPart } from './merge-parts.js';
+import type { EventLoopBudget } from '../../turn-budget.js';
+import type { PartitionRangeResult } from './merge-parts.js';
 
 /** Approximate CPU cost of one read, in microseconds. */
 const readCost = 10;
 
-export interface RefusedPartition {
+export interface RejectedPartition {
   partition: number;
   refusal: NotApplied;
 }
 
-type Done = (part: ListedPart, refused: RefusedPartition[]) => void;
+type Done = (part: PartitionRangeResult, refused: RejectedPartition[]) => void;
 
 export function readValues(
-  { local, turns }: { local: LocalReplicas; turns: TurnBudget },
-  { partitions, consistency, bytesMax, isReverse }: RangeQuestion,
-  { rows, next }: ListedPart,
+  { local, turns }: { local: LocalReplicas; turns: EventLoopBudget },
+  { partitions, consistency, bytesMax, isReverse }: RangeRequest,
+  { rows, next }: PartitionRangeResult,
   done: Done,
 ): void {
   const partitionCount = local.ring()?.partitionCount ?? 1;
@@ -52,13 +52,13 @@ export function readValues(
       const row = rows[at];
       if (row === undefined) return finish(next);
       const before = rows[at - 1];
-      if (bytes >= bytesMax && before !== undefined) return finish(placeBehind(before, isReverse));
+      if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
       if (turns.isSpent) return turns.wait(() => readFrom(at));
       if (row.version === null) {
         found.push({ row, partition: -1 });
         continue;
       }
-      const partition = partitionOf(ownerOf(row.key), partitionCount);
+      const partition = partitionOf(dataKeyOf(row.key), partitionCount);
       const step = { isAnswered: false, isLate: false };
       const operation = { key: row.key, consistency, atLeast: null, headOnly: false };
       local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {

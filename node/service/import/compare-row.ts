@@ -1,13 +1,13 @@
 /** Compares a row of an import or a key restore with the current state of its key. */
 import { Buffer } from 'node:buffer';
 import { defaultLimits } from '../../../core/limits.js';
-import { keyText } from '../../../core/protocol/entry.js';
-import { deadlineKey, expiringKeyBytesMax, parseDeadline } from '../../../core/protocol/expiry.js';
-import type { Deadline } from '../../../core/protocol/expiry.js';
-import { holds } from '../../../core/rules.js';
-import type { Store } from '../../ports.js';
-import { noArguments, resultOf, transactionOperation } from '../store-operations.js';
-import { isListed } from '../versions.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { expiryRecordKey, expiringKeyBytesMax, parseExpiryRecord } from '../../../core/protocol/expiry.js';
+import type { ExpiryRecord } from '../../../core/protocol/expiry.js';
+import { isRuleEnabled } from '../../../core/rules.js';
+import type { KvBackend } from '../../ports.js';
+import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from '../store-operations.js';
+import { matchesVersionList } from '../versions.js';
 import { ifAbsent, unconditional } from '../write.js';
 import type { Put } from '../write.js';
 
@@ -18,15 +18,15 @@ type Comparison =
   | { detail: string };
 
 /** Compares the value and the content type, and with `replace` also the kind of expiry. */
-export function compareWithStore(
-  store: Pick<Store, 'read' | 'write'>,
+export function compareWithCurrentValue(
+  store: Pick<KvBackend, 'read' | 'write'>,
   put: Put,
   existing: 'keep' | 'replace',
   done: (comparison: Comparison) => void,
 ): void {
   const { key } = put;
   const guarded = (condition: Put['condition']): Put => {
-    return { ...put, condition: holds('key-restore-is-conditional') ? condition : unconditional };
+    return { ...put, condition: isRuleEnabled('key-restore-is-conditional') ? condition : unconditional };
   };
   store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (found) => {
     if (found.type === 'notApplied') return done(found);
@@ -38,20 +38,20 @@ export function compareWithStore(
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
     if (key.length > expiringKeyBytesMax) return done({ outcome: 'equal', write: null });
-    const operations = [{ ...noArguments, type: 'left', key } as const];
-    const transaction = { conditions: [], operations, reads: [deadlineKey(key)] };
+    const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
+    const transaction = { conditions: [], operations, reads: [expiryRecordKey(key)] };
     store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
-      const [record] = resultOf(outcome)?.rows ?? [];
+      const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
       if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
-      const deadline = record.version === null ? null : parseDeadline(record.value);
-      const current = isListed({ versions }, deadline?.version ?? null) ? deadline : null;
+      const deadline = record.version === null ? null : parseExpiryRecord(record.value);
+      const current = matchesVersionList({ versions }, deadline?.version ?? null) ? deadline : null;
       done(hasSameExpiry(put, current) ? { outcome: 'equal', write: null } : replaced);
     });
   });
 }
 
 /** Any two TTLs count as equal: their times never match exactly, and a renewal must not be reverted. */
-function hasSameExpiry({ expiry }: Put, deadline: Deadline | null): boolean {
+function hasSameExpiry({ expiry }: Put, deadline: ExpiryRecord | null): boolean {
   if (expiry === null || deadline === null) return expiry === null && deadline === null;
-  return deadline.owner === (expiry.type === 'owner' ? keyText(expiry.owner) : undefined);
+  return deadline.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);
 }

@@ -1,5 +1,5 @@
 /** Holds the dependent rows of an import whose owner has not been stored yet. */
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { ownerOfRow } from './import-row.js';
 import type { ImportRow } from './import-row.js';
 
@@ -22,7 +22,7 @@ export class DeferredRows {
       this.overflow.count += 1;
       return;
     }
-    this.rows.set(keyText(write.key), { row, owner: keyText(ownerOfRow(row) ?? write.key), bytes });
+    this.rows.set(toKeyString(write.key), { row, owner: toKeyString(ownerOfRow(row) ?? write.key), bytes });
     this.bytes += bytes;
   }
 

@@ -4,16 +4,16 @@
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { ErrorCode } from '../../../core/errors.js';
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { thresholds } from '../../../core/thresholds.js';
 import { quoted } from '../json-validation.js';
 import { ifAbsent, permissionsOfWrite } from '../write.js';
 import type { Write } from '../write.js';
 import { DeferredRows } from './deferred-rows.js';
-import { parseImportRow, rowProblem } from './import-row.js';
+import { parseImportRow, describeRowError } from './import-row.js';
 import type { ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
 import { RowWriter } from './row-writer.js';
@@ -46,7 +46,7 @@ export interface RowRequest {
 }
 
 /** Returns the permissions that a row requires. */
-export function permissionsOfRow({ write, isRead }: RowRequest): Need[] {
+export function permissionsOfRow({ write, isRead }: RowRequest): RequiredPermission[] {
   return isRead ? [{ verb: 'read', keys: write.key }] : permissionsOfWrite(write);
 }
 
@@ -148,7 +148,7 @@ export class ImportFile {
     this.authorize(row);
     if (this.chunkBytes + bytes.length > thresholds.importChunkBytes)
       await this.storeChunk({ isLast: false });
-    this.lastLines.set(keyText(row.write.key), line);
+    this.lastLines.set(toKeyString(row.write.key), line);
     this.rows += 1;
     this.chunk.push({ line, text });
     this.chunkBytes += bytes.length;
@@ -186,7 +186,7 @@ export class ImportFile {
     try {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
     } catch (error) {
-      throw error instanceof KvorumError ? this.failure('invalid-import', rowProblem(fields, error)) : error;
+      throw error instanceof KvorumError ? this.failure('invalid-import', describeRowError(fields, error)) : error;
     }
     const { write } = row;
     const isPlainPut =
@@ -226,7 +226,7 @@ export class ImportFile {
       const row = this.parseRow(this.parseObject(text), line);
       const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
       row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;
-      const key = keyText(row.write.key);
+      const key = toKeyString(row.write.key);
       row.mayBeOverwritten = !isLast || lastLines.get(key) !== line;
       if (window.has(key) || window.size >= windowRowsMax) {
         await this.storeWindow(window);

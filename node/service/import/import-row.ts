@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { hasTag } from '../../../core/ring/hash.js';
+import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoted, validate } from '../json-validation.js';
 import { withCurrentNames } from '../legacy-names.js';
 import { malformedBody } from '../row-form.js';
@@ -65,7 +65,7 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
 }
 
 function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
-  if (!hasTag(put.key)) throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
+  if (!hasHashTag(put.key)) throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
   checkExpiringKey(put.key, where);
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBody(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
@@ -81,7 +81,7 @@ export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
  * Describes why {@link parseImportRow} rejected a row, and identifies its key. The text does not state whether
  * anything was applied, because earlier rows may have been.
  */
-export function rowProblem({ key }: Fields, error: KvorumError): string {
+export function describeRowError({ key }: Fields, error: KvorumError): string {
   const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
   return typeof key === 'string' ? `${reason}; the key is ${quoted(key)}` : reason;
 }

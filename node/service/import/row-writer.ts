@@ -3,14 +3,14 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
-import type { Clock, Store } from '../../ports.js';
-import { rememberNoOp } from '../repeatable-write.js';
-import { storeOperationOf, writeResultOf } from '../store-operations.js';
+import type { Clock, KvBackend } from '../../ports.js';
+import { recordNoOpWrite } from '../repeatable-write.js';
+import { toStoreOperation, toWriteResult } from '../store-operations.js';
 import type { WriteResult } from '../store-operations.js';
 import type { Write } from '../write.js';
-import { compareWithStore } from './compare-row.js';
+import { compareWithCurrentValue } from './compare-row.js';
 import { ownerOfRow } from './import-row.js';
 import type { ImportRow } from './import-row.js';
 
@@ -25,7 +25,7 @@ import type { ImportRow } from './import-row.js';
 export type RowOutcome = 'written' | 'created' | 'replaced' | 'equal' | 'kept' | 'conflict' | 'expired';
 
 export interface RowWriterOptions {
-  store: Pick<Store, 'read' | 'write'>;
+  store: Pick<KvBackend, 'read' | 'write'>;
   clock: Clock;
   limits: Limits;
   /**
@@ -132,7 +132,7 @@ export class RowWriter {
       readWeight,
       ({ pending, write: put }, performed) => {
         if (put.type !== 'put') return performed();
-        compareWithStore(store, put, existing, (result) => {
+        compareWithCurrentValue(store, put, existing, (result) => {
           if ('detail' in result) fail(attempt, pending, result.detail);
           else if (result.write !== null && !isDryRun)
             planned.push({ ...result, write: result.write, pending });
@@ -157,10 +157,10 @@ export class RowWriter {
         this.record(each, result, attempt);
         performed();
       };
-      store.write(storeOperationOf(write, idempotencyKey, limits, clock.wall()), (outcome) => {
-        const result = writeResultOf(write, outcome);
+      store.write(toStoreOperation(write, idempotencyKey, limits, clock.wall()), (outcome) => {
+        const result = toWriteResult(write, outcome);
         if (idempotencyKey === '' || pending.row.mayBeOverwritten !== true) record(result);
-        else rememberNoOp(store, { key: write.key, idempotencyKey }, result, record);
+        else recordNoOpWrite(store, { key: write.key, idempotencyKey }, result, record);
       });
     });
   }
@@ -205,7 +205,7 @@ function runAll<Item extends { write: Write }>(
 ): Promise<void> {
   return new Promise((done) => {
     new KeyOrderedRun(items, {
-      keyOf: ({ write }) => keyText(write.key),
+      keyOf: ({ write }) => toKeyString(write.key),
       weightOf: () => weight,
       perform: (item, _index, performed) => perform(item, performed),
       done,

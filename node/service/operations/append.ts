@@ -1,11 +1,11 @@
 /** Appends a job to a queue. */
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
-import { noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { Applied, TransactionFailure } from '../store-operations.js';
+import { defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
 
 export interface Append {
   type: 'append';
@@ -23,16 +23,16 @@ export interface AppendCommand extends Append {
 }
 
 /** `job` is the generated key. */
-export type AppendResult = (Applied & { job: Uint8Array }) | TransactionFailure;
+export type AppendResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
 
 /** Returns the permissions for an append, which can generate any key in the queue. */
-export function permissionsOfAppend({ key }: Append): Need[] {
+export function permissionsOfAppend({ key }: Append): RequiredPermission[] {
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }
 
 /** Returns the transaction operations of an append. */
 export function operationsOfAppend({ key, value, contentType, delayMs }: Append): TransactionOperation[] {
-  return [{ ...noArguments, type: 'append', key, value, contentType, by: delayMs }];
+  return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
 }
 
 export const append: Operation<AppendCommand, AppendResult> = {

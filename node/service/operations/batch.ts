@@ -1,8 +1,8 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
 import type { Caller, Operation, OperationContext, Tagged } from '../operation.js';
-import { rememberNoOp } from '../repeatable-write.js';
+import { recordNoOpWrite } from '../repeatable-write.js';
 import { malformedBody } from '../row-form.js';
 import { deleteKey } from './delete.js';
 import type { DeleteCommand } from './delete.js';
@@ -62,7 +62,7 @@ export const batch: Operation<BatchCommand, BatchResult> = {
     };
     const runItem = itemRunner(items, caller, context);
     new KeyOrderedRun(items, {
-      keyOf: ({ key }) => keyText(key),
+      keyOf: ({ key }) => toKeyString(key),
       weightOf: ({ type }) => (type === 'get' ? readWeight : 1),
       perform: (item, index, performed) =>
         runItem(item, (result) => {
@@ -81,13 +81,13 @@ export const batch: Operation<BatchCommand, BatchResult> = {
 function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
   const lastWrites = new Map<string, BatchItem>();
   for (const item of items)
-    if (item.type !== 'get' && item.idempotencyKey !== '') lastWrites.set(keyText(item.key), item);
+    if (item.type !== 'get' && item.idempotencyKey !== '') lastWrites.set(toKeyString(item.key), item);
   const failed = new Set<string>();
   const store = { write: context.write.bind(context, caller) };
   return (item: BatchItem, done: (result: BatchItemResult) => void): void => {
     const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
     if (item.type === 'get' || item.idempotencyKey === '') return run(done);
-    const name = keyText(item.key);
+    const name = toKeyString(item.key);
     if (failed.has(name))
       return done({
         type: 'notApplied',
@@ -96,7 +96,7 @@ function itemRunner(items: readonly BatchItem[], caller: Caller, context: Operat
       });
     if (lastWrites.get(name) === item) return run(done);
     run((attempt) =>
-      rememberNoOp(store, item, attempt, (result) => {
+      recordNoOpWrite(store, item, attempt, (result) => {
         const isRetryable = result.type === 'notApplied' && result.reason !== 'idempotencyConflict';
         if (isRetryable || result.type === 'unknown') failed.add(name);
         done(result);

@@ -1,14 +1,14 @@
 /** Claims the first available job of a queue, and optionally waits for one. */
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import { encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
 import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
 import type { TransactionRow } from '../../../core/protocol/transaction.js';
-import type { Waited } from '../key-wait.js';
+import type { WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
-import { noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { Applied, TransactionFailure } from '../store-operations.js';
+import { defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
 import { release } from './release.js';
 
 export interface ClaimCommand {
@@ -24,12 +24,12 @@ export interface ClaimCommand {
 }
 
 /** `attempt` is undefined if the primary runs release 0.2.0, which does not count deliveries. */
-type Claimed = Applied & { job: TransactionRow; attempt: number | undefined };
+type Claimed = AppliedWrite & { job: TransactionRow; attempt: number | undefined };
 
 /** `claimLost`: an earlier attempt of this request claimed a job, and that claim has ended. */
 type Outcome = Claimed | { type: 'empty' } | { type: 'claimLost' } | TransactionFailure;
 
-export type ClaimResult = Waited<Outcome>;
+export type ClaimResult = WaitResult<Outcome>;
 
 export const claim: Operation<ClaimCommand, ClaimResult> = {
   access: 'write',
@@ -69,7 +69,7 @@ function attemptClaim(
 ): void {
   const { queue, ttlMs, policy, idempotencyKey } = command;
   const operation = {
-    ...noArguments,
+    ...defaultOperationFields,
     type: 'claim',
     key: queue,
     by: ttlMs,
@@ -85,7 +85,7 @@ function attemptClaim(
       const [job] = result.rows;
       if (job === undefined) return done(unexpectedResult);
       // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-      if (!keyText(job.key).startsWith(keyText(queue)))
+      if (!toKeyString(job.key).startsWith(toKeyString(queue)))
         return done({
           type: 'notApplied',
           reason: 'idempotencyConflict',
@@ -118,7 +118,7 @@ function renewReplayed(
   done: (outcome: Outcome) => void,
 ): void {
   const { key, version } = first.job;
-  const operations = [{ ...noArguments, type: 'expire', key, by: ttlMs } as const];
+  const operations = [{ ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const];
   const transaction = { conditions: [{ key, version, exists: true }], operations, reads: [key] };
   runTransaction(transaction, '', caller, context, (result) => {
     if (result.type === 'notApplied') return done({ type: 'unknown', reason: result.detail });

@@ -4,12 +4,12 @@
  *
  * Owners are deleted last. Otherwise the cascade would remove their dependent keys without counting them.
  */
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import type { KeyRange } from '../../../core/protocol/key-range.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
-import { placeBytesMax } from '../../../core/protocol/range-read.js';
+import { maxRangeBoundBytes } from '../../../core/protocol/range-read.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
-import { allTies, markKey, tiesOf } from '../../../core/protocol/ties.js';
+import { allDependentRecordsRange, dependentsMarkerKey, dependentRecordRange } from '../../../core/protocol/ties.js';
 import { KeyOrderedRun } from '../../coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
@@ -68,8 +68,8 @@ class RangeDeletion {
       if (first === undefined || last === undefined) return this.afterPage(page.next);
       store.list(ownersQuery(first.key, last.key), (found) => {
         if (found.type !== 'found') return this.stop(found);
-        const marks = new Set(found.rows.map(({ key }) => keyText(key)));
-        const isOwner = ({ key }: RangeRow) => marks.size > 0 && marks.has(keyText(markKey(key)));
+        const marks = new Set(found.rows.map(({ key }) => toKeyString(key)));
+        const isOwner = ({ key }: RangeRow) => marks.size > 0 && marks.has(toKeyString(dependentsMarkerKey(key)));
         this.postponed.push(...page.rows.filter(isOwner));
         this.deleteRows(
           page.rows.filter((row) => !isOwner(row)),
@@ -90,7 +90,7 @@ class RangeDeletion {
 
   private deleteRows(rows: readonly RangeRow[], done: () => void): void {
     new KeyOrderedRun(rows.map(deletionOf), {
-      keyOf: ({ key }) => keyText(key),
+      keyOf: ({ key }) => toKeyString(key),
       weightOf: () => 1,
       perform: (command, _index, performed) =>
         this.context.run(deleteKey, command, this.caller, (result) => {
@@ -120,15 +120,15 @@ class RangeDeletion {
   }
 }
 
-/** Returns a query that lists the `markKey` of each owner from `first` to `last`. */
+/** Returns a query that lists the `dependentsMarkerKey` of each owner from `first` to `last`. */
 function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   // Owners are shorter than the limit, so a truncated bound selects the same ones.
   const range = {
-    start: markKey(first).subarray(0, placeBytesMax),
-    end: tiesOf(last).end.subarray(0, placeBytesMax),
+    start: dependentsMarkerKey(first).subarray(0, maxRangeBoundBytes),
+    end: dependentRecordRange(last).end.subarray(0, maxRangeBoundBytes),
   };
   // The delimiter collapses the internal rows of one owner.
-  return { ...rangeQuery(range, 2 * pageRows, 'keys'), prefix: allTies.start, delimiter: Uint8Array.of(0) };
+  return { ...rangeQuery(range, 2 * pageRows, 'keys'), prefix: allDependentRecordsRange.start, delimiter: Uint8Array.of(0) };
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {

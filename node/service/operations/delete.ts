@@ -1,6 +1,6 @@
 /** Deletes one key. */
 import type { Operation } from '../operation.js';
-import { storeOperationOf, writeResultOf } from '../store-operations.js';
+import { toStoreOperation, toWriteResult } from '../store-operations.js';
 import type { WriteResult } from '../store-operations.js';
 import { permissionsOfWrite } from '../write.js';
 import type { Delete } from '../write.js';
@@ -16,7 +16,7 @@ export const deleteKey: Operation<DeleteCommand, WriteResult> = {
   permissions: permissionsOfWrite,
 
   run(command, caller, context, done) {
-    const operation = storeOperationOf(command, command.idempotencyKey, context.limits);
-    context.write(caller, operation, (outcome) => done(writeResultOf(command, outcome)));
+    const operation = toStoreOperation(command, command.idempotencyKey, context.limits);
+    context.write(caller, operation, (outcome) => done(toWriteResult(command, outcome)));
   },
 };

@@ -1,16 +1,16 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
 import { Buffer } from 'node:buffer';
-import { keyText } from '../../../core/protocol/entry.js';
-import { placeAfter } from '../../../core/protocol/key-range.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { positionAfterKey } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
 import {
   concurrentReadsMax,
   listWithExpiry,
   readDelays,
-  readerFor,
+  createPageReader,
   ReadFailure,
-  readTimeLeft,
+  readRemainingTtl,
 } from '../list-with-expiry.js';
 import type { ExpiringRow, PageReader } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
@@ -54,7 +54,7 @@ async function readPage(
   context: OperationContext,
 ): Promise<ExportResult> {
   const { query, omitsExpiring } = command;
-  const store = readerFor(caller, context);
+  const store = createPageReader(caller, context);
   const page = await listWithExpiry(store, query);
   if (page.type !== 'found') return page;
   const included = page.rows.filter(({ leftMs, owner }) => {
@@ -75,32 +75,32 @@ async function readPage(
   const wallMs = context.clock.wall();
   const rows = included.flatMap((row) => {
     const leftMs =
-      row.owner === undefined ? (row.leftMs ?? Infinity) : (owners.get(keyText(row.owner)) ?? null);
+      row.owner === undefined ? (row.leftMs ?? Infinity) : (owners.get(toKeyString(row.owner)) ?? null);
     // A key does not outlive its owner, so it has been deleted too.
     return leftMs === null ? [] : [formatRow(row, leftMs, delays.get(row), wallMs)];
   });
   const readAfter = (key: Uint8Array) => {
-    const range = { ...query.range, start: placeAfter(key) };
+    const range = { ...query.range, start: positionAfterKey(key) };
     return readPage({ ...command, query: { ...query, range } }, caller, context);
   };
   return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
 }
 
-/** Returns the remaining TTLs of the rows' owners, by key text. See {@link readTimeLeft}. */
+/** Returns the remaining TTLs of the rows' owners, by key text. See {@link readRemainingTtl}. */
 async function readOwners(
   store: PageReader,
   rows: readonly ExpiringRow[],
 ): Promise<Map<string, number | null>> {
   const times = new Map<string, number | null>();
   const owners = new Map(
-    rows.flatMap(({ owner }) => (owner === undefined ? [] : [[keyText(owner), owner] as const])),
+    rows.flatMap(({ owner }) => (owner === undefined ? [] : [[toKeyString(owner), owner] as const])),
   );
   for (const { key, leftMs = Infinity } of owners.size === 0 ? [] : rows)
-    if (owners.delete(keyText(key))) times.set(keyText(key), leftMs);
+    if (owners.delete(toKeyString(key))) times.set(toKeyString(key), leftMs);
   const remaining = [...owners];
   while (remaining.length > 0) {
     const group = remaining.splice(0, concurrentReadsMax);
-    await Promise.all(group.map(async ([name, owner]) => times.set(name, await readTimeLeft(store, owner))));
+    await Promise.all(group.map(async ([name, owner]) => times.set(name, await readRemainingTtl(store, owner))));
   }
   return times;
 }

@@ -1,7 +1,7 @@
 /** Reads the value that a key had in a specific version. */
 import type { Row, Version } from '../../../core/protocol/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
-import { isListed } from '../versions.js';
+import { matchesVersionList } from '../versions.js';
 import { applyConditions } from './get.js';
 import type { ReadConditions, ReadResult } from './get.js';
 
@@ -46,7 +46,7 @@ function readIfCurrent(
   const { key, version } = command;
   store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
-    const isCurrent = outcome.type === 'found' && isListed({ versions: [version] }, outcome.row.version);
+    const isCurrent = outcome.type === 'found' && matchesVersionList({ versions: [version] }, outcome.row.version);
     done(isCurrent ? found(command, outcome.row) : { type: 'noValue', cause: 'compacted' });
   });
 }

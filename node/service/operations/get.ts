@@ -7,12 +7,12 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/operation.js';
 import { KeyWait } from '../key-wait.js';
-import type { Waited } from '../key-wait.js';
+import type { WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { noArguments, resultOf, transactionOperation } from '../store-operations.js';
-import { isListed } from '../versions.js';
+import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from '../store-operations.js';
+import { matchesVersionList } from '../versions.js';
 import type { VersionList } from '../versions.js';
-import { invalid } from '../write.js';
+import { validationError } from '../write.js';
 
 export interface ReadConditions {
   /** The read fails unless the key has one of these versions. */
@@ -48,7 +48,7 @@ export type ReadResult =
   | (ReadFacts & { type: 'notModified' | 'preconditionFailed'; current: Version | null })
   | NotApplied;
 
-export type GetResult = Waited<ReadResult>;
+export type GetResult = WaitResult<ReadResult>;
 
 /** Returns the command for an unconditional, linearizable read. */
 export function getCommand(key: Uint8Array): GetCommand {
@@ -61,9 +61,9 @@ export const get: Operation<GetCommand, GetResult> = {
 
   validate({ consistency, atLeast, withExpiry, waitMs }, where) {
     if (waitMs > 0 && consistency === 'eventual')
-      throw invalid('malformed-query', where, 'wait cannot be combined with consistency=eventual');
+      throw validationError('malformed-query', where, 'wait cannot be combined with consistency=eventual');
     if (withExpiry && (waitMs > 0 || atLeast !== null || consistency === 'eventual'))
-      throw invalid(
+      throw validationError(
         'malformed-query',
         where,
         'includeTtl cannot be combined with consistency, minVersion or wait',
@@ -94,9 +94,9 @@ export function applyConditions(
   if (state.type === 'notApplied') return state;
   const current = state.type === 'found' ? state.row.version : null;
   const { staleMs, expiresInMs } = state;
-  if (ifMatch !== null && !isListed(ifMatch, current))
+  if (ifMatch !== null && !matchesVersionList(ifMatch, current))
     return { type: 'preconditionFailed', current, staleMs };
-  if (ifNoneMatch === null || !isListed(ifNoneMatch, current)) return state;
+  if (ifNoneMatch === null || !matchesVersionList(ifNoneMatch, current)) return state;
   return { type: 'notModified', current, staleMs, ...(expiresInMs === undefined ? {} : { expiresInMs }) };
 }
 
@@ -122,14 +122,14 @@ function readWithExpiry(
   done: (result: ReadResult) => void,
 ): void {
   const { key } = command;
-  const operations = [{ ...noArguments, type: 'left', key } as const];
+  const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
   const operation = transactionOperation({ conditions: [], operations, reads: [key] }, '', context.limits);
   context.write(caller, operation, (outcome) => done(applyConditions(command, stateOf(outcome))));
 }
 
 function stateOf(outcome: WriteOutcome): (ReadFacts & KeyState) | NotApplied {
   if (outcome.type === 'notApplied') return outcome;
-  const { rows: [row] = [], numbers: [leftMs = -1] = [] } = resultOf(outcome) ?? {};
+  const { rows: [row] = [], numbers: [leftMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (row === undefined)
     return { type: 'notApplied', reason: 'unavailable', detail: 'the primary did not respond' };
   const { version, contentType, value } = row;

@@ -1,6 +1,6 @@
 /** Lists the versions of a key that the log still contains, latest first. */
-import { deadlineKey, expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
-import type { HistoryQuery, HistoryResult, PastChange } from '../../../core/protocol/history.js';
+import { expiryRecordKey, expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
+import type { HistoryQuery, HistoryResult, HistoricalVersion } from '../../../core/protocol/history.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
 import { KeyOrderedRun } from '../../coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
@@ -14,7 +14,7 @@ export interface HistoryCommand {
 }
 
 /** `expiring`: the changes that had a TTL or an owner, if that was requested. */
-export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<PastChange> };
+export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /** Allows four concurrent lookups by default, because a worker admits only a few history reads at a time. */
 const lookupWeight = 64;
@@ -40,13 +40,13 @@ export const history: Operation<HistoryCommand, VersionsResult> = {
 /** Finds the changes whose log entry also wrote the key's expiry record. */
 function findExpiring(
   key: Uint8Array,
-  changes: readonly PastChange[],
+  changes: readonly HistoricalVersion[],
   { store }: OperationContext,
-  done: (expiring: Set<PastChange> | NotApplied) => void,
+  done: (expiring: Set<HistoricalVersion> | NotApplied) => void,
 ): void {
-  const expiring = new Set<PastChange>();
+  const expiring = new Set<HistoricalVersion>();
   let failure: NotApplied | null = null;
-  const query = { key: deadlineKey(key), throughSeq: 0, limit: 1, hasValues: false };
+  const query = { key: expiryRecordKey(key), throughSeq: 0, limit: 1, hasValues: false };
   const puts = changes.filter(({ isDelete }) => !isDelete);
   new KeyOrderedRun(puts, {
     keyOf: ({ version }) => formatVersion(version),

@@ -1,9 +1,9 @@
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
-import { conditionsOf, noArguments, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { Applied, TransactionFailure } from '../store-operations.js';
+import { toTransactionConditions, defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
+import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
 import { checkExpiringKey, checkTransactionalCondition } from '../write.js';
 import type { Condition } from '../write.js';
 
@@ -24,7 +24,7 @@ export interface IncrementCommand extends Increment {
   idempotencyKey: string;
 }
 
-export type IncrementResult = (Applied & { value: number | undefined }) | TransactionFailure;
+export type IncrementResult = (AppliedWrite & { value: number | undefined }) | TransactionFailure;
 
 /** Throws `KvorumError` if an increment is invalid. */
 export function checkIncrement({ key, condition, ttlMs }: Increment, where: string | null): void {
@@ -33,7 +33,7 @@ export function checkIncrement({ key, condition, ttlMs }: Increment, where: stri
 }
 
 /** Returns the permissions for an increment, whose result reveals the value. */
-export function permissionsOfIncrement({ key }: Increment): Need[] {
+export function permissionsOfIncrement({ key }: Increment): RequiredPermission[] {
   return [
     { verb: 'write', keys: key },
     { verb: 'read', keys: key },
@@ -42,8 +42,8 @@ export function permissionsOfIncrement({ key }: Increment): Need[] {
 
 /** Returns the transaction operations of an increment. */
 export function operationsOfIncrement({ key, by, min, max, ttlMs }: Increment): TransactionOperation[] {
-  const add: TransactionOperation = { ...noArguments, type: 'increment', key, by, min, max };
-  return ttlMs === null ? [add] : [add, { ...noArguments, type: 'limit', key, by: ttlMs }];
+  const add: TransactionOperation = { ...defaultOperationFields, type: 'increment', key, by, min, max };
+  return ttlMs === null ? [add] : [add, { ...defaultOperationFields, type: 'limit', key, by: ttlMs }];
 }
 
 export const increment: Operation<IncrementCommand, IncrementResult> = {
@@ -52,7 +52,7 @@ export const increment: Operation<IncrementCommand, IncrementResult> = {
   permissions: permissionsOfIncrement,
 
   run(command, caller, context, done) {
-    const conditions = conditionsOf(command.key, command.condition);
+    const conditions = toTransactionConditions(command.key, command.condition);
     const transaction = { conditions, operations: operationsOfIncrement(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
       if (result.type === 'applied') done({ ...result, value: result.numbers[0] });

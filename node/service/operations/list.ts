@@ -2,10 +2,10 @@
 import type { KeyRange } from '../../../core/protocol/key-range.js';
 import type { NotApplied } from '../../../core/protocol/operation.js';
 import type { RangeQuery } from '../../../core/protocol/range-query.js';
-import { lastKeyOf, listWithExpiry, readerFor } from '../list-with-expiry.js';
+import { lastKeyOf, listWithExpiry, createPageReader } from '../list-with-expiry.js';
 import type { ExpiringPage } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
-import { invalid } from '../write.js';
+import { validationError } from '../write.js';
 
 /** Limits the values on one page. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -32,7 +32,7 @@ export const list: Operation<ListCommand, ListResult> = {
 
   validate({ query: { delimiter, wanted, consistency }, withExpiry }, where) {
     if (withExpiry && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
-      throw invalid(
+      throw validationError(
         'malformed-query',
         where,
         'includeTtl cannot be combined with count, delimiter or consistency',
@@ -42,7 +42,7 @@ export const list: Operation<ListCommand, ListResult> = {
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
   run({ query, withExpiry }, caller, context, done) {
-    if (withExpiry) return void listWithExpiry(readerFor(caller, context), query).then(done);
+    if (withExpiry) return void listWithExpiry(createPageReader(caller, context), query).then(done);
     context.store.list(query, (result) =>
       done(result.type === 'found' ? { ...result, after: lastKeyOf(result) } : result),
     );

@@ -1,11 +1,11 @@
 /** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
-import { holds } from '../../../core/rules.js';
+import { isRuleEnabled } from '../../../core/rules.js';
 import { KeyWait } from '../key-wait.js';
-import type { Waited } from '../key-wait.js';
+import type { WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { storeOperationOf, writeResultOf } from '../store-operations.js';
-import type { Applied, WriteResult } from '../store-operations.js';
-import { checkPut, invalid, isIfAbsent, permissionsOfWrite } from '../write.js';
+import { toStoreOperation, toWriteResult } from '../store-operations.js';
+import type { AppliedWrite, WriteResult } from '../store-operations.js';
+import { checkPut, validationError, isIfAbsent, permissionsOfWrite } from '../write.js';
 import type { Put } from '../write.js';
 import { renew } from './renew.js';
 
@@ -18,7 +18,7 @@ export interface PutCommand extends Put {
 
 /** `lockLost`: this is a retry of a successful lock acquisition, and the lock has been lost since. */
 type Attempt = WriteResult | { type: 'lockLost' };
-export type PutResult = Waited<Attempt>;
+export type PutResult = WaitResult<Attempt>;
 
 export const put: Operation<PutCommand, PutResult> = {
   access: 'write',
@@ -26,7 +26,7 @@ export const put: Operation<PutCommand, PutResult> = {
   validate(command, where) {
     checkPut(command, where);
     if (command.waitMs !== null && (command.expiry === null || !isIfAbsent(command.condition)))
-      throw invalid(
+      throw validationError(
         'malformed-query',
         where,
         'wait acquires a lock, so it requires ttl and If-None-Match: *',
@@ -38,7 +38,7 @@ export const put: Operation<PutCommand, PutResult> = {
   run(command, caller, context, done) {
     if (command.expiry === null) {
       // A plain log entry never has the outcome `unchanged`, so its outcome is already a result.
-      const operation = storeOperationOf(command, command.idempotencyKey, context.limits);
+      const operation = toStoreOperation(command, command.idempotencyKey, context.limits);
       context.write(caller, operation, done as Parameters<OperationContext['write']>[2]);
     } else if (command.waitMs === null || command.waitMs === 0) putWithExpiry(command, caller, context, done);
     else waitForLock(command, command.waitMs, caller, context, done);
@@ -66,11 +66,11 @@ function putWithExpiry(
   done: (result: Attempt) => void,
 ): void {
   const { condition, expiry, idempotencyKey } = command;
-  const operation = storeOperationOf(command, idempotencyKey, context.limits, context.clock.wall());
+  const operation = toStoreOperation(command, idempotencyKey, context.limits, context.clock.wall());
   context.write(caller, operation, (outcome) => {
-    const result = writeResultOf(command, outcome);
+    const result = toWriteResult(command, outcome);
     if (result.type !== 'applied' || !result.replayed || expiry?.type !== 'ttl') return done(result);
-    if (!isIfAbsent(condition) && holds('retry-returns-first-result')) return done(result);
+    if (!isIfAbsent(condition) && isRuleEnabled('retry-returns-first-result')) return done(result);
     confirmLock(command, expiry.ttlMs, result, caller, context, done);
   });
 }
@@ -82,7 +82,7 @@ function putWithExpiry(
 function confirmLock(
   { key }: PutCommand,
   ttlMs: number,
-  first: Applied,
+  first: AppliedWrite,
   caller: Caller,
   context: OperationContext,
   done: (result: Attempt) => void,

@@ -1,9 +1,9 @@
 /** Moves one dead-lettered job back to its queue. */
 import { originalJobKey } from '../../../core/protocol/queue.js';
 import type { Operation } from '../operation.js';
-import { evaluationOf, noArguments, transactionOperation, unexpectedResult } from '../store-operations.js';
-import type { Applied, StoreFailure } from '../store-operations.js';
-import { invalid } from '../write.js';
+import { toEvaluation, defaultOperationFields, transactionOperation, unexpectedResult } from '../store-operations.js';
+import type { AppliedWrite, StoreFailure } from '../store-operations.js';
+import { validationError } from '../write.js';
 
 export interface RedriveCommand {
   type: 'redrive';
@@ -15,12 +15,12 @@ export interface RedriveCommand {
 
 /** `job` is the restored key. `blocked`: that key exists, or the job is a dependent key or an owner. */
 export type RedriveResult =
-  (Applied & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;
+  (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;
 
 function targetOf(key: Uint8Array): Uint8Array {
   const original = originalJobKey(key);
   if (original !== null) return original;
-  throw invalid('malformed-key', null, 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
+  throw validationError('malformed-key', null, 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
 }
 
 export const redrive: Operation<RedriveCommand, RedriveResult> = {
@@ -37,7 +37,7 @@ export const redrive: Operation<RedriveCommand, RedriveResult> = {
   ],
 
   run({ key, idempotencyKey }, caller, context, done) {
-    const operations = [{ ...noArguments, type: 'redrive', key } as const];
+    const operations = [{ ...defaultOperationFields, type: 'redrive', key } as const];
     const operation = transactionOperation(
       { conditions: [], operations, reads: [] },
       idempotencyKey,
@@ -45,7 +45,7 @@ export const redrive: Operation<RedriveCommand, RedriveResult> = {
     );
     operation.headOnly = true;
     context.write(caller, operation, (outcome) => {
-      const result = evaluationOf(outcome);
+      const result = toEvaluation(outcome);
       if (result.type === 'applied') done({ ...result, job: targetOf(key) });
       else if (result.type === 'rejected')
         done({ type: result.rows?.[0]?.version === null ? 'absent' : 'blocked' });

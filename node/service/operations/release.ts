@@ -1,13 +1,13 @@
 /** Ends the claim on a job without completing it. */
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import type { Version } from '../../../core/protocol/operation.js';
 import { originalJobKey } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import type { Operation } from '../operation.js';
-import { noArguments, runTransaction } from '../store-operations.js';
-import type { Applied, TransactionFailure } from '../store-operations.js';
-import { checkExpiringKey, invalid } from '../write.js';
+import { defaultOperationFields, runTransaction } from '../store-operations.js';
+import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
+import { checkExpiringKey, validationError } from '../write.js';
 
 export interface ReleaseCommand {
   type: 'release';
@@ -27,7 +27,7 @@ export interface ReleaseCommand {
 
 export type ReleaseResult =
   /** `deadLetter` is the job's new key if this was its last attempt. */
-  | (Applied & { deadLetter: Uint8Array | null })
+  | (AppliedWrite & { deadLetter: Uint8Array | null })
   /** The job has the expected version, but was not claimed. */
   | { type: 'unchanged' }
   | TransactionFailure;
@@ -35,18 +35,18 @@ export type ReleaseResult =
 const flag = Uint8Array.of(1);
 
 function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOperation {
-  if (retry === 'cancel') return { ...noArguments, type: 'release', key, value: flag };
+  if (retry === 'cancel') return { ...defaultOperationFields, type: 'release', key, value: flag };
   // A 0.2.0 primary ignores the flag, and applies the fixed delay.
   if (retry === 'backoff')
     return {
-      ...noArguments,
+      ...defaultOperationFields,
       type: 'defer',
       key,
       value: flag,
       by: defaultRetryPolicy.retryAfterMs,
       min: minAttempt ?? null,
     };
-  return { ...noArguments, type: retry === 0 ? 'release' : 'defer', key, by: retry };
+  return { ...defaultOperationFields, type: retry === 0 ? 'release' : 'defer', key, by: retry };
 }
 
 export const release: Operation<ReleaseCommand, ReleaseResult> = {
@@ -55,7 +55,7 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
   validate(command, where) {
     const { minAttempt, retry } = command;
     if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAttemptsLimit))
-      throw invalid(
+      throw validationError(
         'malformed-query',
         where,
         `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`,
@@ -85,5 +85,5 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
 /** An unscoped idempotency record has a checksum that can be forged, so its row may be another client's. */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
   const original = originalJobKey(deadLetter);
-  return original !== null && keyText(original) === keyText(job);
+  return original !== null && toKeyString(original) === toKeyString(job);
 }

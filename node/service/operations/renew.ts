@@ -1,9 +1,9 @@
 /** Extends the TTL of a key or the claim of a job. It changes neither the value nor the version. */
 import type { Version, WriteOutcome } from '../../../core/protocol/operation.js';
 import type { Operation } from '../operation.js';
-import { keyTransaction, noArguments, resultOf } from '../store-operations.js';
-import type { Applied, PreconditionFailed, StoreFailure } from '../store-operations.js';
-import { isListed } from '../versions.js';
+import { keyTransaction, defaultOperationFields, decodeTransactionOutcome } from '../store-operations.js';
+import type { AppliedWrite, PreconditionFailed, StoreFailure } from '../store-operations.js';
+import { matchesVersionList } from '../versions.js';
 import { checkExpiringKey } from '../write.js';
 import type { Condition } from '../write.js';
 
@@ -19,7 +19,7 @@ export interface RenewCommand {
 }
 
 /** The version of an applied renewal is that of the key, not that of the log entry. */
-export type RenewResult = Applied | PreconditionFailed | StoreFailure;
+export type RenewResult = AppliedWrite | PreconditionFailed | StoreFailure;
 
 export const renew: Operation<RenewCommand, RenewResult> = {
   access: 'write',
@@ -33,7 +33,7 @@ export const renew: Operation<RenewCommand, RenewResult> = {
 
   run(command, caller, context, done) {
     const { key, ttlMs, idempotencyKey } = command;
-    const expire = { ...noArguments, type: 'expire', key, by: ttlMs } as const;
+    const expire = { ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const;
     const operation = keyTransaction(key, conditionOf(command), [expire], idempotencyKey, context.limits);
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
@@ -45,11 +45,11 @@ function conditionOf({ version }: RenewCommand): Condition {
 
 function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResult {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
-  const { rows = [], numbers = [] } = resultOf(outcome) ?? {};
+  const { rows = [], numbers = [] } = decodeTransactionOutcome(outcome) ?? {};
   const current = rows[0]?.version ?? null;
   if (outcome.type !== 'applied') {
     const failure = { type: 'preconditionFailed', current } as const;
-    return isListed(conditionOf(command), current) ? { ...failure, cause: 'nothingToRenew' } : failure;
+    return matchesVersionList(conditionOf(command), current) ? { ...failure, cause: 'nothingToRenew' } : failure;
   }
   // A 0.2.0 primary reports no remaining TTL, and does not store the result for a value above 64 KiB.
   const [claimMs = -1, ttlMs = command.ttlMs] = numbers;

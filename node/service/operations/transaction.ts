@@ -1,20 +1,20 @@
 /** Applies writes to keys of one `{tag}` atomically, if all conditions are met. */
 import { Buffer } from 'node:buffer';
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
-import { keyText } from '../../../core/protocol/entry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
 import { transactionFormat, transactionItemsMax } from '../../../core/protocol/transaction.js';
 import type {
   Transaction,
   TransactionOperation,
   TransactionRow,
 } from '../../../core/protocol/transaction.js';
-import { tagOf } from '../../../core/ring/hash.js';
+import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
 import { malformedBody } from '../row-form.js';
-import { conditionsOf, noArguments, operationsOfPut, runTransaction } from '../store-operations.js';
-import type { Applied, Evaluated, TransactionFailure } from '../store-operations.js';
+import { toTransactionConditions, defaultOperationFields, operationsOfPut, runTransaction } from '../store-operations.js';
+import type { AppliedWrite, CommittedTransaction, TransactionFailure } from '../store-operations.js';
 import { checkPut, permissionsOfWrite } from '../write.js';
 import type { Write } from '../write.js';
 import { operationsOfAppend, permissionsOfAppend } from './append.js';
@@ -46,7 +46,7 @@ interface Output {
 }
 
 /** `unchanged`: the conditions were met, but there was nothing to write. */
-export type TransactionResult = ((Applied | { type: 'unchanged' }) & Output) | TransactionFailure;
+export type TransactionResult = ((AppliedWrite | { type: 'unchanged' }) & Output) | TransactionFailure;
 
 export const transaction: Operation<TransactionCommand, TransactionResult> = {
   access: 'write',
@@ -63,7 +63,7 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
   },
 
   permissions({ conditions, writes, reads }) {
-    const read = (key: Uint8Array): Need => ({ verb: 'read', keys: key });
+    const read = (key: Uint8Array): RequiredPermission => ({ verb: 'read', keys: key });
     return [...conditions.map(({ key }) => read(key)), ...writes.flatMap(permissionsOf), ...reads.map(read)];
   },
 
@@ -75,20 +75,20 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
   },
 };
 
-function permissionsOf(write: TransactionWrite): Need[] {
+function permissionsOf(write: TransactionWrite): RequiredPermission[] {
   if (write.type === 'append') return permissionsOfAppend(write);
   return write.type === 'increment' ? permissionsOfIncrement(write) : permissionsOfWrite(write);
 }
 
 function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
   if (write.type === 'put') return operationsOfPut(write, wallMs);
-  if (write.type === 'delete') return [{ ...noArguments, type: 'delete', key: write.key }];
+  if (write.type === 'delete') return [{ ...defaultOperationFields, type: 'delete', key: write.key }];
   return write.type === 'append' ? operationsOfAppend(write) : operationsOfIncrement(write);
 }
 
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
   const own = writes.flatMap((write) =>
-    write.type === 'append' ? [] : conditionsOf(write.key, write.condition),
+    write.type === 'append' ? [] : toTransactionConditions(write.key, write.condition),
   );
   const all = writes.flatMap((write) => operationsOf(write, wallMs));
   // Dependents are attached last, so that the transaction can write their owner at any position.
@@ -104,14 +104,14 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
   if (first === undefined) throw malformedBody('the body', 'it names no key');
-  const tag = tagOf(first);
-  if (new Set(keys.map(keyText)).size > 1 && (tag === null || !keys.every((key) => tagOf(key) === tag)))
+  const tag = hashTagOf(first);
+  if (new Set(keys.map(toKeyString)).size > 1 && (tag === null || !keys.every((key) => hashTagOf(key) === tag)))
     throw new KvorumError(
       'hash-tag-mismatch',
       'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
     );
   // The key of an append is a queue, and each append writes a new key.
-  const written = writes.filter(({ type }) => type !== 'append').map(({ key }) => keyText(key));
+  const written = writes.filter(({ type }) => type !== 'append').map(({ key }) => toKeyString(key));
   if (new Set(written).size < written.length) throw malformedBody('do', 'it names a key twice');
 }
 
@@ -131,7 +131,7 @@ function checkCounts(command: TransactionCommand): void {
       throw malformedBody('the body', `it has ${count} ${items}, the limit is ${transactionItemsMax}`);
 }
 
-function outputOf({ operations, reads }: Transaction, result: Evaluated): TransactionResult {
+function outputOf({ operations, reads }: Transaction, result: CommittedTransaction): TransactionResult {
   const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
   const isRequested = ({ key }: TransactionRow, index: number) => {
     const requested = queues[index] ?? reads[index - queues.length];

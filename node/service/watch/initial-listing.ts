@@ -2,8 +2,8 @@
  * Lists the existing keys of a watch while its changes are paused. The listing is newer than the watch's
  * positions, so it also records which of the following changes it already includes.
  */
-import { keyText } from '../../../core/protocol/entry.js';
-import { placeAfter, rangeFrom, rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { positionAfterKey, remainingRange, rangeOfPrefix } from '../../../core/protocol/key-range.js';
 import type { KeyRange } from '../../../core/protocol/key-range.js';
 import type { RangeRow } from '../../../core/protocol/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
@@ -54,14 +54,14 @@ export class InitialListing {
     private readonly sink: ListingSink,
   ) {
     this.ranges = withoutOverlaps(scope.call.watched).map(({ bytes, isPrefix }) => ({
-      range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: placeAfter(bytes) },
+      range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: positionAfterKey(bytes) },
       prefix: bytes,
     }));
   }
 
   /** Returns true if the key was listed in the version of this change, or in a later one. */
   includes({ key, version }: Change): boolean {
-    return this.newer.size > 0 && version.seq <= (this.newer.get(keyText(key)) ?? -1);
+    return this.newer.size > 0 && version.seq <= (this.newer.get(toKeyString(key)) ?? -1);
   }
 
   resume(): void {
@@ -90,7 +90,7 @@ export class InitialListing {
       if (result.type !== 'found') return this.retry();
       this.failingSince = Infinity;
       this.ranges.shift();
-      if (result.next !== null) this.ranges.unshift({ range: rangeFrom(range, result.next, false), prefix });
+      if (result.next !== null) this.ranges.unshift({ range: remainingRange(range, result.next, false), prefix });
       for (const row of result.rows) this.record(row);
       if (result.rows.length > 0 && !this.sink.rows(result.rows)) this.isPaused = true;
       this.readPage();
@@ -99,7 +99,7 @@ export class InitialListing {
 
   private record({ key, version }: RangeRow): void {
     const from = this.positions.get(partitionOf(key, this.scope.partitionCount))?.seq ?? 0;
-    if (version !== null && version.seq > from) this.newer.set(keyText(key), version.seq);
+    if (version !== null && version.seq > from) this.newer.set(toKeyString(key), version.seq);
   }
 
   private retry(): void {

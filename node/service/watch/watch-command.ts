@@ -1,17 +1,17 @@
 /** The command that starts a watch, its permissions, and its resolution against the ring. */
-import type { Need } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
-import { hasTag, partitionOf } from '../../../core/ring/hash.js';
+import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import type { Clock, Store, Timers } from '../../ports.js';
+import type { Clock, KvBackend, Timers } from '../../ports.js';
 import { parseCursor } from '../../watch/cursor.js';
 import type { Positions } from '../../watch/cursor.js';
-import type { Watched } from '../../watch/watch-index.js';
+import type { WatchTarget } from '../../watch/watch-index.js';
 
 export interface WatchCommand {
   type: 'watch';
-  watched: (Watched & { bytes: Uint8Array })[];
+  watched: (WatchTarget & { bytes: Uint8Array })[];
   hasValues: boolean;
   /** Delivers the existing keys if there is no cursor, or if the history since the cursor was compacted. */
   isInitial: boolean;
@@ -29,7 +29,7 @@ export interface WatchScope {
   /** The partitions of the watched keys, in ascending order. */
   partitions: readonly number[];
   since: Positions | null;
-  store: Pick<Store, 'watch' | 'list'>;
+  store: Pick<KvBackend, 'watch' | 'list'>;
   clock: Clock;
   timers: Timers;
 }
@@ -39,7 +39,7 @@ const partitionsMax = 2_048;
 /** A position that no log contains, because epochs are derived from the clock. */
 const unknownPosition = { epoch: 1, seq: 1 };
 
-export function permissionsOfWatch({ watched }: WatchCommand): readonly Need[] {
+export function permissionsOfWatch({ watched }: WatchCommand): readonly RequiredPermission[] {
   return watched.map(({ bytes, isPrefix }) => ({
     verb: 'read',
     keys: isPrefix ? rangeOfPrefix(bytes) : bytes,
@@ -56,7 +56,7 @@ export function resolveWatch(
   ring: RingRecord | null,
 ): Omit<WatchScope, 'store' | 'clock' | 'timers'> {
   if (call.isInitial && call.waitMs !== null)
-    throw invalidWatch('initial cannot be combined with wait; get a cursor with wait=0, then list the keys');
+    throw invalidWatchError('initial cannot be combined with wait; get a cursor with wait=0, then list the keys');
   if (ring === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   const { clusterId, partitionCount } = ring;
   const partitions = partitionsOf(call, partitionCount);
@@ -64,7 +64,7 @@ export function resolveWatch(
   return { call, clusterId, partitionCount, partitions, since };
 }
 
-export function invalidWatch(problem: string): KvorumError {
+export function invalidWatchError(problem: string): KvorumError {
   return new KvorumError('malformed-query', `The query is refused: ${problem}.`);
 }
 
@@ -73,14 +73,14 @@ function positionsOf(cursor: string, ring: RingRecord, partitions: readonly numb
   // A cursor of another cluster is treated like one whose history was compacted.
   if (positions === 'elsewhere') return new Map(partitions.map((partition) => [partition, unknownPosition]));
   if (positions === null || partitions.some((partition) => !positions.has(partition)))
-    throw invalidWatch('the cursor is malformed, truncated, or belongs to a watch of other keys');
+    throw invalidWatchError('the cursor is malformed, truncated, or belongs to a watch of other keys');
   return positions;
 }
 
 function partitionsOf({ watched }: WatchCommand, partitionCount: number): readonly number[] {
   const partitions = new Set<number>();
   for (const { bytes, isPrefix } of watched) {
-    if (isPrefix && !hasTag(bytes)) return allPartitions(partitionCount);
+    if (isPrefix && !hasHashTag(bytes)) return allPartitions(partitionCount);
     partitions.add(partitionOf(bytes, partitionCount));
   }
   return [...partitions].sort((a, b) => a - b);
@@ -91,7 +91,7 @@ let all: readonly number[] = [];
 /** Returns the same array for every watch, which lets them share their positions and their cursor. */
 function allPartitions(count: number): readonly number[] {
   if (count > partitionsMax)
-    throw invalidWatch(`this store has ${count} partitions: watch keys, or a prefix with a {tag}`);
+    throw invalidWatchError(`this store has ${count} partitions: watch keys, or a prefix with a {tag}`);
   if (all.length !== count) all = Array.from({ length: count }, (_, partition) => partition);
   return all;
 }

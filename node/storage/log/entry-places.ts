@@ -18,7 +18,7 @@ interface Chunk {
   distances: Uint32Array;
 }
 
-export class EntryPlaces {
+export class EntryIndex {
   private readonly chunks: Chunk[] = [];
   /** The last chunk, cached because every append needs it. */
   private newest: Chunk | undefined;

@@ -19,7 +19,7 @@ const batchBytesMax = 8 * 1024 * 1024;
 /** Size charged per command, in addition to its entries. */
 const commandBytes = 64;
 
-export class LogBatches {
+export class LogBatchQueue {
   private readonly waiting: LogBatch[] = [];
   private due = false;
   /** Total size of all queued batches. */

@@ -17,17 +17,17 @@
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protocol/big-endian.js';
-import { checksum, checksumOn } from '../../../platform/checksum.js';
-import { StoreLostData } from '../storage-error.js';
+import { checksum, continueChecksum } from '../../../platform/checksum.js';
+import { DataLossError } from '../storage-error.js';
 
 /** Size of a block. With SQLite's row header, it almost exactly fills a 4 KiB page. */
 export const blockBytes = 4_048;
-export const headBytes = 20;
+export const blockHeaderBytes = 20;
 export const itemBytes = 21;
 export const blockFormat = 1;
 const checksumAt = 16;
 /** Space in a block for entries and their items. */
-const roomBytes = blockBytes - headBytes;
+const roomBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
 const sparesMax = 64;
 /**
@@ -39,7 +39,7 @@ const runItemsMax = 96;
 /** Item flag of an entry that was removed by log truncation. */
 const flagCut = 1;
 
-export interface BlockHead {
+export interface BlockHeader {
   record: number;
   /** Zero-based index of this block among the record's `pieces`. */
   piece: number;
@@ -75,10 +75,10 @@ function itemAt(index: number): number {
 }
 
 function sumOf(block: Uint8Array, items: number): number {
-  return checksumOn(block.subarray(blockBytes - items * itemBytes), checksum(block.subarray(0, checksumAt)));
+  return continueChecksum(block.subarray(blockBytes - items * itemBytes), checksum(block.subarray(0, checksumAt)));
 }
 
-function setHead(block: Uint8Array, head: BlockHead): void {
+function setHead(block: Uint8Array, head: BlockHeader): void {
   block[0] = blockFormat;
   setUint56(block, 1, head.record);
   setUint16(block, 8, head.piece);
@@ -117,7 +117,7 @@ export class BlockBuilder {
 
   add(partition: number, entry: Entry): void {
     assert(this.fits(entry), 'a block is not filled beyond its size');
-    this.block.set(entry.bytes, headBytes + this.bytes);
+    this.block.set(entry.bytes, blockHeaderBytes + this.bytes);
     setItem(this.block, this.items, partition, entry);
     this.items += 1;
     this.bytes += entry.bytes.length;
@@ -153,12 +153,12 @@ interface PlacedEntry {
 /**
  * Returns whether an entry needs more than half a block. Such entries are written as a multi-block record.
  */
-export function isLarge({ bytes }: Entry): boolean {
+export function isLargeEntry({ bytes }: Entry): boolean {
   return bytes.length + itemBytes > roomBytes / 2;
 }
 
 /** Builds a multi-block record, packing its entries contiguously across as many blocks as needed. */
-export class RunBuilder {
+export class MultiBlockRecordBuilder {
   private entries: PlacedEntry[] = [];
   private bytes = 0;
 
@@ -213,7 +213,7 @@ function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], 
     for (let from = 0; from < entry.bytes.length;) {
       const room = piece === 0 ? first : roomBytes;
       const part = entry.bytes.subarray(from, from + room - used);
-      blocks[piece]?.set(part, headBytes + used);
+      blocks[piece]?.set(part, blockHeaderBytes + used);
       from += part.length;
       used += part.length;
       if (used === room) {
@@ -227,12 +227,12 @@ function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], 
 /**
  * Parses and verifies a block's head.
  *
- * @throws StoreLostData if the head or the items are corrupt, since the affected partitions are then unknown.
+ * @throws DataLossError if the head or the items are corrupt, since the affected partitions are then unknown.
  */
-export function readHead(block: unknown): BlockHead {
+export function readBlockHeader(block: unknown): BlockHeader {
   // A corrupt SQLite row header can turn the blob into a value of any type.
   if (!(block instanceof Uint8Array) || !isSound(block))
-    throw new StoreLostData('a block of the log is damaged');
+    throw new DataLossError('a block of the log is damaged');
   return {
     record: getUint56(block, 1),
     piece: getUint16(block, 8),
@@ -252,7 +252,7 @@ function isSound(block: Uint8Array): boolean {
   );
 }
 
-export function readItems(block: Uint8Array, { items }: BlockHead): BlockItem[] {
+export function readBlockItems(block: Uint8Array, { items }: BlockHeader): BlockItem[] {
   let at = 0;
   return Array.from({ length: items }, (_, index) => {
     const from = itemAt(index);
@@ -274,8 +274,8 @@ export function readItems(block: Uint8Array, { items }: BlockHead): BlockItem[] 
  * Returns the bytes of an entry, requesting from `block` only the pieces that contain it. Returns null if one
  * of them is missing. The result may be a view into a block.
  */
-export function entryBytes(
-  head: BlockHead,
+export function readEntryBytes(
+  head: BlockHeader,
   { at, length }: BlockItem,
   block: (piece: number) => Uint8Array | null,
 ): Uint8Array | null {
@@ -293,10 +293,10 @@ export function entryBytes(
 }
 
 /** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
-export function cutItems(block: Uint8Array, record: number, partition: number, seq: number): void {
-  const head = readHead(block);
+export function markItemsTruncated(block: Uint8Array, record: number, partition: number, seq: number): void {
+  const head = readBlockHeader(block);
   assert(head.record === record && head.piece === 0, 'the first block of a record names its entries');
-  readItems(block, head).forEach((item, index) => {
+  readBlockItems(block, head).forEach((item, index) => {
     const from = itemAt(index) + 2;
     if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | flagCut;
   });
@@ -305,7 +305,7 @@ export function cutItems(block: Uint8Array, record: number, partition: number, s
 
 /** Concatenates the entry bytes of the blocks. */
 function bytesOf(blocks: readonly Uint8Array[]): Uint8Array {
-  const parts = blocks.map((block) => block.subarray(headBytes, headBytes + getUint16(block, 14)));
+  const parts = blocks.map((block) => block.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(block, 14)));
   const [only] = parts;
   return parts.length === 1 && only !== undefined ? only : Buffer.concat(parts);
 }

@@ -2,9 +2,9 @@
  * Converts the log file's metadata rows between objects and column tuples. The last column of each row is a
  * checksum of the others.
  */
-import type { AckMemory, EpochStart, PeerRun } from '../../../core/protocol/log-command.js';
+import type { AcknowledgedPosition, EpochStart, PeerBoot } from '../../../core/protocol/log-command.js';
 import { fieldsChecksum } from '../../../platform/checksum.js';
-import { StoreLostData } from '../storage-error.js';
+import { DataLossError } from '../storage-error.js';
 
 /** The single row that describes the local store. */
 export interface StoreRow {
@@ -27,7 +27,7 @@ export interface ReplicaRow {
   copyNumber: number;
   firstRecord: number;
   lostLog: boolean;
-  acks: AckMemory[];
+  acks: AcknowledgedPosition[];
 }
 
 type StoreFields = [string, string, number, number, number, number, Uint8Array | null];
@@ -39,29 +39,29 @@ export type ReplicaColumns = [...ReplicaFields, number];
 export type PeerColumns = [...PeerFields, number];
 
 function proved(fine: boolean, name: string, what: string): void {
-  if (!fine) throw new StoreLostData(`${name}: the row of ${what} is damaged`);
+  if (!fine) throw new DataLossError(`${name}: the row of ${what} is damaged`);
 }
 
 function storeChecksum([storeId, clusterId, bootCount, leaseMs, clean, version, ring]: StoreFields): number {
   return fieldsChecksum([storeId, clusterId, bootCount, leaseMs, clean, version], ring);
 }
 
-export function storeColumns(row: StoreRow): StoreColumns {
+export function encodeStoreRow(row: StoreRow): StoreColumns {
   const { storeId, clusterId, bootCount, leaseMs, ringVersion, ring } = row;
   const clean = row.endedCleanly ? 1 : 0;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
   return [...fields, storeChecksum(fields)];
 }
 
-/** Verifies and decodes the store row. `name` is the file name for errors. @throws StoreLostData */
-export function storeRow(columns: StoreColumns, name: string): StoreRow {
+/** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
+export function decodeStoreRow(columns: StoreColumns, name: string): StoreRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, sum] = columns;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
   proved(sum === storeChecksum(fields), name, 'the store');
   return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
 }
 
-export function replicaColumns(row: ReplicaRow): ReplicaColumns {
+export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
   const { partition, promisedEpoch, syncedEpoch, baseSeq, commitSeq, copyNumber, firstRecord } = row;
   const starts = JSON.stringify(row.epochStarts.map(({ epoch, firstSeq }) => [epoch, firstSeq]));
   const acks = JSON.stringify(row.acks);
@@ -80,8 +80,8 @@ export function replicaColumns(row: ReplicaRow): ReplicaColumns {
   return [...fields, fieldsChecksum(fields)];
 }
 
-/** Verifies and decodes a replica row. `name` is the file name for errors. @throws StoreLostData */
-export function replicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
+/** Verifies and decodes a replica row. `name` is the file name for errors. @throws DataLossError */
+export function decodeReplicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
   const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
   const [commitSeq, copyNumber, firstRecord, lostLog, acks, sum] = rest;
   proved(sum === fieldsChecksum(columns.slice(0, -1)), name, `partition ${partition}`);
@@ -95,16 +95,16 @@ export function replicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
     copyNumber,
     firstRecord,
     lostLog: lostLog === 1,
-    acks: JSON.parse(acks) as AckMemory[],
+    acks: JSON.parse(acks) as AcknowledgedPosition[],
   };
 }
 
-export function peerColumns({ id, storeId, bootCount, runId }: PeerRun): PeerColumns {
+export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): PeerColumns {
   return [id, storeId, bootCount, runId, fieldsChecksum([id, storeId, bootCount, runId])];
 }
 
-/** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws StoreLostData */
-export function peerRun([id, storeId, bootCount, runId, sum]: PeerColumns, name: string): PeerRun {
+/** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws DataLossError */
+export function decodePeerBootRow([id, storeId, bootCount, runId, sum]: PeerColumns, name: string): PeerBoot {
   proved(sum === fieldsChecksum([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };
 }

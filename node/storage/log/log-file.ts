@@ -13,27 +13,27 @@ import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { parseEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult, RecoveredStore } from '../../../core/protocol/log-command.js';
+import type { LogCommand, LogResult, RecoveredLocalStore } from '../../../core/protocol/log-command.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { execute } from './log-rules.js';
+import { executeLogCommand } from './log-rules.js';
 import type { LogReplica } from './log-rules.js';
 import { currentEntriesView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
-import type { RecordPlace } from './log-slots.js';
-import { storeColumns } from './log-columns.js';
+import type { RecordLocation } from './log-slots.js';
+import { encodeStoreRow } from './log-columns.js';
 import type { StoreRow } from './log-columns.js';
-import { noRows } from './log-rows.js';
+import { emptyLogRows } from './log-rows.js';
 import type { LogRows } from './log-rows.js';
-import { refuseOtherWorker } from './log-owner.js';
+import { assertOwnedByWorker } from './log-owner.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
 import { applicationIds, migrate, refreshView } from '../schema-migration.js';
 import type { Migration } from '../schema-migration.js';
-import { lockWaitMs } from '../lock-holders.js';
-import { FileLocked, ForeignStore, StorageFailure, isFull, openingError } from '../storage-error.js';
-import { isLocked, storageFailure } from '../storage-error.js';
-import { limitWal } from '../wal-size.js';
+import { busyTimeoutMs } from '../lock-holders.js';
+import { FileLockedError, ForeignStoreError, StorageError, isDiskFullError, toOpenError } from '../storage-error.js';
+import { isLockError, toStorageError } from '../storage-error.js';
+import { setWalSizeLimit } from '../wal-size.js';
 
 export interface LogFileOptions {
   clusterId: string;
@@ -77,11 +77,11 @@ export class LogFile {
   private staged = false;
   private failed = false;
 
-  /** Opens the log. @throws ForeignStore, StoreLostData (a metadata row is corrupt), StorageFailure */
+  /** Opens the log. @throws ForeignStoreError, DataLossError (a metadata row is corrupt), StorageError */
   constructor(source: Database.Database | string, options: LogFileOptions) {
     let opened: Database.Database | null = null;
     try {
-      if (typeof source === 'string') source = opened = new Database(source, { timeout: lockWaitMs });
+      if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
       rejectObsoleteLog(this.database);
       configureLog(this.database, options.pagesMax);
@@ -96,7 +96,7 @@ export class LogFile {
       this.corruptSeqs = this.state.load(verify ? isSound : null);
     } catch (error) {
       opened?.close();
-      throw openingError('the log', error);
+      throw toOpenError('the log', error);
     }
   }
 
@@ -104,10 +104,10 @@ export class LogFile {
     const found = this.tables.store();
     if (found !== null) {
       if (found.clusterId !== clusterId) {
-        throw new ForeignStore(`the log is of cluster ${found.clusterId}, not of ${clusterId}`);
+        throw new ForeignStoreError(`the log is of cluster ${found.clusterId}, not of ${clusterId}`);
       }
       const folder = path.dirname(this.database.name);
-      if (worker !== undefined) refuseOtherWorker(worker, this.tables.ownership.owner(), folder);
+      if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), folder);
       return found;
     }
     const row: StoreRow = {
@@ -119,8 +119,8 @@ export class LogFile {
       ringVersion: 0,
       ring: null,
     };
-    const written = this.tables.commit({ ...noRows(), store: storeColumns(row) });
-    if (written === 'full') throw new StorageFailure('no room on the disk for a new log');
+    const written = this.tables.commit({ ...emptyLogRows(), store: encodeStoreRow(row) });
+    if (written === 'full') throw new StorageError('no room on the disk for a new log');
     return row;
   }
 
@@ -157,7 +157,7 @@ export class LogFile {
    * Executes commands in one transaction that is durable on return. If the disk is full, nothing is applied
    * and every result is `full`.
    *
-   * @throws StorageFailure on any other I/O error. The process must then exit.
+   * @throws StorageError on any other I/O error. The process must then exit.
    */
   commit(commands: readonly LogCommand[]): LogResult[] {
     const { results, rows } = this.stage(commands);
@@ -170,19 +170,19 @@ export class LogFile {
    * provisional.
    */
   stage(commands: readonly LogCommand[]): { results: LogResult[]; rows: LogRows } {
-    return this.begin(() => commands.map((command) => execute(command, this.state)));
+    return this.begin(() => commands.map((command) => executeLogCommand(command, this.state)));
   }
 
   /**
    * Writes staged rows. They are durable on return, unless the result is `full`.
    *
-   * @throws FileLocked, after which the write can be retried on this or another connection; StorageFailure
+   * @throws FileLockedError, after which the write can be retried on this or another connection; StorageError
    */
   write(rows: LogRows): 'done' | 'full' {
     try {
       return this.tables.commit(rows);
     } catch (error) {
-      this.failed = !(error instanceof FileLocked);
+      this.failed = !(error instanceof FileLockedError);
       throw error;
     }
   }
@@ -203,7 +203,7 @@ export class LogFile {
   /**
    * Durably increments the boot count, records this boot, and makes the worker the store's owner.
    *
-   * @throws StorageFailure, even for a full disk, because a boot that is not recorded must not respond.
+   * @throws StorageError, even for a full disk, because a boot that is not recorded must not respond.
    */
   startRun({ worker, runId } = { worker: '', runId: '' }): void {
     const bootCount = this.store.bootCount + 1;
@@ -221,7 +221,7 @@ export class LogFile {
 
   private change(work: (state: LogState) => void): void {
     const { rows } = this.begin(() => work(this.state));
-    if (!this.settle(this.write(rows))) throw new StorageFailure('no room on the disk for the log');
+    if (!this.settle(this.write(rows))) throw new StorageError('no room on the disk for the log');
   }
 
   private begin<T>(work: () => T): { results: T; rows: LogRows } {
@@ -234,14 +234,14 @@ export class LogFile {
       return { results, rows };
     } catch (error) {
       this.failed = true;
-      throw error instanceof AssertionError ? error : storageFailure('commit', error);
+      throw error instanceof AssertionError ? error : toStorageError('commit', error);
     }
   }
 
   /**
    * Returns the records of up to `countMax` entries starting at `fromSeq`, or none if it is not in the log.
    */
-  locate(partition: number, fromSeq: number, countMax: number): RecordPlace[] {
+  locate(partition: number, fromSeq: number, countMax: number): RecordLocation[] {
     assert(!this.staged, 'a log is asked what it holds between two transactions');
     const replica = this.state.replica(partition);
     if (replica === undefined || fromSeq <= replica.baseSeq) return [];
@@ -251,14 +251,14 @@ export class LogFile {
   /**
    * Returns entries starting at `fromSeq`, up to `bytesMax` bytes, but at least one if it exists.
    *
-   * @throws StorageFailure
+   * @throws StorageError
    */
   read(partition: number, fromSeq: number, bytesMax: number): Entry[] {
     try {
       const places = this.locate(partition, fromSeq, readEntriesMax);
       return this.recordReader.read(partition, fromSeq, places, bytesMax);
     } catch (error) {
-      throw storageFailure('reading the log', error);
+      throw toStorageError('reading the log', error);
     }
   }
 
@@ -275,7 +275,7 @@ export class LogFile {
   recovered(
     applied: (partition: number) => number,
     appliedLogTime: (partition: number) => number = () => 0,
-  ): RecoveredStore {
+  ): RecoveredLocalStore {
     const { storeId, bootCount, leaseMs, ring } = this.store;
     const replicas = this.state.all().map((replica) => {
       const { partition, promisedEpoch, syncedEpoch, epochStarts, baseSeq, commitSeq } = replica;
@@ -318,13 +318,13 @@ export class LogFile {
   }
 
   /**
-   * Ensures that all committed transactions survive a power loss. @throws StorageFailure if the disk fails.
+   * Ensures that all committed transactions survive a power loss. @throws StorageError if the disk fails.
    */
   makeDurable(): void {
     try {
       syncAll(this.database);
     } catch (error) {
-      throw storageFailure('making the log durable', error);
+      throw toStorageError('making the log durable', error);
     }
   }
 
@@ -344,14 +344,14 @@ export function configureLog(database: Database.Database, pagesMax?: number): vo
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
   database.pragma('wal_autocheckpoint = 0');
-  limitWal(database);
+  setWalSizeLimit(database);
   database.pragma('cache_size = -4096');
   if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
 }
 
-/** Checkpoints the entire WAL into the database file. @throws FileLocked if another process is reading it. */
+/** Checkpoints the entire WAL into the database file. @throws FileLockedError if another process is reading it. */
 export function checkpointAll(database: Database.Database): void {
-  if (!moveAll(database)) throw new FileLocked(`another process reads ${database.name}`);
+  if (!moveAll(database)) throw new FileLockedError(`another process reads ${database.name}`);
 }
 
 /**
@@ -359,11 +359,11 @@ export function checkpointAll(database: Database.Database): void {
  * or a full disk prevents that, it syncs the WAL instead.
  */
 export function syncAll(database: Database.Database): void {
-  if (!emptyWal(database)) syncWal(database);
+  if (!truncateWal(database)) syncWal(database);
 }
 
 /** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
-export function emptyWal(database: Database.Database): boolean {
+export function truncateWal(database: Database.Database): boolean {
   const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
   database.pragma(`busy_timeout = ${readerWaitMs}`);
   const isEmptied = couldMoveAll(database);
@@ -375,7 +375,7 @@ function couldMoveAll(database: Database.Database): boolean {
   try {
     return moveAll(database);
   } catch (error) {
-    if (isFull(error) || isLocked(error)) return false;
+    if (isDiskFullError(error) || isLockError(error)) return false;
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 /** Messages between `LogStore` and the log's writer and reader threads. */
 import type { LogRows } from './log-rows.js';
-import type { RecordPlace } from './log-slots.js';
+import type { RecordLocation } from './log-slots.js';
 
 export interface StorePaths {
   log: string;
@@ -23,7 +23,7 @@ export type LogWriterReply =
   | { type: 'checkpointed'; isAll: boolean };
 
 export type LogReaderRequest =
-  | { type: 'read'; id: number; partition: number; fromSeq: number; places: RecordPlace[]; bytesMax: number }
+  | { type: 'read'; id: number; partition: number; fromSeq: number; places: RecordLocation[]; bytesMax: number }
   /** Checkpoints as much of the WAL as possible without blocking commits. */
   | { type: 'checkpoint' };
 

@@ -8,7 +8,7 @@ import Database from 'better-sqlite3';
 import { packEntries } from '../entry-batch.js';
 import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-messages.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { isFull, isLocked } from '../storage-error.js';
+import { isDiskFullError, isLockError } from '../storage-error.js';
 import { failureMessage } from '../storage-worker.js';
 
 const { path } = workerData as LogThreadData;
@@ -38,7 +38,7 @@ function checkpoint(): void {
   try {
     database.pragma('wal_checkpoint(PASSIVE)');
   } catch (error) {
-    if (!isFull(error) && !isLocked(error)) throw error;
+    if (!isDiskFullError(error) && !isLockError(error)) throw error;
   }
 }
 

@@ -5,15 +5,15 @@ import type Database from 'better-sqlite3';
 import { parseEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import { checksum } from '../../../platform/checksum.js';
-import { entryBytes, readHead, readItems } from './log-block.js';
-import type { BlockHead, BlockItem } from './log-block.js';
+import { readEntryBytes, readBlockHeader, readBlockItems } from './log-block.js';
+import type { BlockHeader, BlockItem } from './log-block.js';
 import { missingSlot } from './log-slots.js';
-import type { RecordPlace } from './log-slots.js';
-import { StorageFailure } from '../storage-error.js';
+import type { RecordLocation } from './log-slots.js';
+import { StorageError } from '../storage-error.js';
 
 interface FoundRecord {
-  place: RecordPlace;
-  head: BlockHead;
+  place: RecordLocation;
+  head: BlockHeader;
   items: BlockItem[];
   /** The blocks read so far, by piece index. */
   blocks: Map<number, Uint8Array>;
@@ -30,9 +30,9 @@ export class LogRecordReader {
    * Returns a partition's entries starting at `fromSeq` from the records in `places`: up to `bytesMax` bytes,
    * but at least one entry. Stops early at a record that has been overwritten.
    *
-   * @throws StorageFailure if an entry is corrupt.
+   * @throws StorageError if an entry is corrupt.
    */
-  read(partition: number, fromSeq: number, places: readonly RecordPlace[], bytesMax: number): Entry[] {
+  read(partition: number, fromSeq: number, places: readonly RecordLocation[], bytesMax: number): Entry[] {
     const entries: Entry[] = [];
     let byteCount = 0;
     for (const place of places) {
@@ -53,17 +53,17 @@ export class LogRecordReader {
   }
 
   /** Reads a record's first block. Returns null if it has been overwritten in the meantime. */
-  private find(place: RecordPlace): FoundRecord | null {
+  private find(place: RecordLocation): FoundRecord | null {
     const found = this.block(place, 0);
     if (found === null) return null;
     const { block, head } = found;
-    return { place, head, items: readItems(block, head), blocks: new Map([[0, block]]) };
+    return { place, head, items: readBlockItems(block, head), blocks: new Map([[0, block]]) };
   }
 
   private block(
-    { record, slots }: RecordPlace,
+    { record, slots }: RecordLocation,
     piece: number,
-  ): { block: Uint8Array; head: BlockHead } | null {
+  ): { block: Uint8Array; head: BlockHeader } | null {
     const block = this.statement.get(slots[piece] ?? missingSlot);
     const head = block === undefined ? null : soundHead(block, record);
     return block === undefined || head?.record !== record || head.piece !== piece ? null : { block, head };
@@ -73,7 +73,7 @@ export class LogRecordReader {
    * Returns a copy of an entry's bytes, since a view would retain entire blocks, or null if a piece is gone.
    */
   private bytesOf({ place, head, blocks }: FoundRecord, item: BlockItem): Uint8Array | null {
-    const bytes = entryBytes(head, item, (piece) => {
+    const bytes = readEntryBytes(head, item, (piece) => {
       const block = blocks.get(piece) ?? this.block(place, piece)?.block ?? null;
       if (block !== null) blocks.set(piece, block);
       return block;
@@ -82,11 +82,11 @@ export class LogRecordReader {
   }
 }
 
-function soundHead(block: Uint8Array, record: number): BlockHead {
+function soundHead(block: Uint8Array, record: number): BlockHeader {
   try {
-    return readHead(block);
+    return readBlockHeader(block);
   } catch (error) {
-    throw new StorageFailure(`record ${record} is damaged in the log`, { cause: error });
+    throw new StorageError(`record ${record} is damaged in the log`, { cause: error });
   }
 }
 
@@ -96,7 +96,7 @@ function soundEntry(partition: number, seq: number, bytes: Uint8Array): Entry {
     const entry = parseEntry(bytes, checksum);
     if (entry.seq === seq) return entry;
   } catch (error) {
-    throw new StorageFailure(`${where} is damaged in the log`, { cause: error });
+    throw new StorageError(`${where} is damaged in the log`, { cause: error });
   }
-  throw new StorageFailure(`${where} is in another's place in the log`);
+  throw new StorageError(`${where} is in another's place in the log`);
 }

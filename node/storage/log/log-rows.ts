@@ -5,7 +5,7 @@
  */
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
-import type { OwnerColumns, RunColumns } from './log-owner.js';
+import type { OwnerColumns, BootColumns } from './log-owner.js';
 
 /** A block to insert into a new slot, or to write over an existing one. */
 export interface SlotRow {
@@ -26,10 +26,10 @@ export interface LogRows {
   store: StoreColumns | null;
   owner: OwnerColumns | null;
   /** The boot to record, if the worker is starting. */
-  run: RunColumns | null;
+  run: BootColumns | null;
 }
 
-export function noRows(): LogRows {
+export function emptyLogRows(): LogRows {
   const lists = { slots: [], gone: [], replicas: [], peerRuns: [] };
   return { dataFormat: oldestFormat, ...lists, store: null, owner: null, run: null };
 }

@@ -4,15 +4,15 @@
  * transaction.
  */
 import { unreachable } from '../../../core/assert.js';
-import { holds } from '../../../core/rules.js';
+import { isRuleEnabled } from '../../../core/rules.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import type { AckMemory, LogCommand, LogResult, PeerRun } from '../../../core/protocol/log-command.js';
-import { storeKey } from '../../../core/ring/ring-record.js';
+import type { AcknowledgedPosition, LogCommand, LogResult, PeerBoot } from '../../../core/protocol/log-command.js';
+import { localStoreKey } from '../../../core/ring/ring-record.js';
 import type { ReplicaRow } from './log-columns.js';
-import type { EntryPlaces } from './entry-places.js';
+import type { EntryIndex } from './entry-places.js';
 
 export interface LogReplica extends ReplicaRow {
-  places: EntryPlaces;
+  places: EntryIndex;
 }
 
 /** The changes that a transaction can make. All are rolled back if it does not commit. */
@@ -28,7 +28,7 @@ export interface LogTransaction {
   erase(replica: LogReplica): void;
   keepRing(version: number, bytes: Uint8Array): void;
   keepLease(leaseMs: number): void;
-  keepPeerRun(run: PeerRun): void;
+  keepPeerRun(run: PeerBoot): void;
   keepHome(home: string): void;
 }
 
@@ -45,7 +45,7 @@ function refused(reason: string): LogResult {
   return { status: 'refused', reason };
 }
 
-export function execute(command: LogCommand, log: LogTransaction): LogResult {
+export function executeLogCommand(command: LogCommand, log: LogTransaction): LogResult {
   switch (command.type) {
     case 'append':
       return append(command, log);
@@ -79,7 +79,7 @@ export function execute(command: LogCommand, log: LogTransaction): LogResult {
 }
 
 function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
-  return replica !== undefined && epoch < replica.promisedEpoch && holds('reject-below-promise');
+  return replica !== undefined && epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise');
 }
 
 /**
@@ -89,7 +89,7 @@ function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
 function follows(lastSeq: number, entries: readonly Entry[]): boolean {
   let previous = lastSeq;
   for (const { seq } of entries) {
-    if (seq <= previous || (seq > previous + 1 && holds('contiguous-prefix'))) return false;
+    if (seq <= previous || (seq > previous + 1 && isRuleEnabled('contiguous-prefix'))) return false;
     previous = seq;
   }
   return true;
@@ -107,7 +107,7 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
   const replica = log.replica(partition);
   if (replica === undefined) return refused('no such replica');
   if (belowPromise(replica, epoch)) return refused(`promised ${replica.promisedEpoch}`);
-  if (epoch !== replica.syncedEpoch && holds('append-needs-synced-epoch')) {
+  if (epoch !== replica.syncedEpoch && isRuleEnabled('append-needs-synced-epoch')) {
     return refused(`synced in ${replica.syncedEpoch}`);
   }
   if (!follows(replica.places.lastSeq, entries)) return refused(`log ends at ${replica.places.lastSeq}`);
@@ -120,7 +120,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   const found = log.replica(partition);
   if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
   const start = copy === null ? cutTo : copy.atSeq;
-  if (found !== undefined && epoch <= found.syncedEpoch && holds('no-truncation-in-synced-epoch')) {
+  if (found !== undefined && epoch <= found.syncedEpoch && isRuleEnabled('no-truncation-in-synced-epoch')) {
     // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
     const cutsNothing = copy !== null && start + entries.length >= found.places.lastSeq;
     if (epoch < found.syncedEpoch || !cutsNothing) return refused(`synced in ${found.syncedEpoch}`);
@@ -128,7 +128,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   if (!follows(start, entries)) return refused('entries do not follow');
   if (copy === null) {
     const lastSeq = found?.places.lastSeq ?? 0;
-    if (cutTo > lastSeq && holds('contiguous-prefix')) return refused(`log ends at ${lastSeq}`);
+    if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return refused(`log ends at ${lastSeq}`);
     if (cutTo < (found?.baseSeq ?? 0)) return refused(`log begins after ${found?.baseSeq ?? 0}`);
   }
   const replica = found ?? log.create(partition);
@@ -161,9 +161,9 @@ function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogResult {
   return done;
 }
 
-function mergeAcks(held: readonly AckMemory[], added: readonly AckMemory[]): AckMemory[] {
-  const byStore = new Map(held.map((ack) => [storeKey(ack), ack]));
-  for (const ack of added) byStore.set(storeKey(ack), ack);
+function mergeAcks(held: readonly AcknowledgedPosition[], added: readonly AcknowledgedPosition[]): AcknowledgedPosition[] {
+  const byStore = new Map(held.map((ack) => [localStoreKey(ack), ack]));
+  for (const ack of added) byStore.set(localStoreKey(ack), ack);
   const all = [...byStore.values()];
   if (all.length <= acksMax) return all;
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
@@ -180,11 +180,11 @@ function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction)
 function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransaction): LogResult {
   const replica = log.replica(partition);
   if (replica === undefined) return done;
-  if (replica.promisedEpoch > recordEpoch && holds('delete-at-promise')) {
+  if (replica.promisedEpoch > recordEpoch && isRuleEnabled('delete-at-promise')) {
     return refused(`promised ${replica.promisedEpoch}`);
   }
   clear(replica, log);
-  if (!holds('promise-survives-delete')) log.erase(replica);
+  if (!isRuleEnabled('promise-survives-delete')) log.erase(replica);
   return done;
 }
 

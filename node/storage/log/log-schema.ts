@@ -3,8 +3,8 @@
  * its rowid, because entries are indexed in memory. The `entries` view decodes blocks and entries in SQL, so
  * that any SQLite tool can show keys and values. Kvorum itself never reads the view.
  */
-import { blockBytes, blockFormat, headBytes, itemBytes } from './log-block.js';
-import type { Migration, View } from '../schema-migration.js';
+import { blockBytes, blockFormat, blockHeaderBytes, itemBytes } from './log-block.js';
+import type { Migration, SqlView } from '../schema-migration.js';
 
 /**
  * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `at`. Each byte
@@ -48,7 +48,7 @@ function itemField(offset: number): string {
 const itemBytesText = numberAt('block', itemField(3), 4);
 
 /** SQL for an entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
-const inPieces = `substr(whole, at - ${headBytes}, ${itemBytesText})`;
+const inPieces = `substr(whole, at - ${blockHeaderBytes}, ${itemBytesText})`;
 
 const entriesViewSql = `CREATE VIEW entries AS
 WITH RECURSIVE byte_values(bytes) AS MATERIALIZED (VALUES (x'${allBytes}')),
@@ -59,14 +59,14 @@ records AS MATERIALIZED (
   FROM log WHERE substr(block, 1, 1) = x'${blockFormat.toString(16).padStart(2, '0')}'
 ),
 items AS (
-  SELECT block, record, pieces, items, 0 AS item, ${headBytes + 1} AS at FROM records WHERE items > 0
+  SELECT block, record, pieces, items, 0 AS item, ${blockHeaderBytes + 1} AS at FROM records WHERE items > 0
   UNION ALL
   SELECT block, record, pieces, items, item + 1, at + ${itemBytesText}
   FROM items WHERE item + 1 < items
 ),
 wholes AS MATERIALIZED (
   SELECT record, CAST(group_concat(part, '') AS BLOB) AS whole FROM (
-    SELECT record, substr(block, ${headBytes + 1}, bytes) AS part FROM records WHERE pieces > 1
+    SELECT record, substr(block, ${blockHeaderBytes + 1}, bytes) AS part FROM records WHERE pieces > 1
     ORDER BY record, piece)
   GROUP BY record
 ),
@@ -145,4 +145,4 @@ CREATE TABLE runs (
   },
 ];
 
-export const currentEntriesView: View = { name: 'entries', sql: entriesViewSql };
+export const currentEntriesView: SqlView = { name: 'entries', sql: entriesViewSql };

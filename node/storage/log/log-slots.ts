@@ -10,7 +10,7 @@
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { BlockBuilder, cutItems, isLarge, RunBuilder } from './log-block.js';
+import { BlockBuilder, markItemsTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
 import type { SlotRow } from './log-rows.js';
 
 /** Exclusive upper bound of the number of entries in a record. */
@@ -27,7 +27,7 @@ interface LogRecord {
 }
 
 /** The location of a record, as needed by a reader. */
-export interface RecordPlace {
+export interface RecordLocation {
   record: number;
   slots: readonly number[];
 }
@@ -69,7 +69,7 @@ export class LogSlots {
    * The multi-block record being built by the current transaction. While it is set, there is no open block.
    */
   private run: { number: number; record: LogRecord } | null = null;
-  private readonly runBuilder = new RunBuilder();
+  private readonly runBuilder = new MultiBlockRecordBuilder();
   /** Undo state of the current transaction: the records it started and the free slots it took. */
   private readonly begun: number[] = [];
   private readonly taken: number[] = [];
@@ -127,7 +127,7 @@ export class LogSlots {
     return written;
   }
 
-  place(record: number): RecordPlace {
+  place(record: number): RecordLocation {
     const found = this.records.get(record);
     assert(found !== undefined, 'an entry that counts is in a record', { record });
     return { record, slots: found.slots };
@@ -144,7 +144,7 @@ export class LogSlots {
   /** Adds an entry and returns its record number. It reaches the file only after {@link write}. */
   add(partition: number, entry: Entry): number {
     if (this.run !== null && !this.runBuilder.fits(entry)) this.endRun();
-    if (this.run !== null || isLarge(entry)) return this.addToRun(partition, entry);
+    if (this.run !== null || isLargeEntry(entry)) return this.addToRun(partition, entry);
     if (this.open === null || !this.builder.fits(entry)) {
       this.close();
       this.begin();
@@ -225,7 +225,7 @@ export class LogSlots {
       const [slot = 0] = this.place(record).slots;
       const block = this.store.block(slot);
       assert(block !== undefined, 'a record that is kept is in the file');
-      cutItems(block, record, partition, seq);
+      markItemsTruncated(block, record, partition, seq);
       this.writtenBlocks += 1;
       this.store.save({ slot, isNew: false, block });
     }

@@ -3,25 +3,25 @@
  * changes this state first and collects the rows to write. Call `keep` once they are written, or `revert` if
  * the write failed.
  */
-import { holds } from '../../../core/rules.js';
-import { entryFormatOf } from '../../../core/protocol/entry.js';
-import { formatOfPayload } from '../../../core/protocol/ring-payload.js';
+import { isRuleEnabled } from '../../../core/rules.js';
+import { highestEntryFormat } from '../../../core/protocol/entry.js';
+import { encodedRingDataFormat } from '../../../core/protocol/ring-payload.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import type { PeerRun, StoreRun } from '../../../core/protocol/log-command.js';
+import type { PeerBoot, BootRecord } from '../../../core/protocol/log-command.js';
 import type { LogReplica, LogTransaction } from './log-rules.js';
-import { peerColumns, replicaColumns, storeColumns } from './log-columns.js';
-import { ownerColumns, runColumns } from './log-owner.js';
+import { encodePeerBootRow, encodeReplicaRow, encodeStoreRow } from './log-columns.js';
+import { encodeOwnerRow, encodeBootRow } from './log-owner.js';
 import type { OwnerRow } from './log-owner.js';
 import type { ReplicaRow, StoreRow } from './log-columns.js';
-import { noRows } from './log-rows.js';
+import { emptyLogRows } from './log-rows.js';
 import type { LogRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
-import { EntryPlaces } from './entry-places.js';
-import { entryBytes, readHead, readItems } from './log-block.js';
+import { EntryIndex } from './entry-places.js';
+import { readEntryBytes, readBlockHeader, readBlockItems } from './log-block.js';
 import type { BlockItem } from './log-block.js';
 import { LogSlots, missingSlot } from './log-slots.js';
-import type { RecordPlace } from './log-slots.js';
-import { StoreLostData } from '../storage-error.js';
+import type { RecordLocation } from './log-slots.js';
+import { DataLossError } from '../storage-error.js';
 
 /**
  * Maximum number of entries released per transaction. Releasing a long log at once would block other work.
@@ -30,7 +30,7 @@ const releasedMax = 20_000;
 /** A gap between two entries that is longer than this can only be corruption. */
 const gapMax = 1_000_000;
 
-export type IsSound = (entry: Uint8Array, epoch: number, seq: number) => boolean;
+export type RecordValidator = (entry: Uint8Array, epoch: number, seq: number) => boolean;
 
 export class LogState implements LogTransaction {
   /** Whether the current transaction has changed anything. */
@@ -40,7 +40,7 @@ export class LogState implements LogTransaction {
   private readonly replicas = new Map<number, LogReplica>();
   private readonly slots: LogSlots;
   /** Rows to be written by the current transaction. */
-  private rows: LogRows = noRows();
+  private rows: LogRows = emptyLogRows();
   private storeChanged = false;
   private ownerBefore: OwnerRow | null = null;
   private positionKept = 0;
@@ -104,11 +104,11 @@ export class LogState implements LogTransaction {
    * Loads the state from the file. Returns the highest corrupt position of each partition that has an entry
    * which is out of sequence or rejected by `isSound`.
    *
-   * @throws StoreLostData if lost entries cannot be attributed to a partition.
+   * @throws DataLossError if lost entries cannot be attributed to a partition.
    */
-  load(isSound: IsSound | null): Map<number, number> {
+  load(isSound: RecordValidator | null): Map<number, number> {
     for (const row of this.tables.replicas()) {
-      this.replicas.set(row.partition, { ...row, places: new EntryPlaces(row.baseSeq) });
+      this.replicas.set(row.partition, { ...row, places: new EntryIndex(row.baseSeq) });
       this.slots.seen(row.firstRecord - 1);
     }
     const corruptSeqs = new Map<number, number>();
@@ -127,14 +127,14 @@ export class LogState implements LogTransaction {
     let slotsBefore = 0;
     for (const [slot, block] of this.tables.slots()) {
       // Slots are numbered consecutively. A corrupt number would cause another slot to be overwritten.
-      if (slot !== slotsBefore + 1) throw new StoreLostData(`slot ${slotsBefore + 1} of the log is missing`);
+      if (slot !== slotsBefore + 1) throw new DataLossError(`slot ${slotsBefore + 1} of the log is missing`);
       slotsBefore = slot;
-      const head = readHead(block);
+      const head = readBlockHeader(block);
       const { record, piece, pieces } = head;
       if (piece === 0) this.slots.foundBlock(record, head.items);
       if (records.get(record)?.[piece] !== undefined)
-        throw new StoreLostData(`two blocks of the log are piece ${piece} of record ${record}`);
-      const isNeeded = pieces > 1 || readItems(block, head).some((item) => this.owner(record, item) !== null);
+        throw new DataLossError(`two blocks of the log are piece ${piece} of record ${record}`);
+      const isNeeded = pieces > 1 || readBlockItems(block, head).some((item) => this.owner(record, item) !== null);
       if (!isNeeded) {
         this.slots.found(record, [slot], 0);
       } else if (piece === 0) {
@@ -158,7 +158,7 @@ export class LogState implements LogTransaction {
   private loadRecord(
     record: number,
     pieces: readonly (number | undefined)[],
-    isSound: IsSound | null,
+    isSound: RecordValidator | null,
     corruptSeqs: Map<number, number>,
   ): void {
     const slots = Array.from(pieces, (slot) => slot ?? missingSlot);
@@ -166,11 +166,11 @@ export class LogState implements LogTransaction {
     if (pieces[0] === undefined) return this.slots.found(record, slots, 0);
     const blocks = slots.map((slot) => this.tables.block(slot) ?? null);
     const first = blocks[0] ?? new Uint8Array(0);
-    const head = readHead(first);
+    const head = readBlockHeader(first);
     if (head.record !== record || head.piece !== 0)
-      throw new StoreLostData(`record ${record} of the log is in another's place`);
+      throw new DataLossError(`record ${record} of the log is in another's place`);
     let live = 0;
-    for (const item of readItems(first, head)) {
+    for (const item of readBlockItems(first, head)) {
       const replica = this.owner(record, item);
       if (replica === null) continue;
       const { partition, epoch, seq, length } = item;
@@ -181,14 +181,14 @@ export class LogState implements LogTransaction {
       if (found !== 'nowhere') live += 1;
       if (found !== 'next') markCorrupt(Math.max(seq, replica.places.lastSeq));
       // A missing piece affects only the entries that are stored in it.
-      const bytes = entryBytes(head, item, (piece) => blocks[piece] ?? null);
+      const bytes = readEntryBytes(head, item, (piece) => blocks[piece] ?? null);
       if (bytes === null || isSound?.(bytes, epoch, seq) === false) markCorrupt(seq);
     }
     this.slots.found(record, slots, live);
   }
 
   /** Returns the records of up to `countMax` entries of a replica, starting at `fromSeq`. */
-  locate({ places }: LogReplica, fromSeq: number, countMax: number): RecordPlace[] {
+  locate({ places }: LogReplica, fromSeq: number, countMax: number): RecordLocation[] {
     return [...new Set(places.from(fromSeq, countMax))].map((record) => this.slots.place(record));
   }
 
@@ -204,7 +204,7 @@ export class LogState implements LogTransaction {
       firstRecord: this.slots.next,
       lostLog: false,
       acks: [],
-      places: new EntryPlaces(0),
+      places: new EntryIndex(0),
     };
     this.replicas.set(partition, replica);
     this.undo.push(() => this.replicas.delete(partition));
@@ -231,7 +231,7 @@ export class LogState implements LogTransaction {
     const { places, partition } = replica;
     const lastSeq = places.lastSeq;
     this.undo.push(() => places.cutAfter(lastSeq));
-    this.rows.dataFormat = Math.max(this.rows.dataFormat, entryFormatOf(entries));
+    this.rows.dataFormat = Math.max(this.rows.dataFormat, highestEntryFormat(entries));
     for (const entry of entries) {
       const record = this.slots.add(partition, entry);
       if (entry.seq > places.lastSeq + 1) places.skipTo(entry.seq - 1);
@@ -264,7 +264,7 @@ export class LogState implements LogTransaction {
     this.save(replica);
     // Positions may restart, so only the record number distinguishes new entries from old ones.
     this.slots.close();
-    replica.places = new EntryPlaces(afterSeq);
+    replica.places = new EntryIndex(afterSeq);
     replica.baseSeq = afterSeq;
     replica.firstRecord = this.slots.next;
     this.afterwards.push(() => old.forgetThrough(old.lastSeq));
@@ -282,7 +282,7 @@ export class LogState implements LogTransaction {
     // Copy the bytes, which may be a view into another buffer. They are rewritten with every change of the
     // row.
     if (version <= this.storeRow.ringVersion) return;
-    this.rows.dataFormat = Math.max(this.rows.dataFormat, formatOfPayload(bytes));
+    this.rows.dataFormat = Math.max(this.rows.dataFormat, encodedRingDataFormat(bytes));
     this.changeStore({ ringVersion: version, ring: new Uint8Array(bytes) });
   }
 
@@ -294,8 +294,8 @@ export class LogState implements LogTransaction {
     else this.changeOwner({});
   }
 
-  keepPeerRun(run: PeerRun): void {
-    this.rows.peerRuns.push(peerColumns(run));
+  keepPeerRun(run: PeerBoot): void {
+    this.rows.peerRuns.push(encodePeerBootRow(run));
     this.changed = true;
   }
 
@@ -309,8 +309,8 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  keepRun(run: StoreRun): void {
-    this.rows.run = runColumns(run);
+  keepRun(run: BootRecord): void {
+    this.rows.run = encodeBootRow(run);
     this.changed = true;
   }
 
@@ -326,10 +326,10 @@ export class LogState implements LogTransaction {
   finish(): LogRows {
     this.slots.write();
     for (const replica of this.saved.keys()) {
-      if (this.replicas.get(replica.partition) === replica) this.rows.replicas.push(replicaColumns(replica));
+      if (this.replicas.get(replica.partition) === replica) this.rows.replicas.push(encodeReplicaRow(replica));
     }
-    if (this.storeChanged) this.rows.store = storeColumns(this.storeRow);
-    if (this.ownerBefore !== null) this.rows.owner = ownerColumns(this.ownerRow);
+    if (this.storeChanged) this.rows.store = encodeStoreRow(this.storeRow);
+    if (this.ownerBefore !== null) this.rows.owner = encodeOwnerRow(this.ownerRow);
     return this.rows;
   }
 
@@ -362,7 +362,7 @@ export class LogState implements LogTransaction {
   }
 
   private settle(): void {
-    this.rows = noRows();
+    this.rows = emptyLogRows();
     this.saved.clear();
     this.undo = [];
     this.afterwards = [];
@@ -376,10 +376,10 @@ export class LogState implements LogTransaction {
  * Adds a loaded entry to the index. Returns `next` if it is in sequence, `later` if it follows a gap, and
  * `nowhere` if it cannot be indexed. With `contiguous-prefix` disabled, a gap is not treated as corruption.
  */
-function place(places: EntryPlaces, record: number, seq: number): 'next' | 'later' | 'nowhere' {
+function place(places: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
   const expected = places.lastSeq + 1;
   if (seq < expected || seq - expected > gapMax) return 'nowhere';
   if (seq > expected) places.skipTo(seq - 1);
   places.push(record);
-  return seq === expected || !holds('contiguous-prefix') ? 'next' : 'later';
+  return seq === expected || !isRuleEnabled('contiguous-prefix') ? 'next' : 'later';
 }

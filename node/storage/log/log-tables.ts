@@ -1,17 +1,17 @@
 /** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import type { PeerRun } from '../../../core/protocol/log-command.js';
-import { rememberedStoresMax } from '../../../core/replication/state/peer-memory.js';
-import { peerRun, replicaRow, storeRow } from './log-columns.js';
+import type { PeerBoot } from '../../../core/protocol/log-command.js';
+import { maxTrackedLocalStores } from '../../../core/replication/state/peer-memory.js';
+import { decodePeerBootRow, decodeReplicaRow, decodeStoreRow } from './log-columns.js';
 import type { PeerColumns, ReplicaColumns, ReplicaRow, StoreColumns, StoreRow } from './log-columns.js';
-import { LogOwner } from './log-owner.js';
+import { LogIdentity } from './log-owner.js';
 import { isEmpty } from './log-rows.js';
 import type { LogRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
-import { prepareFor } from '../schema-migration.js';
-import { isFull, storageFailure } from '../storage-error.js';
+import { migrateForDataFormat } from '../schema-migration.js';
+import { isDiskFullError, toStorageError } from '../storage-error.js';
 
 export class LogTables {
   private readonly begin;
@@ -26,14 +26,14 @@ export class LogTables {
   private readonly forgetPeerStatement;
   private readonly storeStatement;
   private readonly sync;
-  readonly ownership: LogOwner;
+  readonly ownership: LogIdentity;
 
   constructor(
     private readonly database: Database.Database,
     private readonly migrations = logMigrations,
   ) {
     this.sync = new LogSync(database);
-    this.ownership = new LogOwner(database);
+    this.ownership = new LogIdentity(database);
     this.begin = database.prepare('BEGIN IMMEDIATE');
     this.end = database.prepare('COMMIT');
     this.abort = database.prepare('ROLLBACK');
@@ -64,8 +64,8 @@ export class LogTables {
    * Writes the rows in one transaction that is durable on return, or does nothing if there are none. Returns
    * `full`, with the file unchanged, if the disk is full.
    *
-   * @throws FileLocked if another process is writing. Nothing was changed.
-   * @throws StorageFailure on any other error. The process must then exit.
+   * @throws FileLockedError if another process is writing. Nothing was changed.
+   * @throws StorageError on any other error. The process must then exit.
    */
   commit(rows: LogRows): 'done' | 'full' {
     if (isEmpty(rows)) return 'done';
@@ -77,14 +77,14 @@ export class LogTables {
       return 'done';
     } catch (error) {
       this.rollBack();
-      if (isFull(error)) return 'full';
-      throw error instanceof AssertionError ? error : storageFailure('commit', error);
+      if (isDiskFullError(error)) return 'full';
+      throw error instanceof AssertionError ? error : toStorageError('commit', error);
     }
   }
 
   private write(rows: LogRows): void {
     const { dataFormat, slots, gone, replicas, peerRuns, store, owner, run } = rows;
-    prepareFor(dataFormat, this.database, this.migrations);
+    migrateForDataFormat(dataFormat, this.database, this.migrations);
     for (const { slot, isNew, block } of slots) {
       if (isNew) this.writeStatement.run(slot, block);
       else this.overwrite(slot, block);
@@ -94,7 +94,7 @@ export class LogTables {
     for (const columns of peerRuns) {
       const [id] = columns;
       this.peerStatement.run(...columns);
-      this.forgetPeerStatement.run(id, id, rememberedStoresMax);
+      this.forgetPeerStatement.run(id, id, maxTrackedLocalStores);
     }
     if (store !== null) this.storeStatement.run(...store);
     this.ownership.write(owner, run);
@@ -109,7 +109,7 @@ export class LogTables {
     try {
       if (this.database.inTransaction) this.abort.run();
     } catch (error) {
-      throw storageFailure('rollback', error);
+      throw toStorageError('rollback', error);
     }
   }
 
@@ -130,21 +130,21 @@ export class LogTables {
       .iterate();
   }
 
-  /** Returns all replica rows. Like `store` and `peerRuns`, it throws `StoreLostData` for a corrupt row. */
+  /** Returns all replica rows. Like `store` and `peerRuns`, it throws `DataLossError` for a corrupt row. */
   replicas(): ReplicaRow[] {
     const rows = this.database.prepare<[], ReplicaColumns>('SELECT * FROM replicas ORDER BY partition').raw();
-    return rows.all().map((columns) => replicaRow(columns, this.database.name));
+    return rows.all().map((columns) => decodeReplicaRow(columns, this.database.name));
   }
 
   store(): StoreRow | null {
     const sql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version, ring, checksum
       FROM store`;
     const columns = this.database.prepare<[], StoreColumns>(sql).raw().get();
-    return columns === undefined ? null : storeRow(columns, this.database.name);
+    return columns === undefined ? null : decodeStoreRow(columns, this.database.name);
   }
 
-  peerRuns(): PeerRun[] {
+  peerRuns(): PeerBoot[] {
     const rows = this.database.prepare<[], PeerColumns>('SELECT * FROM peer_runs ORDER BY rowid').raw();
-    return rows.all().map((columns) => peerRun(columns, this.database.name));
+    return rows.all().map((columns) => decodePeerBootRow(columns, this.database.name));
   }
 }

@@ -13,8 +13,8 @@ import { configureLog } from './log-file.js';
 import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
 import { LogTables } from './log-tables.js';
 import type { LogRows } from './log-rows.js';
-import { lockWaitMs } from '../lock-holders.js';
-import { FileLocked, isFull, isLocked, storageFailure } from '../storage-error.js';
+import { busyTimeoutMs } from '../lock-holders.js';
+import { FileLockedError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
 import { failureMessage } from '../storage-worker.js';
 
 interface CheckpointRow {
@@ -25,7 +25,7 @@ interface CheckpointRow {
 }
 
 const { path } = workerData as LogThreadData;
-const database = new Database(path, { fileMustExist: true, timeout: lockWaitMs });
+const database = new Database(path, { fileMustExist: true, timeout: busyTimeoutMs });
 configureLog(database);
 const tables = new LogTables(database);
 const clock = new ThreadClock();
@@ -41,7 +41,7 @@ function commit(rows: LogRows): 'done' | 'full' | 'locked' {
   try {
     return tables.commit(rows);
   } catch (error) {
-    if (error instanceof FileLocked) return 'locked';
+    if (error instanceof FileLockedError) return 'locked';
     throw error;
   }
 }
@@ -54,7 +54,7 @@ function finishCheckpoint(): boolean {
     return moved?.busy === 0 && moved.log === moved.checkpointed;
   } catch (error) {
     // If the disk is full, the frames stay in the WAL and are read from there.
-    if (!isFull(error) && !isLocked(error)) throw storageFailure('checkpoint', error);
+    if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('checkpoint', error);
     return false;
   }
 }

@@ -11,11 +11,11 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import { formatOfPayload } from '../../../core/protocol/ring-payload.js';
+import { encodedRingDataFormat } from '../../../core/protocol/ring-payload.js';
 import { obsoleteFormatMessage, oldestFormat } from '../../../core/ring/data-format.js';
 import { applicationIds } from '../schema-migration.js';
-import { ForeignStore, StoreLostData, isCorrupt, openingError } from '../storage-error.js';
-import { storeRow } from './log-columns.js';
+import { ForeignStoreError, DataLossError, isCorruptionError, toOpenError } from '../storage-error.js';
+import { decodeStoreRow } from './log-columns.js';
 import type { StoreColumns } from './log-columns.js';
 
 /** The schema of a log that has stored a ring of the oldest supported format. */
@@ -27,10 +27,10 @@ const userVersionOffset = 60;
  * Rejects an open log that predates the oldest supported data format.
  *
  * @param name - The file name for the error message.
- * @throws ForeignStore with the upgrade path
+ * @throws ForeignStoreError with the upgrade path
  */
 export function rejectObsoleteLog(database: Database.Database, name = database.name): void {
-  if (isObsolete(database)) throw new ForeignStore(obsoleteFormatMessage(name));
+  if (isObsolete(database)) throw new ForeignStoreError(obsoleteFormatMessage(name));
 }
 
 function isObsolete(database: Database.Database): boolean {
@@ -42,8 +42,8 @@ function isObsolete(database: Database.Database): boolean {
     FROM store`;
   const columns = database.prepare<[], StoreColumns>(sql).raw().get();
   if (schema === oldestSchema) {
-    const ring = columns === undefined ? null : storeRow(columns, database.name).ring;
-    return ring !== null && formatOfPayload(ring) < oldestFormat;
+    const ring = columns === undefined ? null : decodeStoreRow(columns, database.name).ring;
+    return ring !== null && encodedRingDataFormat(ring) < oldestFormat;
   }
   // Release 0.2.0 leaves a new or restored log at the preceding schema until it stores its first ring.
   const hasOwner = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'owner'").get() !== undefined;
@@ -55,8 +55,8 @@ function isObsolete(database: Database.Database): boolean {
  * read-only connection rewrites the WAL index, and a writable one checkpoints the WAL when it closes. The file
  * is therefore inspected through links in a temporary directory. Missing and corrupt files are not rejected.
  *
- * @throws ForeignStore with the upgrade path
- * @throws StorageFailure if the file cannot be read
+ * @throws ForeignStoreError with the upgrade path
+ * @throws StorageError if the file cannot be read
  */
 export function rejectObsoleteLogFile(file: string): void {
   // The header may lag behind the WAL, but the schema never decreases.
@@ -70,7 +70,7 @@ export function rejectObsoleteLogFile(file: string): void {
     database = new Database(alias, { readonly: true });
     rejectObsoleteLog(database, file);
   } catch (error) {
-    if (!isCorrupt(error) && !(error instanceof StoreLostData)) throw openingError('the log', error);
+    if (!isCorruptionError(error) && !(error instanceof DataLossError)) throw toOpenError('the log', error);
   } finally {
     database?.close();
     rmSync(scratch, { recursive: true, force: true });

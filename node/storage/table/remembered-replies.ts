@@ -5,16 +5,16 @@
  */
 import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/entry.js';
-import { rememberedMs } from '../../../core/replication/state/log-time.js';
-import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
-import { ReplyBlocks } from './reply-blocks.js';
-import type { Reply } from './reply-blocks.js';
+import { idempotencyRetentionMs } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import { IdempotencyBlocks } from './reply-blocks.js';
+import type { IdempotencyRow } from './reply-blocks.js';
 import type { TableReplica, TableStage } from './table-slots.js';
 
 /**
  * Builds the idempotency record of an entry. `result` is set for a transaction, which is recorded as a put.
  */
-export function replyOf(content: EntryContent, logTime: number, result: Uint8Array | null): Reply {
+export function toIdempotencyRow(content: EntryContent, logTime: number, result: Uint8Array | null): IdempotencyRow {
   const { idempotencyKey, created, digest } = content;
   const kind = content.kind === 'delete' ? 'delete' : 'put';
   const { epoch, seq } = content.version;
@@ -22,22 +22,22 @@ export function replyOf(content: EntryContent, logTime: number, result: Uint8Arr
   return result === null ? reply : { ...reply, result: Buffer.from(result).toString('latin1') };
 }
 
-export class RememberedReplies {
-  private readonly blocks: ReplyBlocks;
+export class IdempotencyRecords {
+  private readonly blocks: IdempotencyBlocks;
   /** For each partition, the log time of its oldest block, cached to skip pruning when nothing is due. */
   private readonly oldest = new Map<number, number>();
 
   constructor(
     database: Database.Database,
-    private readonly limits: RememberedLimits,
+    private readonly limits: IdempotencyLimits,
   ) {
-    this.blocks = new ReplyBlocks(database);
+    this.blocks = new IdempotencyBlocks(database);
   }
 
   /**
    * Adds the records of consecutive entries that are being applied, or of a snapshot that is being staged.
    */
-  add(owner: TableReplica | TableStage, replies: readonly Reply[]): void {
+  add(owner: TableReplica | TableStage, replies: readonly IdempotencyRow[]): void {
     if (replies.length === 0) return;
     const { partition, slot } = owner;
     this.blocks.add(partition, slot, replies);
@@ -48,7 +48,7 @@ export class RememberedReplies {
     const { partition, slot, replyCount, appliedLogTime } = replica;
     if (replyCount === 0) return;
     const isDue = (logTime: number, left: number) =>
-      appliedLogTime - logTime > rememberedMs(left, this.limits);
+      appliedLogTime - logTime > idempotencyRetentionMs(left, this.limits);
     if (!isDue(this.oldest.get(partition) ?? 0, replyCount)) return;
     const left = this.blocks.prune(slot, replyCount, isDue);
     replica.replyCount = left.count;

@@ -7,11 +7,11 @@
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
-import { StorageFailure } from '../storage-error.js';
-import type { StoredReply } from '../../../platform/row-checksum.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
+import { StorageError } from '../storage-error.js';
+import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
-export type Reply = Omit<StoredReply, 'checksum'>;
+export type IdempotencyRow = Omit<StoredIdempotencyRecord, 'checksum'>;
 
 type BlockFields = [
   idempotencyKey: string,
@@ -30,8 +30,8 @@ const repliesPerBlock = 1_000;
 const resultBytesPerBlock = 1024 * 1024;
 
 /** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
-export function hashOf(recordId: string): number {
-  return crc32(scopeOf(recordId)) | 0;
+export function hashRecordId(recordId: string): number {
+  return crc32(recordIdScope(recordId)) | 0;
 }
 
 /** The checksum includes the partition and position, so that a misplaced block is detected. */
@@ -42,11 +42,11 @@ function checksumOf(partition: number, lastSeq: number, replies: string): number
 /**
  * Verifies and decodes a block.
  *
- * @throws StorageFailure if it is corrupt, because its records must not be treated as evicted.
+ * @throws StorageError if it is corrupt, because its records must not be treated as evicted.
  */
-export function parseBlock(partition: number, lastSeq: number, replies: string, checksum: number): Reply[] {
-  if (!isSoundBlock(partition, lastSeq, replies, checksum))
-    throw new StorageFailure(`remembered replies of partition ${partition} are damaged in the table`);
+export function parseBlock(partition: number, lastSeq: number, replies: string, checksum: number): IdempotencyRow[] {
+  if (!isValidBlock(partition, lastSeq, replies, checksum))
+    throw new StorageError(`remembered replies of partition ${partition} are damaged in the table`);
   return (JSON.parse(replies) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
       const reply = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
@@ -55,12 +55,12 @@ export function parseBlock(partition: number, lastSeq: number, replies: string, 
   );
 }
 
-export function isSoundBlock(partition: number, lastSeq: number, replies: string, checksum: number): boolean {
+export function isValidBlock(partition: number, lastSeq: number, replies: string, checksum: number): boolean {
   return checksumOf(partition, lastSeq, replies) === checksum;
 }
 
 /** Adds and deletes blocks of idempotency records. */
-export class ReplyBlocks {
+export class IdempotencyBlocks {
   private readonly insert;
   private readonly oldest;
   private readonly remove;
@@ -83,8 +83,8 @@ export class ReplyBlocks {
   }
 
   /** Adds records, which must be in log order and newer than all existing ones. */
-  add(partition: number, slot: number, replies: readonly Reply[]): void {
-    let block: Reply[] = [];
+  add(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
+    let block: IdempotencyRow[] = [];
     let resultBytes = 0;
     for (const reply of replies) {
       block.push(reply);
@@ -97,12 +97,12 @@ export class ReplyBlocks {
     this.addBlock(partition, slot, block);
   }
 
-  private addBlock(partition: number, slot: number, replies: readonly Reply[]): void {
+  private addBlock(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
     const last = replies.at(-1);
     if (last === undefined) return;
     const hashes = new Int32Array(replies.length);
     const fields = replies.map((reply, at): BlockFields => {
-      hashes[at] = hashOf(reply.idempotencyKey);
+      hashes[at] = hashRecordId(reply.idempotencyKey);
       const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = reply;
       const fixed = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime] as const;
       return result === undefined ? [...fixed] : [...fixed, result];

@@ -5,11 +5,11 @@
  * table to which it has not applied any entry yet. It reads blocks as well, so a rollback remains possible.
  */
 import type Database from 'better-sqlite3';
-import { ReplyBlocks } from './reply-blocks.js';
-import { replyChecksum } from '../../../platform/row-checksum.js';
-import type { StoredReply } from '../../../platform/row-checksum.js';
+import { IdempotencyBlocks } from './reply-blocks.js';
+import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
+import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
-type ReplyRow = Omit<StoredReply, 'created'> & { created: number };
+type ReplyRow = Omit<StoredIdempotencyRecord, 'created'> & { created: number };
 
 const rowsSql = `SELECT idempotency_key AS idempotencyKey, epoch, seq, kind, created, digest,
   log_time AS logTime, checksum FROM replies WHERE slot = ? ORDER BY seq`;
@@ -19,7 +19,7 @@ const invalidateSql = `UPDATE reply_blocks SET checksum = -1
   WHERE id = (SELECT id FROM reply_blocks WHERE slot = ? AND last_seq >= ? ORDER BY last_seq LIMIT 1)`;
 
 /** Converts all rows, with one transaction per slot so that it needs little memory and disk space. */
-export function convertReplyRows(database: Database.Database): void {
+export function migrateIdempotencyRows(database: Database.Database): void {
   const slots = database.prepare<[], number>('SELECT DISTINCT slot FROM replies').pluck().all();
   for (const slot of slots) database.transaction(() => convertSlot(database, slot)).immediate();
 }
@@ -31,8 +31,8 @@ function convertSlot(database: Database.Database, slot: number): void {
   // The slot is waiting to be reclaimed.
   if (partition === undefined) return;
   const replies = rows.map((row) => ({ ...row, created: row.created === 1 }));
-  new ReplyBlocks(database).add(partition, slot, replies);
+  new IdempotencyBlocks(database).add(partition, slot, replies);
   // A corrupt row must stay detectable, or a retry could be applied twice.
-  const corrupt = replies.filter((reply) => replyChecksum(partition, reply) !== reply.checksum);
+  const corrupt = replies.filter((reply) => idempotencyRecordChecksum(partition, reply) !== reply.checksum);
   for (const { seq } of corrupt) database.prepare(invalidateSql).run(slot, seq);
 }

@@ -19,7 +19,7 @@ interface PartitionIndex {
 /** Number of table changes after which an unused index is evicted. */
 const keptFor = 256;
 
-export class ReplyIndex {
+export class IdempotencyIndex {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
   private readonly slotOf;

@@ -1,17 +1,17 @@
 /** Looks up the idempotency record of a request. */
 import type Database from 'better-sqlite3';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
-import type { RememberedReply } from '../../ports.js';
-import { hashOf, parseBlock } from './reply-blocks.js';
-import type { Reply } from './reply-blocks.js';
-import { ReplyIndex } from './reply-index.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
+import type { IdempotencyRecord } from '../../ports.js';
+import { hashRecordId, parseBlock } from './reply-blocks.js';
+import type { IdempotencyRow } from './reply-blocks.js';
+import { IdempotencyIndex } from './reply-index.js';
 
-export class ReplyReader {
-  private readonly index: ReplyIndex;
+export class IdempotencyReader {
+  private readonly index: IdempotencyIndex;
   private readonly read;
 
   constructor(database: Database.Database) {
-    this.index = new ReplyIndex(database);
+    this.index = new IdempotencyIndex(database);
     const sql = 'SELECT replies, checksum FROM reply_blocks WHERE slot = ? AND last_seq = ?';
     this.read = database.prepare<[number, number], [string, number]>(sql).raw();
   }
@@ -24,11 +24,11 @@ export class ReplyReader {
   /**
    * Returns the latest record that has the same scope as `recordId`, or null if there is none.
    *
-   * @throws StorageFailure if the record is corrupt. Treating it as evicted could apply a write twice, so the
+   * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
    *   process exits and another replica takes over.
    */
-  get(partition: number, recordId: string): RememberedReply | null {
-    const scope = scopeOf(recordId);
+  get(partition: number, recordId: string): IdempotencyRecord | null {
+    const scope = recordIdScope(recordId);
     const reply = this.inBlocks(partition, scope);
     if (reply === null) return null;
     const { idempotencyKey, epoch, seq, created, kind, digest, result } = reply;
@@ -36,13 +36,13 @@ export class ReplyReader {
     return result === undefined ? found : { ...found, result };
   }
 
-  private inBlocks(partition: number, scope: string): Reply | null {
+  private inBlocks(partition: number, scope: string): IdempotencyRow | null {
     // If a key has two records, the later one applies. The earlier one belongs to an expired request.
-    const { slot, lastSeqs } = this.index.find(partition, hashOf(scope));
+    const { slot, lastSeqs } = this.index.find(partition, hashRecordId(scope));
     for (const lastSeq of lastSeqs.toReversed()) {
       const block = this.read.get(slot, lastSeq);
       const replies = block === undefined ? [] : parseBlock(partition, lastSeq, ...block);
-      const found = replies.findLast((reply) => scopeOf(reply.idempotencyKey) === scope);
+      const found = replies.findLast((reply) => recordIdScope(reply.idempotencyKey) === scope);
       if (found !== undefined) return found;
     }
     return null;

@@ -8,16 +8,16 @@
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire.js';
-import { storageFailure } from '../storage-error.js';
+import { toStorageError } from '../storage-error.js';
 import { parseBlock } from './reply-blocks.js';
-import { copyRecordCodec } from './table-row.js';
-import { replyChecksum } from '../../../platform/row-checksum.js';
-import type { CopyRecord } from './table-row.js';
-import type { StoredReply } from '../../../platform/row-checksum.js';
+import { snapshotRecordCodec } from './table-row.js';
+import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
+import type { SnapshotRecord } from './table-row.js';
+import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
 type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
 
-export interface CopyChunk {
+export interface SnapshotChunk {
   rows: Uint8Array;
   last: boolean;
 }
@@ -27,7 +27,7 @@ const rowsSql = `SELECT key, epoch, seq, content_type, value, checksum FROM rows
 const blocksSql = `SELECT last_seq, replies, checksum FROM reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
 
-export class TableCopy {
+export class PartitionSnapshotReader {
   readonly atSeq: number;
   private readonly connection: Database.Database;
   private readonly rowStatement;
@@ -61,14 +61,14 @@ export class TableCopy {
       .raw();
   }
 
-  /** Returns the next chunk of about `bytesMax` bytes, with at least one record. @throws StorageFailure */
-  read(bytesMax: number): CopyChunk {
+  /** Returns the next chunk of about `bytesMax` bytes, with at least one record. @throws StorageError */
+  read(bytesMax: number): SnapshotChunk {
     const writer = new Writer(Math.min(bytesMax, 1 << 20) + 4_096);
     try {
       const last = this.readRows(writer, bytesMax) && this.readReplies(writer, bytesMax);
       return { rows: writer.take(), last };
     } catch (error) {
-      throw storageFailure('reading a copy', error);
+      throw toStorageError('reading a copy', error);
     }
   }
 
@@ -78,8 +78,8 @@ export class TableCopy {
       this.slot,
       this.lastKey,
     )) {
-      const record: CopyRecord = { type: 'row', key, epoch, seq, contentType, value, checksum };
-      copyRecordCodec.write(writer, record);
+      const record: SnapshotRecord = { type: 'row', key, epoch, seq, contentType, value, checksum };
+      snapshotRecordCodec.write(writer, record);
       this.lastKey = key;
       if (writer.at >= bytesMax) return false;
     }
@@ -98,8 +98,8 @@ export class TableCopy {
     const blocks = this.blockStatement.iterate(this.slot, this.lastReplySeq);
     for (const [lastSeq, text, sum] of blocks) {
       for (const reply of parseBlock(this.partition, lastSeq, text, sum)) {
-        const checksum = replyChecksum(this.partition, reply);
-        copyRecordCodec.write(writer, recordOf({ ...reply, checksum }));
+        const checksum = idempotencyRecordChecksum(this.partition, reply);
+        snapshotRecordCodec.write(writer, recordOf({ ...reply, checksum }));
       }
       this.lastReplySeq = lastSeq;
       if (writer.at >= bytesMax) return false;
@@ -111,7 +111,7 @@ export class TableCopy {
     const { partition, atSeq, logTime } = this;
     const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
     const reply = { ...request, epoch: 0, seq: atSeq, logTime };
-    copyRecordCodec.write(writer, { type: 'reply', ...reply, checksum: replyChecksum(partition, reply) });
+    snapshotRecordCodec.write(writer, { type: 'reply', ...reply, checksum: idempotencyRecordChecksum(partition, reply) });
   }
 
   close(): void {
@@ -119,7 +119,7 @@ export class TableCopy {
   }
 }
 
-function recordOf({ result, ...reply }: StoredReply): CopyRecord {
+function recordOf({ result, ...reply }: StoredIdempotencyRecord): SnapshotRecord {
   if (result === undefined) return { type: 'reply', ...reply };
   return { type: 'transactionReply', ...reply, result: Buffer.from(result, 'latin1') };
 }

@@ -11,37 +11,37 @@ import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
 import type { EntryChange } from '../../../core/protocol/entry-changes.js';
-import { entryContent, entryFormatOf, hasSeveralChanges } from '../../../core/protocol/entry.js';
+import { entryContent, highestEntryFormat, isMultiKeyEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import type { RememberedLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { oldestFormat } from '../../../core/ring/data-format.js';
-import { holds } from '../../../core/rules.js';
-import type { AppliedPosition, RememberedReply } from '../../ports.js';
-import { emptyWal, syncAll } from '../log/log-file.js';
-import { applicationIds, migrate, prepareFor } from '../schema-migration.js';
+import { isRuleEnabled } from '../../../core/rules.js';
+import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
+import { truncateWal, syncAll } from '../log/log-file.js';
+import { applicationIds, migrate, migrateForDataFormat } from '../schema-migration.js';
 import type { Migration } from '../schema-migration.js';
-import { lockWaitMs } from '../lock-holders.js';
-import { isFull, isLocked, openingError, storageFailure } from '../storage-error.js';
-import { RememberedReplies, replyOf } from './remembered-replies.js';
-import type { Reply } from './reply-blocks.js';
-import { convertReplyRows } from './reply-conversion.js';
-import { TableCopy } from './table-copy.js';
+import { busyTimeoutMs } from '../lock-holders.js';
+import { isDiskFullError, isLockError, toOpenError, toStorageError } from '../storage-error.js';
+import { IdempotencyRecords, toIdempotencyRow } from './remembered-replies.js';
+import type { IdempotencyRow } from './reply-blocks.js';
+import { migrateIdempotencyRows } from './reply-conversion.js';
+import { PartitionSnapshotReader } from './table-copy.js';
 import { TableReader } from './table-reader.js';
-import { parseChunk, replyIn } from './table-row.js';
-import type { CopyRecord } from './table-row.js';
-import { emptyBytes, letShrink } from './table-room.js';
+import { parseChunk, toIdempotencyRecord } from './table-row.js';
+import type { SnapshotRecord } from './table-row.js';
+import { freePageBytes, enableIncrementalVacuum } from './table-room.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots } from './table-slots.js';
 import type { TableReplica, TableStage } from './table-slots.js';
-import { limitWal } from '../wal-size.js';
+import { setWalSizeLimit } from '../wal-size.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
   newStoreId: string;
-  limits: RememberedLimits;
+  limits: IdempotencyLimits;
   /** Maximum file size in pages, for tests of a full disk. */
   pagesMax?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
@@ -54,14 +54,14 @@ export interface ApplyBatch {
 }
 
 /** Identifies one chunk of a snapshot transfer. */
-export interface StagePlace {
+export interface StagedChunkId {
   number: number;
   atSeq: number;
   chunk: number;
   last: boolean;
 }
 
-export interface StageChunk extends StagePlace {
+export interface StagedChunk extends StagedChunkId {
   rows: Uint8Array;
 }
 
@@ -70,7 +70,7 @@ export class TableFile {
   readonly storeId: string;
   private readonly slots: TableSlots;
   private readonly rows: TableRows;
-  private readonly replies: RememberedReplies;
+  private readonly replies: IdempotencyRecords;
   private readonly reader: TableReader;
   private readonly migrations: readonly Migration[];
   private synced: AppliedPosition[];
@@ -79,26 +79,26 @@ export class TableFile {
   private format = oldestFormat;
 
   /**
-   * Opens the table. @throws ForeignStore, StoreLostData (a partition's metadata is corrupt), StorageFailure
+   * Opens the table. @throws ForeignStoreError, DataLossError (a partition's metadata is corrupt), StorageError
    */
   constructor(source: Database.Database | string, options: TableFileOptions) {
     let opened: Database.Database | null = null;
     try {
-      if (typeof source === 'string') source = opened = new Database(source, { timeout: lockWaitMs });
+      if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
       configure(this.database, options.pagesMax);
       this.migrations = options.migrations ?? tableMigrations;
       migrate(this.database, applicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
-      convertReplyRows(this.database);
+      migrateIdempotencyRows(this.database);
       this.rows = new TableRows(this.database);
-      this.replies = new RememberedReplies(this.database, options.limits);
+      this.replies = new IdempotencyRecords(this.database, options.limits);
       this.reader = new TableReader(this.database);
       this.synced = this.positions();
     } catch (error) {
       opened?.close();
-      throw openingError('the table', error);
+      throw toOpenError('the table', error);
     }
   }
 
@@ -107,28 +107,28 @@ export class TableFile {
     return this.database.prepare<[], string>('SELECT store_id FROM store').pluck().get() ?? '';
   }
 
-  /** @throws StorageFailure */
+  /** @throws StorageError */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     return this.reader.get(partition, key);
   }
 
-  /** @throws StorageFailure */
+  /** @throws StorageError */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
     return this.reader.has(partition, key);
   }
 
-  /** @throws StorageFailure */
+  /** @throws StorageError */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
     return this.reader.readRange(partition, read);
   }
 
-  /** @throws StorageFailure */
+  /** @throws StorageError */
   valueBytes(partition: number, key: Uint8Array): number {
     return this.reader.valueBytes(partition, key);
   }
 
-  /** @throws StorageFailure */
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null {
+  /** @throws StorageError */
+  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     return this.reader.getReply(partition, idempotencyKey);
   }
 
@@ -156,7 +156,7 @@ export class TableFile {
    * with nothing changed, if the disk is full.
    *
    * @param dataFormat - The data format that the ring has enabled.
-   * @throws StorageFailure
+   * @throws StorageError
    */
   apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): 'applied' | 'full' {
     const merged = new Map<number, Entry[]>();
@@ -166,7 +166,7 @@ export class TableFile {
       else for (const entry of entries) held.push(entry);
     }
     const fits = this.transact('applying', () => {
-      for (const entries of merged.values()) this.prepareFor(Math.max(dataFormat, entryFormatOf(entries)));
+      for (const entries of merged.values()) this.prepareFor(Math.max(dataFormat, highestEntryFormat(entries)));
       const replicas = [...merged.keys()].map((partition) => this.slots.replicaOf(partition));
       replicas.sort((a, b) => a.slot - b.slot);
       for (const replica of replicas) this.applyTo(replica, merged.get(replica.partition) ?? []);
@@ -176,7 +176,7 @@ export class TableFile {
 
   private prepareFor(format: number): void {
     if (format <= this.format) return;
-    prepareFor(format, this.database, this.migrations);
+    migrateForDataFormat(format, this.database, this.migrations);
     this.format = format;
   }
 
@@ -184,18 +184,18 @@ export class TableFile {
   private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
     const { partition, slot } = replica;
     const newest = new Map<string, EntryChange>();
-    const replies: Reply[] = [];
+    const replies: IdempotencyRow[] = [];
     for (const entry of entries) {
       if (entry.seq <= replica.appliedSeq) continue;
-      const follows = entry.seq === replica.appliedSeq + 1 || !holds('contiguous-prefix');
+      const follows = entry.seq === replica.appliedSeq + 1 || !isRuleEnabled('contiguous-prefix');
       assert(follows, 'entries are applied without gaps');
       const content = entryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
       for (const change of entryChanges(entry)) newest.set(orderedText(change.key), change);
       if (content.idempotencyKey === '') continue;
-      const result = hasSeveralChanges(entry) ? entryResult(entry) : null;
-      replies.push(replyOf(content, replica.appliedLogTime, result));
+      const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
+      replies.push(toIdempotencyRow(content, replica.appliedLogTime, result));
     }
     for (const key of [...newest.keys()].sort()) {
       const content = newest.get(key);
@@ -211,7 +211,7 @@ export class TableFile {
    * with `synchronous = FULL`, which syncs the WAL and thus every earlier transaction. If the disk is full,
    * it returns the positions of the previous checkpoint.
    *
-   * @throws StorageFailure
+   * @throws StorageError
    */
   checkpoint(): AppliedPosition[] {
     const increment = this.database.prepare('UPDATE store SET checkpoints = checkpoints + 1');
@@ -219,12 +219,12 @@ export class TableFile {
     return this.synced;
   }
 
-  /** Opens a snapshot of a partition, which the caller must close. @throws StorageFailure */
-  openCopy(partition: number): TableCopy {
+  /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
+  openCopy(partition: number): PartitionSnapshotReader {
     try {
-      return new TableCopy(this.database, partition);
+      return new PartitionSnapshotReader(this.database, partition);
     } catch (error) {
-      throw storageFailure('opening a copy', error);
+      throw toStorageError('opening a copy', error);
     }
   }
 
@@ -232,9 +232,9 @@ export class TableFile {
    * Stages a snapshot chunk without affecting the partition's current rows. Chunk 0 starts a new stage. After
    * the last chunk, the stage is durable.
    *
-   * @throws StorageFailure
+   * @throws StorageError
    */
-  stage(partition: number, part: StageChunk): 'staged' | 'full' | 'malformed' {
+  stage(partition: number, part: StagedChunk): 'staged' | 'full' | 'malformed' {
     const records = parseChunk(partition, part.atSeq, part.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, part, records);
   }
@@ -242,8 +242,8 @@ export class TableFile {
   /** Like `stage`, for records that have already been parsed and verified. */
   stageRecords(
     partition: number,
-    { number, atSeq, chunk, last }: StagePlace,
-    records: readonly CopyRecord[],
+    { number, atSeq, chunk, last }: StagedChunkId,
+    records: readonly SnapshotRecord[],
   ): 'staged' | 'full' | 'malformed' {
     const held = this.slots.stage(partition);
     const fits = held?.number === number && held.atSeq === atSeq && held.nextChunk === chunk;
@@ -266,8 +266,8 @@ export class TableFile {
     this.transact('giving up a copy', () => this.slots.dropStage(partition), 'behind');
   }
 
-  private putRecords(stage: TableStage, records: readonly CopyRecord[]): void {
-    const replies: Reply[] = [];
+  private putRecords(stage: TableStage, records: readonly SnapshotRecord[]): void {
+    const replies: IdempotencyRow[] = [];
     for (const record of records) {
       if (record.type === 'row') {
         this.rows.putRow(stage.slot, record);
@@ -275,7 +275,7 @@ export class TableFile {
       }
       stage.appliedLogTime = Math.max(stage.appliedLogTime, record.logTime);
       // A record with an empty idempotency key only conveys the log time.
-      if (record.idempotencyKey !== '') replies.push(replyIn(record));
+      if (record.idempotencyKey !== '') replies.push(toIdempotencyRecord(record));
     }
     this.replies.add(stage, replies);
   }
@@ -284,21 +284,21 @@ export class TableFile {
    * Durably replaces the partition's rows with the staged snapshot. Returns `full` if nothing was changed
    * because the disk is full.
    *
-   * @throws StorageFailure
+   * @throws StorageError
    */
   installCopy(partition: number, stageNumber: number): 'installed' | 'full' {
     const stage = this.slots.stage(partition);
     const installed = this.slots.replica(partition)?.copyNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'a stage is installed under its own number');
-    assert(stage.complete || !holds('snapshot-before-log'), 'a stage is installed whole');
+    assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a stage is installed whole');
     this.replies.replaced(partition);
     return this.transact('installing a copy', () => this.slots.installCopy(stage), 'durable')
       ? 'installed'
       : 'full';
   }
 
-  /** Drops a partition and its stage. Returns `full` if the disk is full. @throws StorageFailure */
+  /** Drops a partition and its stage. Returns `full` if the disk is full. @throws StorageError */
   drop(partition: number): 'dropped' | 'full' {
     this.replies.replaced(partition);
     const drop = () => {
@@ -315,7 +315,7 @@ export class TableFile {
   /**
    * Deletes up to `rowsMax` rows of discarded slots, and returns whether more may remain.
    *
-   * @throws StorageFailure
+   * @throws StorageError
    */
   reclaim(rowsMax: number): boolean {
     const slot = this.slots.discardedSlot();
@@ -330,7 +330,7 @@ export class TableFile {
   /**
    * Runs `work` in a transaction. Returns false if it was rolled back because the disk is full.
    *
-   * @throws FileLocked, after which it can be retried.
+   * @throws FileLockedError, after which it can be retried.
    */
   private transact(doing: string, work: () => unknown, how: 'durable' | 'behind' = 'behind'): boolean {
     assert(!this.failed, 'a table that failed is not used again');
@@ -343,10 +343,10 @@ export class TableFile {
       return true;
     } catch (error) {
       // The transaction never started.
-      if (isLocked(error) && !this.database.inTransaction) throw storageFailure(doing, error);
+      if (isLockError(error) && !this.database.inTransaction) throw toStorageError(doing, error);
       this.failed = true;
       if (this.database.inTransaction) this.database.exec('ROLLBACK');
-      if (!isFull(error)) throw error instanceof AssertionError ? error : storageFailure(doing, error);
+      if (!isDiskFullError(error)) throw error instanceof AssertionError ? error : toStorageError(doing, error);
       this.slots.load();
       this.replies.takenBack();
       this.format = oldestFormat;
@@ -358,36 +358,36 @@ export class TableFile {
   }
 
   get emptyBytes(): number {
-    return emptyBytes(this.database);
+    return freePageBytes(this.database);
   }
 
   /**
-   * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageFailure
+   * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageError
    */
   moveWal(): void {
     try {
       this.database.pragma('wal_checkpoint(PASSIVE)');
     } catch (error) {
-      if (!isFull(error) && !isLocked(error)) throw storageFailure('moving the write-ahead log', error);
+      if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('moving the write-ahead log', error);
     }
   }
 
-  /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageFailure */
+  /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageError */
   emptyWal(): boolean {
     try {
-      return emptyWal(this.database);
+      return truncateWal(this.database);
     } catch (error) {
-      throw storageFailure('emptying the write-ahead log', error);
+      throw toStorageError('emptying the write-ahead log', error);
     }
   }
 
-  /** Ensures that all applied entries survive a power loss. @throws StorageFailure if the disk fails. */
+  /** Ensures that all applied entries survive a power loss. @throws StorageError if the disk fails. */
   makeDurable(): void {
     try {
       syncAll(this.database);
       this.synced = this.positions();
     } catch (error) {
-      throw storageFailure('making the table durable', error);
+      throw toStorageError('making the table durable', error);
     }
   }
 
@@ -397,11 +397,11 @@ export class TableFile {
 }
 
 function configure(database: Database.Database, pagesMax: number | undefined): void {
-  letShrink(database);
+  enableIncrementalVacuum(database);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.pragma('wal_autocheckpoint = 10000');
-  limitWal(database);
+  setWalSizeLimit(database);
   database.pragma('cache_size = -32768');
   if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
 }

@@ -3,7 +3,7 @@
  */
 import type { Limits } from '../../../core/limits.js';
 import type { AppliedPosition } from '../../ports.js';
-import type { StageChunk } from './table-file.js';
+import type { StagedChunk } from './table-file.js';
 
 export interface TableWriterData {
   path: string;
@@ -12,7 +12,7 @@ export interface TableWriterData {
   scrubRowsPerSecond: number | null;
   /** How long space must be unused before it is returned to the disk. */
   emptyForMs: number;
-  /** The shared memory of {@link StorageMeasurements}. */
+  /** The shared memory of {@link StorageStats}. */
   measured: SharedArrayBuffer;
 }
 
@@ -22,12 +22,12 @@ export type TableRequest =
   | { type: 'openCopy'; id: number; partition: number }
   | { type: 'readCopy'; id: number; handle: number; bytesMax: number }
   | { type: 'closeCopy'; handle: number }
-  | { type: 'stage'; id: number; partition: number; part: StageChunk }
+  | { type: 'stage'; id: number; partition: number; part: StagedChunk }
   | { type: 'installCopy'; id: number; partition: number; stageNumber: number }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };
 
-export interface TableAnswers {
+export interface TableResults {
   applied: { outcome: 'applied' | 'full' };
   synced: { positions: AppliedPosition[] };
   copyOpened: { handle: number; atSeq: number };
@@ -38,14 +38,14 @@ export interface TableAnswers {
   done: object;
 }
 
-export type TableAnswer = {
-  [K in keyof TableAnswers]: { type: K; id: number } & TableAnswers[K];
-}[keyof TableAnswers];
+export type TableResult = {
+  [K in keyof TableResults]: { type: K; id: number } & TableResults[K];
+}[keyof TableResults];
 
 export type TableReply =
   | { type: 'opened' }
   /** Another process has locked the file, so requests are waiting. */
   | { type: 'locked' }
-  | TableAnswer
+  | TableResult
   /** `partition` is null if SQLite's own structure is corrupt. */
   | { type: 'corrupt'; partition: number | null };

@@ -1,7 +1,7 @@
 /** Range scans of the table in key order, using the index on (slot, key). */
 import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
-import { placeAfter, placeBehindAll } from '../../../core/protocol/key-range.js';
+import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/key-range.js';
 import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/range-read.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { RowColumns } from './table-row.js';
@@ -14,7 +14,7 @@ const inRange = 'slot = ? AND key >= ? AND key < ?';
 
 type RangeValues = [slot: number, start: Uint8Array, end: Uint8Array, limit: number];
 
-export class TableRanges {
+export class TableRangeScanner {
   private readonly slotStatement;
   private readonly rowStatements;
   private readonly countStatement;
@@ -82,7 +82,7 @@ export class TableRanges {
   private readTogether({ range, limit, isReverse }: RangeRead, partitions: string): Map<number, TableRange> {
     const statement = this.togetherStatements[isReverse ? 'reverse' : 'forward'];
     const found = new Map<number, TableRange>();
-    const all = statement.all(range.start, range.end ?? placeBehindAll, limit, partitions);
+    const all = statement.all(range.start, range.end ?? keyspaceEnd, limit, partitions);
     for (const [partition, appliedSeq, keys] of all) {
       const rows = (JSON.parse(keys) as NamedKey[]).map(([hex, epoch, seq, contentType]) => {
         return { key: Buffer.from(hex, 'hex'), version: { epoch, seq }, contentType, value: noValue };
@@ -97,7 +97,7 @@ export class TableRanges {
     const nothing: TableRange = { rows: [], count: 0, next: null, appliedSeq };
     if (slot === 0) return nothing;
     const { start, end } = read.range;
-    const values: RangeValues = [slot, start, end ?? placeBehindAll, read.limit];
+    const values: RangeValues = [slot, start, end ?? keyspaceEnd, read.limit];
     if (read.wanted === 'count') {
       const count = this.countStatement.get(...values) ?? 0;
       const next = count < read.limit ? null : (this.keyStatement.get(...values) ?? null);
@@ -131,5 +131,5 @@ export class TableRanges {
 function placeAfterRows(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
   const last = rows.at(-1)?.key;
   if (last === undefined || rows.length < limit) return null;
-  return isReverse ? last : placeAfter(last);
+  return isReverse ? last : positionAfterKey(last);
 }

@@ -5,10 +5,10 @@
 import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import type { RememberedReply } from '../../ports.js';
-import { StorageFailure, isCorrupt, storageFailure } from '../storage-error.js';
-import { ReplyReader } from './reply-reader.js';
-import { TableRanges } from './table-range.js';
+import type { IdempotencyRecord } from '../../ports.js';
+import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
+import { IdempotencyReader } from './reply-reader.js';
+import { TableRangeScanner } from './table-range.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [epoch: number, seq: number, contentType: string, value: Uint8Array, checksum: number];
@@ -19,8 +19,8 @@ export class TableReader {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly sizeStatement;
-  private readonly replies: ReplyReader;
-  private readonly ranges: TableRanges;
+  private readonly replies: IdempotencyReader;
+  private readonly ranges: TableRangeScanner;
 
   constructor(database: Database.Database) {
     this.rowStatement = database
@@ -36,12 +36,12 @@ export class TableReader {
         `SELECT length(value) FROM rows WHERE slot = ${slotOfPartition} AND key = ?`,
       )
       .pluck();
-    this.replies = new ReplyReader(database);
-    this.ranges = new TableRanges(database);
+    this.replies = new IdempotencyReader(database);
+    this.ranges = new TableRangeScanner(database);
   }
 
   /**
-   * Returns the row, or null if the key does not exist. @throws StorageFailure if the file cannot be read.
+   * Returns the row, or null if the key does not exist. @throws StorageError if the file cannot be read.
    */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const found = attempt(() => this.rowStatement.get(partition, key));
@@ -53,7 +53,7 @@ export class TableReader {
   }
 
   /**
-   * Returns whether the key exists, using only the index. @throws StorageFailure if the file cannot be read.
+   * Returns whether the key exists, using only the index. @throws StorageError if the file cannot be read.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
     const found = attempt(() => this.keyStatement.get(partition, key));
@@ -65,7 +65,7 @@ export class TableReader {
     this.ranges.viewEnded();
   }
 
-  /** @throws StorageFailure if the file cannot be read */
+  /** @throws StorageError if the file cannot be read */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
     return attempt(() => this.ranges.read(partition, read));
   }
@@ -73,7 +73,7 @@ export class TableReader {
   /**
    * Returns the size of a value without reading it, or 0 if the row is missing or corrupt.
    *
-   * @throws StorageFailure if the file cannot be read.
+   * @throws StorageError if the file cannot be read.
    */
   valueBytes(partition: number, key: Uint8Array): number {
     const found = attempt(() => this.sizeStatement.get(partition, key));
@@ -83,10 +83,10 @@ export class TableReader {
   /**
    * Returns the idempotency record for a key, or null if there is none.
    *
-   * @throws StorageFailure if the file cannot be read or the record is corrupt. Treating it as evicted could
+   * @throws StorageError if the file cannot be read or the record is corrupt. Treating it as evicted could
    *   apply a write twice, so the process exits and another replica takes over.
    */
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null {
+  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     const found = attempt(() => this.replies.get(partition, idempotencyKey));
     if (found === 'corrupt') throw corruptReply(partition);
     return found;
@@ -98,15 +98,15 @@ export class TableReader {
   }
 }
 
-function corruptReply(partition: number): StorageFailure {
-  return new StorageFailure(`a remembered reply of partition ${partition} is damaged in the table`);
+function corruptReply(partition: number): StorageError {
+  return new StorageError(`a remembered reply of partition ${partition} is damaged in the table`);
 }
 
 function attempt<T>(read: () => T): T | 'corrupt' {
   try {
     return read();
   } catch (error) {
-    if (isCorrupt(error)) return 'corrupt';
-    throw storageFailure('reading the table', error);
+    if (isCorruptionError(error)) return 'corrupt';
+    throw toStorageError('reading the table', error);
   }
 }

@@ -20,9 +20,9 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import { lockWaitMs } from '../lock-holders.js';
-import { syncFolder } from '../put-aside.js';
-import { isCorrupt, isFull, isLocked, storageFailure } from '../storage-error.js';
+import { busyTimeoutMs } from '../lock-holders.js';
+import { syncDirectory } from '../put-aside.js';
+import { isCorruptionError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
 
 /** Free share of the file above which shrinking starts (`most`), and at which it stops (`kept`). */
 const emptyShare = { most: 1 / 4, kept: 1 / 8 };
@@ -48,7 +48,7 @@ const madeAnewBytesMax = 256 * 1024 * 1024;
 /** Free disk space required for a rebuild, as a multiple of the live data. */
 const timesFree = 2;
 
-export interface DiskRoom {
+export interface DiskCapacity {
   freeBytes: number;
   /** Free space below which new values are rejected. */
   reserveBytes: number;
@@ -59,7 +59,7 @@ function numberOf(database: Database.Database, pragma: string): number {
 }
 
 /** Returns the size of the file's free pages, which can be reused or returned to the disk. */
-export function emptyBytes(database: Database.Database): number {
+export function freePageBytes(database: Database.Database): number {
   return numberOf(database, 'freelist_count') * numberOf(database, 'page_size');
 }
 
@@ -68,7 +68,7 @@ function fileBytes(database: Database.Database): number {
 }
 
 /** Enables incremental vacuum on a new file, before its first write. Existing files are left unchanged. */
-export function letShrink(database: Database.Database): void {
+export function enableIncrementalVacuum(database: Database.Database): void {
   if (numberOf(database, 'page_count') === 0) database.pragma('auto_vacuum = INCREMENTAL');
 }
 
@@ -78,13 +78,13 @@ const canShrink = (database: Database.Database) => numberOf(database, 'auto_vacu
  * Returns whether the file has enough free space to shrink. The threshold is lower if shrinking is already in
  * progress (`isGivingBack`).
  */
-export function isMuchEmpty(empty: number, whole: number, isGivingBack: boolean): boolean {
+export function shouldVacuum(empty: number, whole: number, isGivingBack: boolean): boolean {
   return isGivingBack
     ? empty > emptyShare.kept * whole
     : empty > Math.max(emptyShare.most * whole, emptyBytesLeast);
 }
 
-export class TableRoom {
+export class TableVacuum {
   private readonly canShrink: boolean;
   private lookAt = -Infinity;
   private emptySince: number | null = null;
@@ -104,9 +104,9 @@ export class TableRoom {
   }
 
   /**
-   * Runs one shrinking step if it is due. Call it once per second, between requests. @throws StorageFailure
+   * Runs one shrinking step if it is due. Call it once per second, between requests. @throws StorageError
    */
-  giveBack(now: number, disk: () => DiskRoom): void {
+  giveBack(now: number, disk: () => DiskCapacity): void {
     if (!this.canShrink || now < this.lookAt) return;
     try {
       if (this.isMoved && this.isDue(now) && !this.cut(disk())) this.isGivingBack = false;
@@ -114,25 +114,25 @@ export class TableRoom {
       else this.lookAt = now + this.restMs / looks;
     } catch (error) {
       // Nothing was changed, and the next call retries.
-      if (!isFull(error) && !isLocked(error)) throw storageFailure('giving room back', error);
+      if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('giving room back', error);
     }
   }
 
   private isDue(now: number): boolean {
     const { database, isGivingBack } = this;
-    const empty = emptyBytes(database);
-    const isMuch = empty < emptyBytesMost && isMuchEmpty(empty, fileBytes(database), isGivingBack);
+    const empty = freePageBytes(database);
+    const isMuch = empty < emptyBytesMost && shouldVacuum(empty, fileBytes(database), isGivingBack);
     this.emptySince = isMuch ? (this.emptySince ?? now) : null;
     this.isGivingBack = this.emptySince !== null && now - this.emptySince >= this.restMs;
     return this.isGivingBack;
   }
 
   /** Runs one incremental vacuum step. Returns false if the disk has too little space for its WAL frames. */
-  private cut({ freeBytes, reserveBytes }: DiskRoom): boolean {
+  private cut({ freeBytes, reserveBytes }: DiskCapacity): boolean {
     const { database } = this;
     const bytes = freeBytes < plentyBytes ? stepBytes.scarce : stepBytes.usual;
     const leftBytes = freeBytes - stepsAhead * bytes;
-    if (leftBytes < 0 || leftBytes + emptyBytes(database) < reservesLeft * reserveBytes) return false;
+    if (leftBytes < 0 || leftBytes + freePageBytes(database) < reservesLeft * reserveBytes) return false;
     const pages = Math.min(
       bytes / numberOf(database, 'page_size'),
       searchedPages / numberOf(database, 'freelist_count'),
@@ -155,17 +155,17 @@ export class TableRoom {
  * Rebuilds a table file that is far too large or cannot shrink, if that is quick and the disk has enough
  * space. Call it after recovery, while no other connection is open.
  *
- * @throws StorageFailure if the disk fails.
+ * @throws StorageError if the disk fails.
  */
-export function makeAnew(file: string): void {
+export function rebuildTableFile(file: string): void {
   const beside = `${file}.new`;
-  const database = new Database(file, { timeout: lockWaitMs });
+  const database = new Database(file, { timeout: busyTimeoutMs });
   try {
     // Set before the first read, so that the rebuild runs only with exclusive access and leaves no WAL
     // behind.
     database.pragma('locking_mode = EXCLUSIVE');
-    const [empty, whole] = [emptyBytes(database), fileBytes(database)];
-    if (canShrink(database) && !isMuchEmpty(empty, whole, false)) return;
+    const [empty, whole] = [freePageBytes(database), fileBytes(database)];
+    if (canShrink(database) && !shouldVacuum(empty, whole, false)) return;
     const bytes = whole - empty;
     const { bavail, bsize } = statfsSync(path.dirname(file));
     if (bytes > madeAnewBytesMax || bavail * bsize < timesFree * bytes) return;
@@ -173,12 +173,12 @@ export function makeAnew(file: string): void {
     database.close();
     if (existsSync(`${file}-wal`)) return;
     renameSync(beside, file);
-    syncFolder(path.dirname(file));
+    syncDirectory(path.dirname(file));
   } catch (error) {
     // Without space, with a locked file or with corruption, keep using the existing file.
-    const hasNoRoom = isFull(error) || (error as NodeJS.ErrnoException).code === 'ENOSPC';
-    if (!hasNoRoom && !isLocked(error) && !isCorrupt(error))
-      throw storageFailure('making the table anew', error);
+    const hasNoRoom = isDiskFullError(error) || (error as NodeJS.ErrnoException).code === 'ENOSPC';
+    if (!hasNoRoom && !isLockError(error) && !isCorruptionError(error))
+      throw toStorageError('making the table anew', error);
   } finally {
     database.close();
     rmSync(beside, { force: true });

@@ -2,20 +2,20 @@
 import {
   ascii,
   bytes,
-  position,
+  positionCodec,
   Reader,
   struct,
-  tagged,
-  time,
+  taggedUnion,
+  timeCodec,
   u32,
-  word,
+  stringEnum,
   WireError,
   boolean,
 } from '../../../core/protocol/wire.js';
 import { resultBytesMax } from '../../../core/protocol/entry-changes.js';
 import type { Codec, Decoded } from '../../../core/protocol/wire.js';
-import { replyChecksum, rowChecksum } from '../../../platform/row-checksum.js';
-import type { StoredReply } from '../../../platform/row-checksum.js';
+import { idempotencyRecordChecksum, rowChecksum } from '../../../platform/row-checksum.js';
+import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
 /** The result of selecting key, epoch, seq, content_type, checksum and value. */
 export type RowColumns = [
@@ -32,20 +32,20 @@ const valueBytesMax = 0x4000_0000;
 
 const replyFields = {
   idempotencyKey: ascii(255),
-  epoch: position,
-  seq: position,
-  kind: word(['put', 'delete']),
+  epoch: positionCodec,
+  seq: positionCodec,
+  kind: stringEnum(['put', 'delete']),
   created: boolean,
   digest: u32,
-  logTime: time,
+  logTime: timeCodec,
   checksum: u32,
 };
 
-const record = tagged({
+const record = taggedUnion({
   row: struct({
     key: bytes(keyBytesMax),
-    epoch: position,
-    seq: position,
+    epoch: positionCodec,
+    seq: positionCodec,
     contentType: ascii(255),
     value: bytes(valueBytesMax),
     checksum: u32,
@@ -55,24 +55,24 @@ const record = tagged({
 });
 
 /** One record of a snapshot transfer. A chunk is a concatenation of records. */
-export type CopyRecord = Decoded<typeof record>;
-export const copyRecordCodec: Codec<CopyRecord> = record;
+export type SnapshotRecord = Decoded<typeof record>;
+export const snapshotRecordCodec: Codec<SnapshotRecord> = record;
 
 /** Converts a snapshot record that is not a row to an idempotency record. */
-export function replyIn(record: Exclude<CopyRecord, { type: 'row' }>): StoredReply {
+export function toIdempotencyRecord(record: Exclude<SnapshotRecord, { type: 'row' }>): StoredIdempotencyRecord {
   if (record.type === 'reply') return record;
   return { ...record, result: Buffer.from(record.result).toString('latin1') };
 }
 
 /** Parses a snapshot chunk. Returns null if any record is malformed, corrupt or newer than `atSeq`. */
-export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): CopyRecord[] | null {
+export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): SnapshotRecord[] | null {
   try {
     const reader = new Reader(rows);
-    const records: CopyRecord[] = [];
+    const records: SnapshotRecord[] = [];
     while (reader.left > 0) {
-      const record = copyRecordCodec.read(reader);
+      const record = snapshotRecordCodec.read(reader);
       const sum =
-        record.type === 'row' ? rowChecksum(partition, record) : replyChecksum(partition, replyIn(record));
+        record.type === 'row' ? rowChecksum(partition, record) : idempotencyRecordChecksum(partition, toIdempotencyRecord(record));
       if (sum !== record.checksum || record.seq > atSeq) return null;
       records.push(record);
     }

@@ -3,8 +3,8 @@
  * checksum, and looks up every row by key, because a corrupt index could hide an intact row.
  */
 import type Database from 'better-sqlite3';
-import { isCorrupt, storageFailure } from '../storage-error.js';
-import { isSoundBlock } from './reply-blocks.js';
+import { isCorruptionError, toStorageError } from '../storage-error.js';
+import { isValidBlock } from './reply-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [
@@ -85,7 +85,7 @@ export class TableScrub {
    * Checks the next `rowsMax` items, or one second's worth at the default rate if that is null.
    *
    * @returns The partitions with corruption. It includes null if SQLite's own structure is corrupt.
-   * @throws StorageFailure if the file cannot be read.
+   * @throws StorageError if the file cannot be read.
    */
   step(rowsMax: number | null): Set<number | null> {
     try {
@@ -94,7 +94,7 @@ export class TableScrub {
       if (this.phase === 'keys') return this.stepKeys(most);
       return this.stepBlocks(Math.ceil(most / 10));
     } catch (error) {
-      if (!isCorrupt(error)) throw storageFailure('scrubbing the table', error);
+      if (!isCorruptionError(error)) throw toStorageError('scrubbing the table', error);
       this.begin(nextPhase[this.phase]);
       return new Set([null]);
     }
@@ -134,7 +134,7 @@ export class TableScrub {
     const blocks = this.blockStatement.all(this.lastId, blocksMax);
     for (const [id, partition, lastSeq, replies, checksum] of blocks) {
       this.lastId = id;
-      if (partition !== null && !isSoundBlock(partition, lastSeq, replies, checksum)) corrupt.add(partition);
+      if (partition !== null && !isValidBlock(partition, lastSeq, replies, checksum)) corrupt.add(partition);
     }
     if (blocks.length < blocksMax) {
       this.rounds += 1;

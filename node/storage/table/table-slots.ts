@@ -3,7 +3,7 @@
  */
 import type Database from 'better-sqlite3';
 import { fieldsChecksum } from '../../../platform/checksum.js';
-import { StoreLostData } from '../storage-error.js';
+import { DataLossError } from '../storage-error.js';
 
 export interface TableReplica {
   partition: number;
@@ -83,7 +83,7 @@ export class TableSlots {
   }
 
   private prove(sound: boolean, what: string): void {
-    if (!sound) throw new StoreLostData(`${this.database.name}: the row of ${what} is damaged`);
+    if (!sound) throw new DataLossError(`${this.database.name}: the row of ${what} is damaged`);
   }
 
   private rawRows<T>(table: 'replicas' | 'stages' | 'discarded_slots'): T[] {

@@ -9,9 +9,9 @@
  * idle, because that would prevent SQLite from resetting the WAL.
  */
 import type Database from 'better-sqlite3';
-import { storageFailure } from '../storage-error.js';
+import { toStorageError } from '../storage-error.js';
 
-export class TableSnapshot {
+export class SharedReadTransaction {
   private readonly beginStatement;
   private readonly endStatement;
   private isOpen = false;
@@ -29,7 +29,7 @@ export class TableSnapshot {
     this.endStatement = connection.prepare('COMMIT');
   }
 
-  /** Starts the transaction unless it is open. Call it before each read. @throws StorageFailure */
+  /** Starts the transaction unless it is open. Call it before each read. @throws StorageError */
   begin(): void {
     if (this.isOpen) return;
     this.run(this.beginStatement);
@@ -37,7 +37,7 @@ export class TableSnapshot {
     this.endOfTurn(this.end);
   }
 
-  /** Ends the transaction, so that the next read sees all commits up to then. @throws StorageFailure */
+  /** Ends the transaction, so that the next read sees all commits up to then. @throws StorageError */
   readonly end = (): void => {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -50,7 +50,7 @@ export class TableSnapshot {
     try {
       statement.run();
     } catch (error) {
-      throw storageFailure('reading the table', error);
+      throw toStorageError('reading the table', error);
     }
   }
 }

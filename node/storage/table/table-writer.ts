@@ -9,14 +9,14 @@ import type { MessagePort } from 'node:worker_threads';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { unpackGroups } from '../entry-batch.js';
-import { StorageMeasurements } from '../storage-measurements.js';
-import { FileLocked } from '../storage-error.js';
+import { StorageStats } from '../storage-measurements.js';
+import { FileLockedError } from '../storage-error.js';
 import { failureMessage } from '../storage-worker.js';
-import type { TableCopy } from './table-copy.js';
+import type { PartitionSnapshotReader } from './table-copy.js';
 import { TableFile } from './table-file.js';
-import type { TableAnswer, TableReply, TableRequest, TableWriterData } from './table-messages.js';
-import { TableRoom } from './table-room.js';
-import type { DiskRoom } from './table-room.js';
+import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
+import { TableVacuum } from './table-room.js';
+import type { DiskCapacity } from './table-room.js';
 import { TableScrub } from './table-scrub.js';
 
 /** Free disk space below which the WAL is checkpointed after every write. */
@@ -32,8 +32,8 @@ const reclaimIntervalMs = 20;
 class TableWriter {
   private readonly table: TableFile;
   private readonly scrub: TableScrub;
-  private readonly room: TableRoom;
-  private readonly copies = new Map<number, TableCopy>();
+  private readonly room: TableVacuum;
+  private readonly copies = new Map<number, PartitionSnapshotReader>();
   private nextHandle = 1;
   /** Pending requests. The first may be blocked by a full disk or a lock. Senders limit the queue's size. */
   private waiting: TableRequest[] = [];
@@ -42,16 +42,16 @@ class TableWriter {
   private ended = false;
   /** Whether the table was written to since the WAL was last truncated, and since the last housekeeping. */
   private written = { sinceEmptied: false, sinceLook: false };
-  private readonly measured: StorageMeasurements;
+  private readonly measured: StorageStats;
 
   constructor(
     private readonly port: MessagePort,
     private readonly data: TableWriterData,
   ) {
-    this.measured = new StorageMeasurements(data.measured);
+    this.measured = new StorageStats(data.measured);
     this.table = new TableFile(data.path, { newStoreId: '', limits: data.limits });
     this.scrub = new TableScrub(this.table.database);
-    this.room = new TableRoom(this.table.database, data.emptyForMs);
+    this.room = new TableVacuum(this.table.database, data.emptyForMs);
     this.scrubTimer = setInterval(() => this.guard(() => this.keepHouse()), scrubIntervalMs);
     port.on('message', (request: TableRequest) => {
       this.waiting.push(request);
@@ -89,7 +89,7 @@ class TableWriter {
     try {
       return run();
     } catch (error) {
-      if (!(error instanceof FileLocked)) throw error;
+      if (!(error instanceof FileLockedError)) throw error;
       this.reply({ type: 'locked' });
       return false;
     }
@@ -180,13 +180,13 @@ class TableWriter {
     return aheadBytes + this.table.emptyBytes >= reserveBytes / 2 && aheadBytes >= reserveBytes / 4;
   }
 
-  private diskRoom(): DiskRoom {
+  private diskRoom(): DiskCapacity {
     const { bavail, blocks, bsize } = statfsSync(this.data.path);
     const reserveBytes = diskReserveBytes(this.data.limits.diskReserveBytes, blocks * bsize);
     return { freeBytes: bavail * bsize, reserveBytes };
   }
 
-  private changed(answer: TableAnswer): true {
+  private changed(answer: TableResult): true {
     this.planReclaim();
     this.reply(answer);
     return true;

@@ -1,12 +1,12 @@
 /** Builds the statuses that report access policy propagation, for KvorumAccess and KvorumCluster objects. */
 import { epochsMax } from '../../../core/ring/epoch-values.js';
-import { issuersIn } from '../../../platform/access/access-rules.js';
+import { parseIssuers } from '../../../platform/access/access-rules.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import type { HeldAccess } from '../controller-host.js';
-import { fieldsOf, isFields, listOf } from '../objects/untrusted-fields.js';
+import type { ReportedPolicyVersion } from '../controller-host.js';
+import { asObject, isFields, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
 import { clusterAccessStatus } from '../schemas/cluster.js';
 import { parseFields } from '../schemas/parse-fields.js';
@@ -31,25 +31,25 @@ export interface ClusterAccessStatus {
 }
 
 /** Returns the well-formed fields of `status.access`, or null if there is none. */
-export function accessStatusOf(status: unknown): Partial<ClusterAccessStatus> | null {
-  const { access } = fieldsOf(status);
+export function parseAccessStatus(status: unknown): Partial<ClusterAccessStatus> | null {
+  const { access } = asObject(status);
   if (!isFields(access)) return null;
   const { version, issuers, ...others } = parseFields(clusterAccessStatus, access).fields;
   return {
     ...(others as Partial<ClusterAccessStatus>),
     // Workers would reject all versions that follow one out of range.
     ...(version !== undefined && version < epochsMax ? { version } : {}),
-    issuers: issuersIn(listOf(issuers).filter(isIssuer)),
+    issuers: parseIssuers(asArray(issuers).filter(isIssuer)),
   };
 }
 
 function isIssuer(value: unknown): boolean {
-  const { issuer, audiences } = fieldsOf(value);
-  return typeof issuer === 'string' && listOf(audiences).every((audience) => typeof audience === 'string');
+  const { issuer, audiences } = asObject(value);
+  return typeof issuer === 'string' && asArray(audiences).every((audience) => typeof audience === 'string');
 }
 
 /** Counts the workers whose access policy is at `version` or later. `isWhole` is true if all of them are. */
-export function enforcedBy(held: readonly HeldAccess[], version: number): { text: string; isWhole: boolean } {
+export function countEnforcingWorkers(held: readonly ReportedPolicyVersion[], version: number): { text: string; isWhole: boolean } {
   const count = held.filter(({ access }) => access !== null && access.version >= version).length;
   return { text: `${count}/${held.length}`, isWhole: count === held.length && count > 0 };
 }
@@ -77,7 +77,7 @@ export class ObjectVersions {
   }
 }
 
-export interface AccessFacts {
+export interface AccessStatusInput {
   mode: AuthMode;
   /** Why the object was rejected and grants nothing; '' if it is valid. */
   fault: string;
@@ -86,10 +86,10 @@ export interface AccessFacts {
 }
 
 /** Builds the status of a KvorumAccess, preserving `lastTransitionTime` if its readiness is unchanged. */
-export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatus {
+export function buildAccessStatus(object: ApiObject, facts: AccessStatusInput): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const { status, reason, message } = readinessOf(nameOf(object), facts);
-  const { conditions = [] } = parseFields(accessObjectStatus, fieldsOf(object).status).fields;
+  const { conditions = [] } = parseFields(accessObjectStatus, asObject(object).status).fields;
   const before = conditions.find(({ type }) => type === 'Ready');
   const now = new Date(facts.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;
@@ -100,7 +100,7 @@ export function accessStatus(object: ApiObject, facts: AccessFacts): AccessStatu
   };
 }
 
-function readinessOf(name: string, { mode, fault, enforced }: AccessFacts) {
+function readinessOf(name: string, { mode, fault, enforced }: AccessStatusInput) {
   if (fault !== '')
     return {
       status: 'False',

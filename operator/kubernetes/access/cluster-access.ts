@@ -12,38 +12,38 @@
  * revocations still take effect. If two operators then choose the same version, the active one increases it.
  */
 import { createHash } from 'node:crypto';
-import type { AccessCopy } from '../../../core/protocol/access-copy.js';
-import { isPossibleEpoch } from '../../../core/ring/epoch-values.js';
+import type { SerializedPolicy } from '../../../core/protocol/access-copy.js';
+import { isEpochInRange } from '../../../core/ring/epoch-values.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { Timers } from '../../ports.js';
 import type { ApiObject } from '../api/api-objects.js';
 import { isTerminating, nameOf, uidOf } from '../api/api-objects.js';
-import { explain } from '../api/api-transport.js';
-import type { ApiReply, ApiTransport } from '../api/api-transport.js';
+import { describeApiFailure } from '../api/api-transport.js';
+import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
-import type { ClusterSource, SourcedCluster } from '../cluster-source.js';
+import type { ClusterSource, EffectiveCluster } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { errorFields } from '../error-fields.js';
-import { entryOf, parseKvorumCluster } from '../objects/cluster-spec.js';
+import { clientSecurityModes, parseKvorumCluster } from '../objects/cluster-spec.js';
 import { patchStatus } from '../patch-status.js';
 import { sameStatus } from '../plans/plan-status.js';
-import { accessStatus, accessStatusOf, enforcedBy, ObjectVersions } from './access-status.js';
+import { buildAccessStatus, parseAccessStatus, countEnforcingWorkers, ObjectVersions } from './access-status.js';
 import type { ClusterAccessStatus } from './access-status.js';
-import { claimsIn, compileAccess, isOf, readAccess } from './compile-access.js';
-import type { ReadAccess } from './compile-access.js';
-import { IssuerKeys } from './issuer-keys.js';
-import type { IssuerKeysOptions } from './issuer-keys.js';
+import { listOidcClaims, compileAccessPolicy, belongsToCluster, parseAccessObjects } from './compile-access.js';
+import type { ParsedAccessObjects } from './compile-access.js';
+import { IssuerKeyFetcher } from './issuer-keys.js';
+import type { IssuerKeyFetcherOptions } from './issuer-keys.js';
 
-export interface ClusterAccessOptions extends Pick<IssuerKeysOptions, 'readPublic'> {
+export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, 'readPublic'> {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
   cluster: string;
   source: Pick<ClusterSource, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
-  /** Returns the `schemaVersion` of the KvorumAccess CRD's `DefinitionGuard`. */
+  /** Returns the `schemaVersion` of the KvorumAccess CRD's `CrdGuard`. */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'heldAccess'>;
   info: (message: string, fields: Record<string, string>) => void;
@@ -60,19 +60,19 @@ const idleMs = 1_000;
 const soonMs = 5;
 const againMs = 100;
 
-export class ClusterAccess {
+export class AccessReconciler {
   private isActive = false;
   private isPassing = false;
   private isChanged = false;
   private cancelTimer: (() => void) | null = null;
-  private readonly keys: IssuerKeys;
+  private readonly keys: IssuerKeyFetcher;
   private readonly versions = new ObjectVersions();
   /** The latest version that this operator wrote. The watch cache may lag behind it. */
   private written: Version = { uid: '', version: 0, hash: '' };
 
-  constructor(private readonly options: ClusterAccessOptions) {
+  constructor(private readonly options: AccessReconcilerOptions) {
     const { transport, timers, readPublic, warn } = options;
-    this.keys = new IssuerKeys({ transport, timers, readPublic, warn, changed: () => this.changed() });
+    this.keys = new IssuerKeyFetcher({ transport, timers, readPublic, warn, changed: () => this.changed() });
   }
 
   start(): void {
@@ -129,24 +129,24 @@ export class ClusterAccess {
     const cluster = source.current();
     if (cluster === null || isTerminating(cluster.object)) return true;
     const parsed = parseKvorumCluster(cluster.object, null);
-    const entry = { ...entryOf(parsed), audit: parsed.spec.audit ?? undefined };
+    const entry = { ...clientSecurityModes(parsed), audit: parsed.spec.audit ?? undefined };
     const { auth: mode } = entry;
     const isListed = watches.accesses.isListedUnder(schemaVersion);
-    const objects = isListed ? watches.accesses.all().filter((object) => isOf(name, object)) : [];
-    const read = readAccess(objects);
-    let body = compileAccess({ ...entry, auth: 'disabled' }, read, []);
+    const objects = isListed ? watches.accesses.all().filter((object) => belongsToCluster(name, object)) : [];
+    const read = parseAccessObjects(objects);
+    let body = compileAccessPolicy({ ...entry, auth: 'disabled' }, read, []);
     let problem = '';
     let known: TokenIssuer[] = [];
     if (mode !== 'disabled') {
       const before = statusOf(cluster);
-      const { issuers, problems, isKnown } = this.keys.look(claimsIn(read.grants), before.issuers ?? []);
+      const { issuers, problems, isKnown } = this.keys.look(listOidcClaims(read.grants), before.issuers ?? []);
       known = issuers;
       // An incomplete policy locks out authorized clients, so workers keep theirs. The exception is a switch
       // to `enforce`: it must not depend on a list request that keeps failing.
       const mustClose = mode === 'enforce' && before.mode !== undefined && before.mode !== mode;
       if (!isKnown || (!isListed && !(mustClose && watches.accesses.problem !== '')))
         return this.tellWaiting(cluster);
-      body = compileAccess(entry, read, issuers);
+      body = compileAccessPolicy(entry, read, issuers);
       problem = [...problems]
         .map(([issuer, reason]) => `${issuer || 'ServiceAccounts'}: ${reason}`)
         .join('; ');
@@ -167,16 +167,16 @@ export class ClusterAccess {
    * the cached object is stale or the API server does not respond.
    */
   private async numbered(
-    cluster: SourcedCluster,
+    cluster: EffectiveCluster,
     mode: AuthMode,
     body: Uint8Array,
     issuers: readonly TokenIssuer[],
-  ): Promise<AccessCopy | null> {
+  ): Promise<SerializedPolicy | null> {
     const hash = createHash('sha256').update(body).digest('hex');
     const newest = this.newest(cluster);
     const held = this.options.host.heldAccess().flatMap(({ access }) => access ?? []);
     const wall = this.options.timers.wall();
-    const possible = held.filter(({ version }) => isPossibleEpoch(version, newest.version, wall));
+    const possible = held.filter(({ version }) => isEpochInRange(version, newest.version, wall));
     const highest = Math.max(0, ...possible.map(({ version }) => version));
     const isOurs = possible.every((one) => one.version < newest.version || one.hash === hash);
     if (newest.hash === hash && highest <= newest.version && isOurs)
@@ -190,7 +190,7 @@ export class ClusterAccess {
     return { version, hash, body };
   }
 
-  private newest(cluster: SourcedCluster): Version {
+  private newest(cluster: EffectiveCluster): Version {
     const uid = uidOf(cluster.object);
     const { version = 0, hash = '' } = statusOf(cluster);
     return this.written.uid === uid && this.written.version >= version
@@ -202,7 +202,7 @@ export class ClusterAccess {
    * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
    * current policy, and new workers reject all clients.
    */
-  private async tellWaiting(cluster: SourcedCluster): Promise<boolean> {
+  private async tellWaiting(cluster: EffectiveCluster): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
     if (problem === '' || statusOf(cluster).message === message) return true;
@@ -210,13 +210,13 @@ export class ClusterAccess {
   }
 
   private async tellCluster(
-    cluster: SourcedCluster,
+    cluster: EffectiveCluster,
     mode: AuthMode,
-    { version, hash }: AccessCopy,
+    { version, hash }: SerializedPolicy,
     message: string,
     issuers: readonly TokenIssuer[],
   ): Promise<boolean> {
-    const { text } = enforcedBy(this.options.host.heldAccess(), version);
+    const { text } = countEnforcingWorkers(this.options.host.heldAccess(), version);
     const access = { mode, version, hash, enforcedBy: text, message };
     const { issuers: _issuers, ...before } = statusOf(cluster);
     // Propagation is not reported while authentication is disabled.
@@ -228,16 +228,16 @@ export class ClusterAccess {
   private async tellObjects(
     objects: readonly ApiObject[],
     mode: AuthMode,
-    { refused }: ReadAccess,
+    { refused }: ParsedAccessObjects,
     version: number,
   ): Promise<boolean> {
     const { host, timers } = this.options;
     this.versions.keepOnly(objects);
     let isDone = true;
     for (const object of objects) {
-      const enforced = enforcedBy(host.heldAccess(), this.versions.of(object, version));
+      const enforced = countEnforcingWorkers(host.heldAccess(), this.versions.of(object, version));
       const fault = refused.get(nameOf(object)) ?? '';
-      const status = accessStatus(object, { mode, fault, enforced, wallMs: timers.wall() });
+      const status = buildAccessStatus(object, { mode, fault, enforced, wallMs: timers.wall() });
       if (sameStatus(status, (object as { status?: unknown }).status)) continue;
       if (!this.isStillActive()) return false;
       const reply = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
@@ -247,20 +247,20 @@ export class ClusterAccess {
   }
 
   /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
-  private async writeAccess({ object, isSuspended }: SourcedCluster, access: object): Promise<boolean> {
+  private async writeAccess({ object, isSuspended }: EffectiveCluster, access: object): Promise<boolean> {
     if (isSuspended) return true;
     const reply = await this.options.source.writeStatus(object, { access });
     return this.isWritten(reply, 'kvorumclusters', nameOf(object));
   }
 
-  private isWritten(reply: ApiReply, resource: Resource, name: string): boolean {
+  private isWritten(reply: ApiResponse, resource: Resource, name: string): boolean {
     const isOld = reply.type === 'refused' && (reply.status === 409 || reply.status === 404);
     if (reply.type !== 'done' && !isOld)
-      this.options.warn('a status is not written', { resource, name, reason: explain(reply) });
+      this.options.warn('a status is not written', { resource, name, reason: describeApiFailure(reply) });
     return reply.type === 'done';
   }
 }
 
-function statusOf({ object }: SourcedCluster): Partial<ClusterAccessStatus> {
-  return accessStatusOf((object as { status?: unknown }).status) ?? {};
+function statusOf({ object }: EffectiveCluster): Partial<ClusterAccessStatus> {
+  return parseAccessStatus((object as { status?: unknown }).status) ?? {};
 }

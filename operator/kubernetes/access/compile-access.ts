@@ -2,16 +2,16 @@
  * Compiles the KvorumAccess objects of a cluster into the access policy that its workers enforce. An invalid
  * object grants nothing and does not affect the others.
  */
-import { accessBytesMax } from '../../../core/protocol/access-copy.js';
-import { AccessDocumentError, grantOf } from '../../../platform/access/access-document.js';
-import type { Grant } from '../../../platform/access/access-document.js';
-import { formatRules } from '../../../platform/access/access-rules.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
+import { maxPolicyBytes } from '../../../core/protocol/access-copy.js';
+import { AccessDocumentError, parseGrantSpec } from '../../../platform/access/access-document.js';
+import type { AccessGrant } from '../../../platform/access/access-document.js';
+import { serializePolicy } from '../../../platform/access/access-rules.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { ApiObject } from '../api/api-objects.js';
 import { isTerminating, nameOf } from '../api/api-objects.js';
-import type { ClientEntry } from '../objects/cluster-spec.js';
+import type { ClientSecurityModes } from '../objects/cluster-spec.js';
 
 const rejectedNamesMax = 3;
 /**
@@ -19,24 +19,24 @@ const rejectedNamesMax = 3;
  */
 const rejectedBytesMax = 1_024;
 
-export interface ReadAccess {
-  grants: Grant[];
+export interface ParsedAccessObjects {
+  grants: AccessGrant[];
   /** The reason for each rejected object, by name. */
   refused: Map<string, string>;
 }
 
 /** Whether `object` belongs to `cluster` and is not being deleted. A namespace may have several clusters. */
-export function isOf(cluster: string, object: ApiObject): boolean {
+export function belongsToCluster(cluster: string, object: ApiObject): boolean {
   const { spec } = object as { spec?: { cluster?: unknown } };
   return spec?.cluster === cluster && !isTerminating(object);
 }
 
 /** Parses KvorumAccess objects into grants, and collects the errors of invalid ones. */
-export function readAccess(objects: readonly ApiObject[]): ReadAccess {
-  const read: ReadAccess = { grants: [], refused: new Map() };
+export function parseAccessObjects(objects: readonly ApiObject[]): ParsedAccessObjects {
+  const read: ParsedAccessObjects = { grants: [], refused: new Map() };
   for (const object of objects) {
     try {
-      read.grants.push(grantOf(nameOf(object), (object as { spec?: unknown }).spec));
+      read.grants.push(parseGrantSpec(nameOf(object), (object as { spec?: unknown }).spec));
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
       read.refused.set(nameOf(object), error.message);
@@ -46,7 +46,7 @@ export function readAccess(objects: readonly ApiObject[]): ReadAccess {
 }
 
 /** Returns the OIDC subjects of all grants. */
-export function claimsIn(grants: readonly Grant[]): OidcClaim[] {
+export function listOidcClaims(grants: readonly AccessGrant[]): OidcClaim[] {
   return grants.flatMap(({ subjects }) => subjects.flatMap((one) => ('oidc' in one ? [one.oidc] : [])));
 }
 
@@ -54,28 +54,28 @@ export function claimsIn(grants: readonly Grant[]): OidcClaim[] {
  * Returns the serialized access policy. Grants are added in name order; those that would exceed the size
  * limit are omitted and recorded in `refused`.
  */
-export function compileAccess(
-  { auth: mode, tls, audit }: ClientEntry & Pick<AccessRules, 'audit'>,
-  { grants, refused }: ReadAccess,
+export function compileAccessPolicy(
+  { auth: mode, tls, audit }: ClientSecurityModes & Pick<CompiledPolicy, 'audit'>,
+  { grants, refused }: ParsedAccessObjects,
   issuers: readonly TokenIssuer[],
 ): string {
   // Without authentication, grants and issuers are irrelevant. Omitting them avoids needless policy updates.
-  if (mode === 'disabled') return formatRules({ mode, grants: [], issuers: [], tls });
+  if (mode === 'disabled') return serializePolicy({ mode, grants: [], issuers: [], tls });
   const sorted = [...grants].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const fixedBytes = Buffer.byteLength(formatRules({ mode, audit, grants: [], issuers, tls }));
-  let left = accessBytesMax - fixedBytes - rejectedBytesMax;
+  const fixedBytes = Buffer.byteLength(serializePolicy({ mode, audit, grants: [], issuers, tls }));
+  let left = maxPolicyBytes - fixedBytes - rejectedBytesMax;
   const taken = sorted.filter((grant) => {
-    const bytes = Buffer.byteLength(formatRules({ mode, grants: [grant], issuers: [] }));
+    const bytes = Buffer.byteLength(serializePolicy({ mode, grants: [grant], issuers: [] }));
     left -= bytes;
     if (left >= 0) return true;
     left += bytes;
     refused.set(grant.name, 'the access policy of the cluster would exceed its size limit of 1 MiB');
     return false;
   });
-  return formatRules({ mode, audit, grants: taken, issuers, tls, rejected: rejectedText(refused) });
+  return serializePolicy({ mode, audit, grants: taken, issuers, tls, rejected: rejectedText(refused) });
 }
 
-function rejectedText(refused: ReadAccess['refused']): string | undefined {
+function rejectedText(refused: ParsedAccessObjects['refused']): string | undefined {
   if (refused.size === 0) return undefined;
   const names = [...refused.keys()].sort().slice(0, rejectedNamesMax).join(', ');
   const others = refused.size > rejectedNamesMax ? ` and ${refused.size - rejectedNamesMax} more` : '';

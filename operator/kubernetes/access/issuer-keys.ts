@@ -4,15 +4,15 @@
  * the background, so that a slow issuer never delays a revocation.
  */
 import { isFields } from '../../../platform/access/document-fields.js';
-import { publicKeysIn } from '../../../platform/access/public-keys.js';
+import { parsePublicKeys } from '../../../platform/access/public-keys.js';
 import type { PublicKey, TokenIssuer } from '../../../platform/access/signed-tokens.js';
-import { usualAudience } from '../../../platform/access/access-schema.js';
+import { defaultAudience } from '../../../platform/access/access-schema.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { Timers } from '../../ports.js';
-import { explain } from '../api/api-transport.js';
+import { describeApiFailure } from '../api/api-transport.js';
 import type { ApiTransport } from '../api/api-transport.js';
 
-export interface IssuerKeysOptions {
+export interface IssuerKeyFetcherOptions {
   transport: ApiTransport;
   timers: Timers;
   /** Fetches JSON from a URL outside the Kubernetes cluster. */
@@ -21,7 +21,7 @@ export interface IssuerKeysOptions {
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
-export interface KnownKeys {
+export interface IssuerKeySets {
   issuers: TokenIssuer[];
   /** The error for each issuer whose keys could not be fetched. The key '' denotes the API server. */
   problems: ReadonlyMap<string, string>;
@@ -45,10 +45,10 @@ const anyJson = 'application/json, */*';
 
 class IssuerFault extends Error {}
 
-export class IssuerKeys {
+export class IssuerKeyFetcher {
   private readonly sources = new Map<string, Source>();
 
-  constructor(private readonly options: IssuerKeysOptions) {}
+  constructor(private readonly options: IssuerKeyFetcherOptions) {}
 
   /** Discards all fetched keys, so that {@link look} starts from the published ones and fetches again. */
   reset(): void {
@@ -61,7 +61,7 @@ export class IssuerKeys {
    * @param before - The issuers that a previous operator published. Their keys are used until they are
    *   fetched again, so that an issuer outage during operator startup does not lock out clients.
    */
-  look(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): KnownKeys {
+  look(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): IssuerKeySets {
     const names = new Set(['', ...claims.map(({ issuer }) => issuer)]);
     for (const name of this.sources.keys()) if (!names.has(name)) this.sources.delete(name);
     const issuers: TokenIssuer[] = [];
@@ -72,7 +72,7 @@ export class IssuerKeys {
       if (found === null || issuers.some(({ issuer }) => issuer === found.issuer)) continue;
       const isKubernetes = name === '';
       const asked = claims.filter(({ issuer }) => issuer === name).map(({ audience }) => audience);
-      const audiences = isKubernetes ? [usualAudience] : [...new Set(asked)];
+      const audiences = isKubernetes ? [defaultAudience] : [...new Set(asked)];
       issuers.push({ issuer: found.issuer, audiences, isKubernetes, keys: found.keys });
     }
     const { found, problem } = this.source('', before);
@@ -123,7 +123,7 @@ export class IssuerKeys {
   private async ask(path: string): Promise<object> {
     const reply = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
     if (reply.type === 'done' && typeof reply.body === 'object' && reply.body !== null) return reply.body;
-    throw new IssuerFault(`${path}: ${reply.type === 'done' ? 'no JSON' : explain(reply)}`);
+    throw new IssuerFault(`${path}: ${reply.type === 'done' ? 'no JSON' : describeApiFailure(reply)}`);
   }
 
   private async ofIssuer(name: string): Promise<Source['found']> {
@@ -143,11 +143,11 @@ function foundBefore(name: string, before: readonly TokenIssuer[]): Source['foun
   const known = before.find(({ issuer, isKubernetes }) =>
     name === '' ? isKubernetes : !isKubernetes && issuer === name,
   );
-  const keys = publicKeysIn(known?.keys);
+  const keys = parsePublicKeys(known?.keys);
   return known === undefined || keys.length === 0 ? null : { issuer: known.issuer, keys };
 }
 
 function keysIn(keySet: unknown): PublicKey[] {
-  if (isFields(keySet) && Array.isArray(keySet.keys)) return publicKeysIn(keySet.keys);
+  if (isFields(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
   throw new IssuerFault('its response is not a JSON Web Key Set');
 }

@@ -63,10 +63,10 @@ export function isTerminating(object: ApiObject): boolean {
 }
 
 /** Returns the pod's `Ready` condition, if it has one. */
-export function readinessOf(pod: Pod): Condition | undefined {
+export function readyCondition(pod: Pod): Condition | undefined {
   return pod.status?.conditions?.find(({ type }) => type === 'Ready');
 }
 
 export function isPodReady(pod: Pod): boolean {
-  return readinessOf(pod)?.status === 'True';
+  return readyCondition(pod)?.status === 'True';
 }

@@ -24,13 +24,13 @@ export interface ApiRequest {
 }
 
 /** The result of a request. With `unanswered`, it is unknown whether the request took effect. */
-export type ApiReply =
+export type ApiResponse =
   | { type: 'done'; status: number; body: unknown }
   | { type: 'refused'; status: number; body: unknown }
   | { type: 'unanswered'; reason: string };
 
 /** Classifies an HTTP response: 2xx is `done`, and any other status is `refused`. */
-export function replyOf(status: number, body: unknown): ApiReply {
+export function toApiResponse(status: number, body: unknown): ApiResponse {
   return { type: status >= 200 && status < 300 ? 'done' : 'refused', status, body };
 }
 
@@ -51,20 +51,20 @@ export interface WatchHandler {
 
 export interface ApiTransport {
   /** Sends a request. Failures are reported in the reply; the promise never rejects. */
-  request(request: ApiRequest): Promise<ApiReply>;
+  request(request: ApiRequest): Promise<ApiResponse>;
   /** Starts a watch and returns a function that cancels it. The handler is not called after cancellation. */
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void;
 }
 
 /** Returns a one-line description of a failed request. */
-export function explain(reply: ApiReply): string {
+export function describeApiFailure(reply: ApiResponse): string {
   if (reply.type === 'unanswered') return reply.reason;
-  const { message, reason } = statusOf(reply.body);
+  const { message, reason } = parseStatusDetails(reply.body);
   return `${reply.status} ${message === '' ? reason : message}`.trim();
 }
 
 /** Returns whether the API server rejected the request and would reject a retry, too. */
-export function isPermanentFailure(reply: ApiReply): boolean {
+export function isPermanentFailure(reply: ApiResponse): boolean {
   return reply.type === 'refused' && reply.status < 500 && ![408, 409, 429].includes(reply.status);
 }
 
@@ -76,7 +76,7 @@ export interface StatusDetails {
 }
 
 /** Extracts the fields of a Kubernetes `Status` object. They are empty if `body` is not one. */
-export function statusOf(body: unknown): StatusDetails {
+export function parseStatusDetails(body: unknown): StatusDetails {
   const empty = { reason: '', message: '', name: '' };
   if (typeof body !== 'object' || body === null || !('kind' in body) || body.kind !== 'Status') return empty;
   const status = body as { reason?: unknown; message?: unknown; details?: { name?: unknown } };
@@ -87,8 +87,8 @@ export function statusOf(body: unknown): StatusDetails {
 /**
  * Whether the API server itself reports that the object does not exist. A 404 from a proxy does not count.
  */
-export function isNotFound(reply: ApiReply, name: string): boolean {
+export function isNotFound(reply: ApiResponse, name: string): boolean {
   if (reply.type !== 'refused' || reply.status !== 404) return false;
-  const status = statusOf(reply.body);
+  const status = parseStatusDetails(reply.body);
   return status.reason === 'NotFound' && status.name === name;
 }

@@ -6,8 +6,8 @@
  */
 import { IsomorphicFetchHttpLibrary, RequestContext, Watch } from '@kubernetes/client-node';
 import type { KubeConfig } from '@kubernetes/client-node';
-import { replyOf } from './api-transport.js';
-import type { ApiReply, ApiRequest, ApiTransport, WatchEvent, WatchHandler } from './api-transport.js';
+import { toApiResponse } from './api-transport.js';
+import type { ApiResponse, ApiRequest, ApiTransport, WatchEvent, WatchHandler } from './api-transport.js';
 
 const requestTimeoutMs = 10_000;
 /**
@@ -22,7 +22,7 @@ export class ClientTransport implements ApiTransport {
 
   constructor(private readonly config: KubeConfig) {}
 
-  async request(request: ApiRequest): Promise<ApiReply> {
+  async request(request: ApiRequest): Promise<ApiResponse> {
     const { method, path, query = {}, body, metadataOnly = false, timeoutMs = requestTimeoutMs } = request;
     const { accept = metadataOnly ? metadataList : 'application/json' } = request;
     try {
@@ -36,7 +36,7 @@ export class ClientTransport implements ApiTransport {
       context.setSignal(AbortSignal.timeout(timeoutMs));
       await this.config.applySecurityAuthentication(context);
       const response = await this.http.send(context).toPromise();
-      return replyOf(response.httpStatusCode, parsed(await response.body.text()));
+      return toApiResponse(response.httpStatusCode, parsed(await response.body.text()));
     } catch (error) {
       return { type: 'unanswered', reason: textOf(error) };
     }

@@ -26,14 +26,14 @@ export class PooledKubeConfig extends KubeConfig {
   }
 }
 
-export interface KubeAccess {
+export interface KubeConnection {
   config: KubeConfig;
   /** The namespace of the pod or of the current context. */
   namespace: string;
 }
 
 /** Loads the given kubeconfig file, or the default configuration. Throws if no cluster is configured. */
-export function readKubeConfiguration(kubeconfigFile: string | null = null): KubeAccess {
+export function readKubeConfiguration(kubeconfigFile: string | null = null): KubeConnection {
   const config = new PooledKubeConfig();
   if (kubeconfigFile === null) config.loadFromDefault();
   else config.loadFromFile(kubeconfigFile);

@@ -12,7 +12,7 @@
  * backs off for up to 30 seconds after watches without events, which would delay detecting the loss of a pod.
  */
 import { itemsOf, nameOf, type ApiList, type ApiObject } from './api-objects.js';
-import { explain } from './api-transport.js';
+import { describeApiFailure } from './api-transport.js';
 import type { Timers } from '../../ports.js';
 import type { ApiTransport, WatchEvent } from './api-transport.js';
 
@@ -118,8 +118,8 @@ export class ListWatch<T extends ApiObject> {
     const reply = await transport.request({ method: 'GET', path, query });
     if (this.stopped || number !== this.lists) return;
     if (reply.type !== 'done') {
-      if (this.problem === '') this.options.failed(explain(reply));
-      this.problem = explain(reply);
+      if (this.problem === '') this.options.failed(describeApiFailure(reply));
+      this.problem = describeApiFailure(reply);
       this.later(() => void this.list());
       return;
     }

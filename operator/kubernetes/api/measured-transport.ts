@@ -1,16 +1,16 @@
 /** An `ApiTransport` decorator that records metrics for all of the operator's API requests and watches. */
 import type { Timers } from '../../ports.js';
-import type { ApiReply, ApiRequest, ApiTransport, WatchHandler } from './api-transport.js';
-import type { OperatorMeasurements } from '../../metrics/operator-measurements.js';
+import type { ApiResponse, ApiRequest, ApiTransport, WatchHandler } from './api-transport.js';
+import type { OperatorStats } from '../../metrics/operator-measurements.js';
 
-export class MeasuredTransport implements ApiTransport {
+export class InstrumentedTransport implements ApiTransport {
   constructor(
     private readonly inner: ApiTransport,
     private readonly timers: Pick<Timers, 'now'>,
-    private readonly measured: OperatorMeasurements,
+    private readonly measured: OperatorStats,
   ) {}
 
-  async request(request: ApiRequest): Promise<ApiReply> {
+  async request(request: ApiRequest): Promise<ApiResponse> {
     const startedAt = this.timers.now();
     const reply = await this.inner.request(request);
     this.measured.apiAnswered(request.method, resultOf(reply), this.timers.now() - startedAt);
@@ -28,7 +28,7 @@ export class MeasuredTransport implements ApiTransport {
   }
 }
 
-function resultOf(reply: ApiReply): string {
+function resultOf(reply: ApiResponse): string {
   if (reply.type !== 'refused') return reply.type === 'done' ? 'success' : 'no_response';
   if (reply.status === 404) return 'not_found';
   if (reply.status === 409) return 'conflict';

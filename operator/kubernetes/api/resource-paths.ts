@@ -3,7 +3,7 @@
 export const kvorumGroup = 'kvorum.dev';
 export const kvorumVersion = 'v1alpha1';
 /** Name of the KvorumCluster CRD. */
-export const definitionName = `kvorumclusters.${kvorumGroup}`;
+export const clusterCrdName = `kvorumclusters.${kvorumGroup}`;
 
 const groups = {
   configmaps: '/api/v1',
@@ -48,12 +48,12 @@ export function volumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 
-export const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+export const crdCollectionPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
 /** Returns the path of the CRD with the given name. */
-export function definitionPathOf(name: string): string {
-  return `${definitionsPath}/${encodeURIComponent(name)}`;
+export function crdPath(name: string): string {
+  return `${crdCollectionPath}/${encodeURIComponent(name)}`;
 }
 
 /** Path of the KvorumCluster CRD. */
-export const definitionPath = definitionPathOf(definitionName);
+export const clusterCrdPath = crdPath(clusterCrdName);

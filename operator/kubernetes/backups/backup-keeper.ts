@@ -4,60 +4,60 @@
  * operator failover, backups that were in progress are marked as failed.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { Backups } from '../../backup/backups.js';
-import { nextTime } from '../../backup/backup-times.js';
-import type { TellEvent } from '../../events/event-batcher.js';
-import type { BackupMeasurements } from '../../metrics/backup-measurements.js';
+import type { BackupRunner } from '../../backup/backups.js';
+import { nextScheduledTime } from '../../backup/backup-times.js';
+import type { ClusterEventSink } from '../../events/event-batcher.js';
+import type { BackupStats } from '../../metrics/backup-measurements.js';
 import { collectionPath, kvorumGroup, kvorumVersion, objectPath } from '../api/resource-paths.js';
 import { fieldManager } from '../field-owner.js';
-import { ObjectRounds } from '../object-rounds.js';
-import type { ObjectRoundsOptions } from '../object-rounds.js';
-import { broughtBackText, notForVelero } from '../objects/velero.js';
+import { ReconcileLoop } from '../object-rounds.js';
+import type { ReconcileLoopOptions } from '../object-rounds.js';
+import { restoredByVeleroMessage, veleroExcludeLabels } from '../objects/velero.js';
 import { patchStatus } from '../patch-status.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
-import { isOver, parseBackup, parseSchedule, scheduleLabel } from './backup-objects.js';
+import { isBackupFinished, parseBackup, parseSchedule, scheduleLabel } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
-  dueTime,
-  failedStatus,
-  mostFrequent,
-  nextPending,
+  nextDueTime,
+  failedBackupStatus,
+  mostFrequentSchedule,
+  nextPendingBackup,
   retentionPolicy,
-  scheduledName,
-  statusOf,
-  uselessObjects,
+  scheduledBackupName,
+  buildBackupStatus,
+  obsoleteBackupObjects,
 } from './plan-backups.js';
-import type { TestRestores } from './test-restores.js';
+import type { TestRestoreReconciler } from './test-restores.js';
 
-export interface BackupKeeperOptions extends ObjectRoundsOptions {
+export interface BackupReconcilerOptions extends ReconcileLoopOptions {
   cluster: string;
-  /** Returns the `Backups` of the running controller, or null if no controller is running. */
-  backups: () => Backups | null;
+  /** Returns the `BackupRunner` of the running controller, or null if no controller is running. */
+  backups: () => BackupRunner | null;
   /** Returns the backup target of the KvorumCluster, or null if it has none. */
   target: () => TargetSpec | null;
-  measured: BackupMeasurements;
-  tell: TellEvent;
+  measured: BackupStats;
+  tell: ClusterEventSink;
   /** Reconciler for test restores; null disables them. */
-  tests: Pick<TestRestores, 'pass'> | null;
+  tests: Pick<TestRestoreReconciler, 'pass'> | null;
 }
 
 const retryMs = 60_000;
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 const forgotten = 'The backup was interrupted by an operator restart or failover.';
 
-export class BackupKeeper {
-  private readonly rounds: ObjectRounds<'kvorumbackups' | 'kvorumbackupschedules'>;
+export class BackupReconciler {
+  private readonly rounds: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
   /** The target and the latest successful backup at the last listing; '' if that listing failed. */
   private surveyed = '';
   /** The controller whose listing is in progress. A replaced controller never responds. */
-  private surveying: Backups | null = null;
+  private surveying: BackupRunner | null = null;
   private retryAt = -Infinity;
   /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
   private readonly told = new Set<string>();
 
-  constructor(private readonly options: BackupKeeperOptions) {
+  constructor(private readonly options: BackupReconcilerOptions) {
     const kinds = ['kvorumbackups', 'kvorumbackupschedules'] as const;
-    this.rounds = new ObjectRounds(options, kinds, () => this.pass());
+    this.rounds = new ReconcileLoop(options, kinds, () => this.pass());
   }
 
   start(): void {
@@ -77,27 +77,27 @@ export class BackupKeeper {
     const own = found.filter((backup) => backup.cluster === cluster);
     for (const uid of this.told) if (!own.some((backup) => backup.uid === uid)) this.told.delete(uid);
     for (const backup of own) await this.follow(backup, running);
-    const pending = nextPending(own);
+    const pending = nextPendingBackup(own);
     if (pending !== null && running.current === null) await this.begin(pending, running);
     const all = this.rounds.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
     for (const schedule of schedules) await this.keep(schedule);
     const { measured, target, timers } = this.options;
-    const shortest = mostFrequent(schedules, timers.wall());
+    const shortest = mostFrequentSchedule(schedules, timers.wall());
     measured.scheduled(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
     measured.hasTarget = target() !== null;
     this.tidy(schedules, own, running);
     await this.options.tests?.pass(schedules, own);
   }
 
-  private async follow(backup: KvorumBackup, running: Backups): Promise<void> {
+  private async follow(backup: KvorumBackup, running: BackupRunner): Promise<void> {
     const { id = '', phase = 'Pending' } = backup.status;
-    if (isOver(backup) || phase === 'Pending') return;
+    if (isBackupFinished(backup) || phase === 'Pending') return;
     const { timers, tell } = this.options;
     const progress = running.progress(id);
     const wall = timers.wall();
     const status =
-      progress === null ? failedStatus(backup, forgotten, wall) : statusOf(progress, backup.status, wall);
+      progress === null ? failedBackupStatus(backup, forgotten, wall) : buildBackupStatus(progress, backup.status, wall);
     if (!(await this.write(backup, status)) || status.phase === phase || this.told.has(backup.uid)) return;
     if (status.phase !== 'Verifying') this.told.add(backup.uid);
     const message = status.message ?? '';
@@ -107,12 +107,12 @@ export class BackupKeeper {
       tell('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
   }
 
-  private async begin(backup: KvorumBackup, running: Backups): Promise<void> {
+  private async begin(backup: KvorumBackup, running: BackupRunner): Promise<void> {
     const { target, timers, tell } = this.options;
     const spec = target();
     const wall = timers.wall();
     if (spec === null || backup.isBroughtBack) {
-      await this.write(backup, failedStatus(backup, backup.isBroughtBack ? broughtBackText : noTarget, wall));
+      await this.write(backup, failedBackupStatus(backup, backup.isBroughtBack ? restoredByVeleroMessage : noTarget, wall));
       return;
     }
     const { deadlineMs: withinMs, keepUntilMs } = backup;
@@ -125,7 +125,7 @@ export class BackupKeeper {
     const progress = running.progress(begun.id);
     // If this write fails, the object stays pending and is started again, which at worst creates an extra
     // backup.
-    if (progress !== null) await this.write(backup, statusOf(progress, {}, wall));
+    if (progress !== null) await this.write(backup, buildBackupStatus(progress, {}, wall));
   }
 
   private async keep(schedule: KvorumBackupSchedule): Promise<void> {
@@ -133,11 +133,11 @@ export class BackupKeeper {
     const wall = timers.wall();
     const { name, times, timeZone, deadline } = schedule;
     try {
-      const due = dueTime(schedule, wall);
+      const due = nextDueTime(schedule, wall);
       if (due !== null) {
         const metadata = {
-          name: scheduledName(schedule, due),
-          labels: { [scheduleLabel]: name, ...notForVelero },
+          name: scheduledBackupName(schedule, due),
+          labels: { [scheduleLabel]: name, ...veleroExcludeLabels },
         };
         const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
         const body = { ...head, metadata, spec: { cluster, timeout: deadline } };
@@ -146,7 +146,7 @@ export class BackupKeeper {
         // A 409 means that the object already exists, which counts as success.
         if (made.type === 'unanswered' || (made.type === 'refused' && made.status !== 409)) return;
       }
-      const nextMs = nextTime(times, timeZone, wall);
+      const nextMs = nextScheduledTime(times, timeZone, wall);
       await this.writeSchedule(schedule, { ...(due === null ? {} : { lastMs: due }), nextMs, message: '' });
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
@@ -176,7 +176,7 @@ export class BackupKeeper {
    * Lists the target's backups and applies the retention policies of all schedules together: after each
    * successful backup, when the target changes, and when this operator becomes the active one.
    */
-  private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: Backups): void {
+  private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: BackupRunner): void {
     const { timers, warn } = this.options;
     const target = this.options.target();
     const good = own.filter(({ status }) => status.phase === 'Completed');
@@ -193,7 +193,7 @@ export class BackupKeeper {
         this.retryAt = timers.now() + retryMs;
         warn('cannot list the backups', { reason });
       }
-      for (const { name } of uselessObjects(own, expired)) void this.remove(name);
+      for (const { name } of obsoleteBackupObjects(own, expired)) void this.remove(name);
     });
   }
 

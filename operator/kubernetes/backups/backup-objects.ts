@@ -1,11 +1,11 @@
 /** Parses KvorumBackup and KvorumBackupSchedule objects and applies their defaults. */
 import type { z } from 'zod';
-import { keepNothingMore } from '../../../core/backup/retention.js';
-import type { Keep } from '../../../core/backup/retention.js';
+import { emptyRetentionCounts } from '../../../core/backup/retention.js';
+import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
 import type { ApiObject } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import { isBroughtBack } from '../objects/velero.js';
+import { isRestoredByVelero } from '../objects/velero.js';
 import {
   backupSpec,
   backupStatus,
@@ -16,7 +16,7 @@ import {
 import { parseFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 
-/** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
+/** Phase of a KvorumBackup. `Completed`, `Partial` and `FailedAttempt` are terminal. */
 export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
 
 export type BackupStatus = z.infer<typeof backupStatus> & { phase?: BackupObjectPhase | undefined };
@@ -45,7 +45,7 @@ export interface KvorumBackupSchedule {
   deadline: string;
   suspended: boolean;
   /** The retention policy; null if unset, in which case none of this schedule's backups are deleted. */
-  keep: Keep | null;
+  keep: RetentionCounts | null;
   /** Interval between test restores, in milliseconds; null disables them. */
   testEveryMs: number | null;
   /** Name of the Secret with the decryption key for test restores; '' if backups are not encrypted. */
@@ -71,7 +71,7 @@ export function parseBackup(object: ApiObject): KvorumBackup {
     deadlineMs: durationOf(timeout),
     keepUntilMs: timeOf(retainUntil),
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
-    isBroughtBack: isBroughtBack(object),
+    isBroughtBack: isRestoredByVelero(object),
     status: parseFields(backupStatus, status).fields as BackupStatus,
   };
 }
@@ -86,7 +86,7 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     timeout = defaultBackupTimeout,
     testRestore,
   } = fields;
-  const keep = { ...keepNothingMore, ...fields.retention };
+  const keep = { ...emptyRetentionCounts, ...fields.retention };
   // Applying only the valid part of a policy would delete backups that the rest retains.
   const hasPolicy = !isInvalid('retention') && Object.values(keep).some((count) => count > 0);
   return {
@@ -119,6 +119,6 @@ function durationOf(text: string): number {
 }
 
 /** Whether the backup is in a terminal phase. */
-export function isOver({ status }: KvorumBackup): boolean {
+export function isBackupFinished({ status }: KvorumBackup): boolean {
   return status.phase === 'Completed' || status.phase === 'Partial' || status.phase === 'Failed';
 }

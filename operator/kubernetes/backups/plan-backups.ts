@@ -1,12 +1,12 @@
 /** Pure planning functions for a cluster's backups: ordering, scheduling, retention and status. */
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import { isBackupId } from '../../../core/backup/names.js';
-import { unionOf } from '../../../core/backup/retention.js';
+import { mergeRetentionPolicies } from '../../../core/backup/retention.js';
 import type { BackupGroup, RetentionPolicy } from '../../../core/backup/retention.js';
-import { intervalMs, nextTime, timesProblem } from '../../backup/backup-times.js';
+import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/backup-times.js';
 import type { Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
-import { isOver } from './backup-objects.js';
+import { isBackupFinished } from './backup-objects.js';
 import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 
 /** Scheduled times that were missed by more than this are skipped instead of being run late. */
@@ -15,24 +15,24 @@ const missedMsMax = 3_600_000;
 const failedMax = 5;
 
 /** Returns the oldest backup that has not been started, or null if there is none. */
-export function nextPending(backups: readonly KvorumBackup[]): KvorumBackup | null {
+export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBackup | null {
   const waiting = backups.filter(({ status }) => (status.phase ?? 'Pending') === 'Pending');
   return waiting.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
 }
 
 /** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
-export function dueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
+export function nextDueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
   const { times, timeZone, suspended, createdAtMs, status } = schedule;
   const told = Date.parse(status.lastScheduleTime ?? '');
   // Ignore a future `lastScheduleTime`: it came from a clock that was ahead, and would block backups until then.
   const made = told <= wallMs ? told : Math.min(createdAtMs, wallMs);
   const last = Math.max(made, wallMs - missedMsMax);
-  const next = nextTime(times, timeZone, last);
+  const next = nextScheduledTime(times, timeZone, last);
   return suspended || next === null || next > wallMs ? null : next;
 }
 
 /** Returns the name of a scheduled KvorumBackup. It is deterministic, which prevents duplicates. */
-export function scheduledName({ name }: KvorumBackupSchedule, timeMs: number): string {
+export function scheduledBackupName({ name }: KvorumBackupSchedule, timeMs: number): string {
   return `${name}-${new Date(timeMs).toISOString().slice(0, 16).replace(/\D/g, '')}`;
 }
 
@@ -58,26 +58,26 @@ export function retentionPolicy(
   const groups: BackupGroup[] = [{ ids: idsOf(pinned), keep: null }];
   for (const [name, keep] of policies)
     groups.push({ ids: idsOf(backups.filter(({ schedule }) => schedule === name)), keep });
-  return { ...unionOf([...policies.values()]), groups };
+  return { ...mergeRetentionPolicies([...policies.values()]), groups };
 }
 
 /** Returns the schedule, among those that are valid and not suspended, that runs most often. */
-export function mostFrequent(
+export function mostFrequentSchedule(
   schedules: readonly KvorumBackupSchedule[],
   wallMs: number,
 ): { everyMs: number; createdAtMs: number } | null {
   const active = schedules
-    .filter(({ suspended, times, timeZone }) => !suspended && timesProblem(times, timeZone) === '')
+    .filter(({ suspended, times, timeZone }) => !suspended && validateCronExpression(times, timeZone) === '')
     .map(({ times, timeZone, createdAtMs }) => ({
-      everyMs: intervalMs(times, timeZone, wallMs),
+      everyMs: scheduleIntervalMs(times, timeZone, wallMs),
       createdAtMs,
     }));
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 
 /** Returns the scheduled KvorumBackup objects to delete: those whose backup has expired, and old failures. */
-export function uselessObjects(backups: readonly KvorumBackup[], expired: readonly string[]): KvorumBackup[] {
-  const own = backups.filter((backup) => backup.schedule !== '' && isOver(backup));
+export function obsoleteBackupObjects(backups: readonly KvorumBackup[], expired: readonly string[]): KvorumBackup[] {
+  const own = backups.filter((backup) => backup.schedule !== '' && isBackupFinished(backup));
   const gone = own.filter(({ status }) => expired.includes(status.id ?? ''));
   const failed = own.filter(({ status }) => status.phase === 'Failed');
   failed.sort((a, b) => b.createdAtMs - a.createdAtMs);
@@ -91,7 +91,7 @@ export function uselessObjects(backups: readonly KvorumBackup[], expired: readon
 const timeText = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));
 
 /** Builds the status of a KvorumBackup, preserving the transition times of unchanged conditions. */
-export function statusOf(
+export function buildBackupStatus(
   progress: BackupProgress,
   before: BackupStatus,
   wallMs: number,
@@ -108,14 +108,14 @@ export function statusOf(
     ...{ startedAt: timeText(begunAtMs), completedAt: timeText(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
-    // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the
+    // `Complete`: all partitions are included at one consistent cut. `VerifiedBackup`: it was read back from the
     // target.
     conditions: [condition('Complete', phase === 'Completed'), condition('Verified', phase !== 'Failed')],
   };
 }
 
 /** Returns the status of a backup that cannot be started or whose progress has been lost. */
-export function failedStatus(
+export function failedBackupStatus(
   backup: KvorumBackup,
   message: string,
   wallMs: number,

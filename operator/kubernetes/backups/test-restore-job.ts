@@ -6,20 +6,20 @@ import { formatTarget } from '../../../core/backup/target-spec.js';
 import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { Json, Pod } from '../api/api-objects.js';
-import { backupParts, identityParts } from '../objects/backup-volume.js';
-import type { BackupParts } from '../objects/backup-volume.js';
-import { clusterIdOf, quantityOf } from '../objects/cluster-spec.js';
+import { backupCredentialMounts, decryptionKeyMounts } from '../objects/backup-volume.js';
+import type { PodMounts } from '../objects/backup-volume.js';
+import { clusterIdOf, parseQuantity } from '../objects/cluster-spec.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
-import { containerSecurity, podSecurity } from '../objects/desired-pod.js';
-import { labelsOf } from '../objects/object-names.js';
-import { fieldsOf } from '../objects/untrusted-fields.js';
-import { notForVelero } from '../objects/velero.js';
-import { clusterKeyParts } from '../objects/cluster-key-volume.js';
+import { containerSecurityContext, podSecurityContext } from '../objects/desired-pod.js';
+import { commonLabels } from '../objects/object-names.js';
+import { asObject } from '../objects/untrusted-fields.js';
+import { veleroExcludeLabels } from '../objects/velero.js';
+import { clusterKeyMounts } from '../objects/cluster-key-volume.js';
 
 export type Job = Json<V1Job>;
 
 /** The result that the Job writes to its container's termination message. */
-export interface TestReport {
+export interface TestRestoreReport {
   backup: string;
   keys: number;
   seconds: number;
@@ -53,7 +53,7 @@ export function testRestoreJob(
   { name, backup, target, identity }: TestedBackup,
 ): Job {
   const { spec } = cluster;
-  const parts = [backupParts(spec.backup.secret), identityParts(identity), claimAccessParts(cluster, target)];
+  const parts = [backupCredentialMounts(spec.backup.secret), decryptionKeyMounts(identity), claimAccessParts(cluster, target)];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
   const variables = withDeprecatedVariables({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
@@ -61,7 +61,7 @@ export function testRestoreJob(
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
   const chosen = ['--from', formatTarget(target)];
   const { requests } = spec.resources;
-  const labels = { ...labelsOf(cluster.name, 'test-restore'), ...notForVelero };
+  const labels = { ...commonLabels(cluster.name, 'test-restore'), ...veleroExcludeLabels };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
@@ -76,7 +76,7 @@ export function testRestoreJob(
           restartPolicy: 'Never',
           automountServiceAccountToken: false,
           enableServiceLinks: false,
-          securityContext: podSecurity,
+          securityContext: podSecurityContext,
           ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
           containers: [
             {
@@ -87,7 +87,7 @@ export function testRestoreJob(
               args: [...chosen, '--scratch', scratch, '--report', '/dev/termination-log'],
               env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),
               resources: requests === undefined ? {} : { requests },
-              securityContext: containerSecurity,
+              securityContext: containerSecurityContext,
               volumeMounts: [
                 { name: 'scratch', mountPath: scratch },
                 { name: 'tmp', mountPath: '/tmp' },
@@ -103,9 +103,9 @@ export function testRestoreJob(
 }
 
 /** Returns the cluster key if the target is a backup volume, whose server requires it. */
-function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): BackupParts {
+function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): PodMounts {
   if (!('claim' in target)) return { volumes: [], mounts: [], variables: {} };
-  return clusterKeyParts(name);
+  return clusterKeyMounts(name);
 }
 
 /**
@@ -114,7 +114,7 @@ function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): BackupPa
 function scratchVolume({ spec }: KvorumCluster) {
   const { workers, replicationFactor, storage } = spec;
   const copies = Math.min(workers, replicationFactor ?? replicasUsual);
-  const bytes = Math.ceil(((quantityOf(storage.size) ?? 0) * workers) / copies);
+  const bytes = Math.ceil(((parseQuantity(storage.size) ?? 0) * workers) / copies);
   const request = {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: String(bytes) } },
@@ -124,19 +124,19 @@ function scratchVolume({ spec }: KvorumCluster) {
 }
 
 /** Whether the Job has completed or failed. */
-export function hasEnded({ status }: Job): boolean {
+export function isJobFinished({ status }: Job): boolean {
   const ended = ({ type, status: state }: { type?: string; status?: string }) =>
     (type === 'Complete' || type === 'Failed') && state === 'True';
   return status?.conditions?.some(ended) === true;
 }
 
 /** Returns the report of the latest pod that wrote a valid one, or null if there is none. */
-export function reportIn(pods: readonly Pod[]): TestReport | null {
+export function findTestRestoreReport(pods: readonly Pod[]): TestRestoreReport | null {
   const newest = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
   for (const { status } of newest) {
     const message = status?.containerStatuses?.[0]?.state?.terminated?.message;
     try {
-      const { backup, keys, seconds, reason } = fieldsOf(JSON.parse(message ?? ''));
+      const { backup, keys, seconds, reason } = asObject(JSON.parse(message ?? ''));
       if (typeof reason !== 'string') continue;
       const count = (value: unknown) => (typeof value === 'number' ? value : 0);
       return {

@@ -4,29 +4,29 @@
  * runs only in the active operator; after an operator failover, the new one picks up the existing Job.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { TellEvent } from '../../events/event-batcher.js';
-import type { BackupMeasurements } from '../../metrics/backup-measurements.js';
+import type { ClusterEventSink } from '../../events/event-batcher.js';
+import type { BackupStats } from '../../metrics/backup-measurements.js';
 import type { Timers } from '../../ports.js';
 import type { ApiList, Condition } from '../api/api-objects.js';
 import { itemsOf } from '../api/api-objects.js';
-import { explain } from '../api/api-transport.js';
+import { describeApiFailure } from '../api/api-transport.js';
 import type { ApiTransport } from '../api/api-transport.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 import { fieldManager } from '../field-owner.js';
 import { patchStatus } from '../patch-status.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
-import { backupAnnotation, hasEnded, reportIn, testRestoreJob } from './test-restore-job.js';
-import type { Job, TestReport } from './test-restore-job.js';
+import { backupAnnotation, isJobFinished, findTestRestoreReport, testRestoreJob } from './test-restore-job.js';
+import type { Job, TestRestoreReport } from './test-restore-job.js';
 
-export interface TestRestoresOptions {
+export interface TestRestoreReconcilerOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
   /** Returns the KvorumCluster, or null if it is not known yet. */
   cluster: () => KvorumCluster | null;
-  measured: BackupMeasurements;
-  tell: TellEvent;
+  measured: BackupStats;
+  tell: ClusterEventSink;
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
@@ -34,19 +34,19 @@ export interface TestRestoresOptions {
 const lookMs = 10_000;
 /** Maximum delay before a failed test restore is retried. */
 const againMs = 86_400_000;
-const killed: TestReport = {
+const killed: TestRestoreReport = {
   ...{ backup: '', keys: 0, seconds: 0 },
   reason: 'The test restore Job reported no result: its pod was killed or could not start.',
 };
 
-export class TestRestores {
+export class TestRestoreReconciler {
   private lookedAt = -Infinity;
   /**
    * Time of the last attempt, by schedule name. Covers the time until the watch cache shows the new status.
    */
   private readonly triedMs = new Map<string, number>();
 
-  constructor(private readonly options: TestRestoresOptions) {}
+  constructor(private readonly options: TestRestoreReconcilerOptions) {}
 
   /**
    * Starts due tests and records finished ones. Call it periodically with all of the cluster's schedules and
@@ -63,7 +63,7 @@ export class TestRestores {
     for (const { schedule, everyMs } of testing) {
       const job = await this.job(schedule);
       if (job === 'unknown') continue;
-      if (job !== null && hasEnded(job)) await this.ended(schedule, backups, job);
+      if (job !== null && isJobFinished(job)) await this.ended(schedule, backups, job);
       else if (job === null && this.isDue(schedule, everyMs)) await this.begin(schedule, backups);
     }
   }
@@ -106,7 +106,7 @@ export class TestRestores {
     const reply = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
     if (reply.type === 'done')
       tell('Normal', 'TestRestoreStarted', `Started a test restore of ${newest.name}`);
-    else warn('no test restore', { reason: explain(reply) });
+    else warn('no test restore', { reason: describeApiFailure(reply) });
   }
 
   private async ended(
@@ -119,7 +119,7 @@ export class TestRestores {
     const query = { labelSelector: `job-name=${name}` };
     const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
     if (found.type !== 'done') return;
-    const report = reportIn(itemsOf(found.body as ApiList)) ?? killed;
+    const report = findTestRestoreReport(itemsOf(found.body as ApiList)) ?? killed;
     const id = report.backup === '' ? job.metadata?.annotations?.[backupAnnotation] : report.backup;
     const backup = backups.find(({ status }) => id !== undefined && status.id === id);
     const isGood = report.reason === '';

@@ -11,9 +11,9 @@
  * concurrently as long as their clocks advance at the same rate.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
-import { explain, isNotFound } from '../api/api-transport.js';
+import { describeApiFailure, isNotFound } from '../api/api-transport.js';
 import type { Timers } from '../../ports.js';
-import type { ApiReply, ApiTransport } from '../api/api-transport.js';
+import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
 import { fieldManager } from '../field-owner.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 
@@ -187,7 +187,7 @@ export class LeaseElection {
       this.held = reply.body as Lease;
       this.renewedAt = askedAt;
     } else if (reply.type === 'refused' && (reply.status === 409 || reply.status === 404)) {
-      await this.lookAgain(explain(reply));
+      await this.lookAgain(describeApiFailure(reply));
     }
   }
 
@@ -205,7 +205,7 @@ export class LeaseElection {
     else this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'nobody'}: ${problem}`);
   }
 
-  private put(lease: Lease): Promise<ApiReply> {
+  private put(lease: Lease): Promise<ApiResponse> {
     const { transport, namespace, name, labels, identity, durationMs } = this.options;
     const owner = this.options.owner();
     const { resourceVersion } = lease.metadata ?? {};

@@ -2,29 +2,29 @@
  * Detects that the operator that holds the Lease has exited, so that a standby can take over before the Lease
  * expires. It uses two signals: the state of the holder's pod, and a connection to the holder's port.
  */
-import type { Timers, WatchProcess } from '../../ports.js';
+import type { Timers, ProcessExitWatcher } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
 import { isNotFound } from '../api/api-transport.js';
-import type { ApiReply, ApiTransport } from '../api/api-transport.js';
-import { hasEnded } from '../objects/pod-trouble.js';
+import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
+import { hasPodTerminated } from '../objects/pod-trouble.js';
 import { objectPath } from '../api/resource-paths.js';
 
-export interface LeaseHolderOptions {
+export interface LeaseHolderMonitorOptions {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
-  watchProcess: WatchProcess;
+  watchProcess: ProcessExitWatcher;
   /** The port on which operators listen. */
   port: number;
   /** Request timeout, and the retry interval while the holder's pod has no IP address. */
   retryMs: number;
 }
 
-export class LeaseHolder {
+export class LeaseHolderMonitor {
   /** The last holder whose pod was found. A missing pod counts as deleted only if it was found before. */
   private seen = '';
 
-  constructor(private readonly options: LeaseHolderOptions) {}
+  constructor(private readonly options: LeaseHolderMonitorOptions) {}
 
   /**
    * Returns whether the holder's pod shows that it has exited. After a crash, the kubelet reports within
@@ -33,7 +33,7 @@ export class LeaseHolder {
   async hasEnded(holder: string): Promise<boolean> {
     const reply = await this.pod(holder);
     if (isNotFound(reply, holder)) return this.seen === holder;
-    return reply.type === 'done' && hasEnded(reply.body as Pod);
+    return reply.type === 'done' && hasPodTerminated(reply.body as Pod);
   }
 
   /**
@@ -58,7 +58,7 @@ export class LeaseHolder {
     };
   }
 
-  private async pod(name: string): Promise<ApiReply> {
+  private async pod(name: string): Promise<ApiResponse> {
     const { transport, namespace, retryMs } = this.options;
     const path = objectPath('pods', namespace, name);
     const reply = await transport.request({ method: 'GET', path, timeoutMs: retryMs });

@@ -8,10 +8,10 @@ import { nameOf } from '../api/api-objects.js';
 import { ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
-import { labelsOf, volumePort as port } from './object-names.js';
-import { clusterKeyParts } from './cluster-key-volume.js';
+import { commonLabels, volumePort as port } from './object-names.js';
+import { clusterKeyMounts } from './cluster-key-volume.js';
 
-export interface ServedClaim {
+export interface BackupPvcServer {
   /** Name of the StatefulSet and of the Service. */
   name: string;
   claimName: string;
@@ -24,7 +24,7 @@ const folder = '/backups';
 const volume = 'backups';
 
 /** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
-export function claimOf(set: StatefulSet): string | null {
+export function mountedBackupPvc(set: StatefulSet): string | null {
   const volumes = set.spec?.template?.spec?.volumes ?? [];
   return volumes.find(({ name }) => name === volume)?.persistentVolumeClaim?.claimName ?? null;
 }
@@ -34,19 +34,19 @@ export function claimOf(set: StatefulSet): string | null {
  *
  * @param wanted - The PVC name of each required server, by server name.
  */
-export function servedClaims(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
-  const served = [...wanted].map(([name, claimName]): ServedClaim => ({ name, claimName, replicas: 1 }));
-  const left = found.flatMap((set): ServedClaim[] => {
-    const [name, claimName] = [nameOf(set), claimOf(set)];
+export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
+  const served = [...wanted].map(([name, claimName]): BackupPvcServer => ({ name, claimName, replicas: 1 }));
+  const left = found.flatMap((set): BackupPvcServer[] => {
+    const [name, claimName] = [nameOf(set), mountedBackupPvc(set)];
     if (wanted.has(name) || claimName === null || (set.spec?.replicas ?? 0) === 0) return [];
     return [{ name, claimName, replicas: 0 }];
   });
   return [...served, ...left];
 }
 
-export function desiredClaimObjects(cluster: KvorumCluster, served: ServedClaim): DesiredObject[] {
+export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPvcServer): DesiredObject[] {
   const { name, replicas } = served;
-  const labels = { ...labelsOf(cluster.name, 'backups'), 'kvorum.dev/volume': name };
+  const labels = { ...commonLabels(cluster.name, 'backups'), 'kvorum.dev/volume': name };
   const metadata = {
     ...{ name, namespace: cluster.namespace, labels },
     ownerReferences: [ownerReference(cluster)],
@@ -70,9 +70,9 @@ export function desiredClaimObjects(cluster: KvorumCluster, served: ServedClaim)
   ];
 }
 
-function podOf({ name, spec }: KvorumCluster, { claimName }: ServedClaim): Json<V1PodSpec> {
+function podOf({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): Json<V1PodSpec> {
   const { pod, image, imagePullPolicy, imagePullSecrets } = spec;
-  const key = clusterKeyParts(name);
+  const key = clusterKeyMounts(name);
   const variables = { ...key.variables, KVORUM_FOLDER: folder, KVORUM_LOG_FORMAT: 'json' };
   return {
     automountServiceAccountToken: false,

@@ -1,8 +1,8 @@
 /** Converts the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import { encryptedTo } from '../../../core/backup/target-spec.js';
+import { withEncryptionRecipients } from '../../../core/backup/target-spec.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import { identityVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
 import type { BackupLocation } from '../schemas/cluster-backup.js';
 import { volumePort } from './object-names.js';
@@ -13,7 +13,7 @@ const identityVolume = 'backup-identity';
 const identityFolder = '/etc/kvorum/backup-identity';
 
 /** The volumes, mounts and environment variables to add to a pod. */
-export interface BackupParts {
+export interface PodMounts {
   volumes: Json<V1Volume>[];
   mounts: Json<V1VolumeMount>[];
   variables: Record<string, string>;
@@ -31,15 +31,15 @@ export function toTargetSpec(
 ): TargetSpec | null {
   if (claim !== undefined) {
     const served = { name: claim.claimName, folder: claim.subPath ?? '', host, port: volumePort };
-    return encryptedTo({ claim: served }, recipients);
+    return withEncryptionRecipients({ claim: served }, recipients);
   }
   if (s3 === undefined) return null;
   const { bucket, prefix = '', region = '', endpoint = '' } = s3;
-  return encryptedTo({ s3: { bucket, prefix, region, endpoint } }, recipients);
+  return withEncryptionRecipients({ s3: { bucket, prefix, region, endpoint } }, recipients);
 }
 
 /** Mounts the Secret with the backup credentials. If `secret` is '', the pod's own identity is used. */
-export function backupParts(secret: string): BackupParts {
+export function backupCredentialMounts(secret: string): PodMounts {
   if (secret === '') return { volumes: [], mounts: [], variables: {} };
   return {
     // Optional, so that workers start without the Secret. Backups then report the missing credentials.
@@ -55,13 +55,13 @@ export function backupParts(secret: string): BackupParts {
  * @param secret - The name of the Secret; '' mounts nothing.
  * @param optional - Whether the Secret may be created or deleted while the pod runs.
  */
-export function identityParts(secret: string, optional = false): BackupParts {
+export function decryptionKeyMounts(secret: string, optional = false): PodMounts {
   if (secret === '') return { volumes: [], mounts: [], variables: {} };
   const source = { secretName: secret, defaultMode: 0o440, ...(optional ? { optional } : {}) };
   return {
     // Readable only by the pod's group, to which the process belongs.
     volumes: [{ name: identityVolume, secret: source }],
     mounts: [{ name: identityVolume, mountPath: identityFolder, readOnly: true }],
-    variables: { [identityVariable]: identityFolder },
+    variables: { [decryptionKeyVariable]: identityFolder },
   };
 }

@@ -2,13 +2,13 @@
 import { isIP } from 'node:net';
 import { ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { labelsOf, namesOf } from './object-names.js';
+import { commonLabels, objectNames } from './object-names.js';
 
 /**
  * Returns the certificate's host names. The first is its primary name; `localhost` is for port forwarding.
  */
 export function certificateHosts({ name, namespace, spec }: KvorumCluster): string[] {
-  const { workers } = namesOf(name);
+  const { workers } = objectNames(name);
   const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.cluster.local`];
   return [
     ...endings.map((ending) => `${name}.${ending}`),
@@ -22,7 +22,7 @@ export function certificateHosts({ name, namespace, spec }: KvorumCluster): stri
 /** Returns the cert-manager Certificate object. cert-manager renews the certificate automatically. */
 export function certificateRequest(cluster: KvorumCluster): object {
   const { name, namespace, spec } = cluster;
-  const { tls } = namesOf(name);
+  const { tls } = objectNames(name);
   const hosts = certificateHosts(cluster);
   return {
     apiVersion: 'cert-manager.io/v1',
@@ -30,7 +30,7 @@ export function certificateRequest(cluster: KvorumCluster): object {
     metadata: {
       name: tls,
       namespace,
-      labels: labelsOf(name, 'operator'),
+      labels: commonLabels(name, 'operator'),
       ownerReferences: [ownerReference(cluster)],
     },
     spec: {

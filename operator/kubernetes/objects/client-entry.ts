@@ -5,20 +5,20 @@
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import type { Json } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { namesOf } from './object-names.js';
+import { objectNames } from './object-names.js';
 
 const volume = 'tls';
 const folder = '/etc/kvorum/tls';
 
-export interface EntryParts {
+export interface ClientPortConfig {
   volumes: Json<V1Volume>[];
   mounts: Json<V1VolumeMount>[];
   variables: Record<string, string>;
 }
 
-export function entryParts(cluster: KvorumCluster): EntryParts {
+export function buildClientPortConfig(cluster: KvorumCluster): ClientPortConfig {
   // The Secret may be created later or never. Workers poll for its files.
-  const secret = { secretName: namesOf(cluster.name).tls, optional: true, defaultMode: 0o440 };
+  const secret = { secretName: objectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
   return {
     volumes: [{ name: volume, secret }],
     mounts: [{ name: volume, mountPath: folder, readOnly: true }],

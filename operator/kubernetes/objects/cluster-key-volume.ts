@@ -1,24 +1,24 @@
 /** Mounts the cluster key Secret into pods. */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import type { Json, PodSpec } from '../api/api-objects.js';
-import { keysField, namesOf } from './object-names.js';
+import { clusterKeySecretField, objectNames } from './object-names.js';
 
 const keyFileVariable = 'KVORUM_CLUSTER_KEY_FILE';
 const volumeName = 'cluster-key';
 const mountPath = '/etc/kvorum/cluster-key';
 
 /** Returns the volume, mount and environment variable that give a container the key of `cluster`. */
-export function clusterKeyParts(cluster: string): {
+export function clusterKeyMounts(cluster: string): {
   volumes: Json<V1Volume>[];
   mounts: Json<V1VolumeMount>[];
   variables: Record<string, string>;
 } {
   // Only the pod's group may read the key.
-  const secret = { secretName: namesOf(cluster).clusterKey, defaultMode: 0o440 };
+  const secret = { secretName: objectNames(cluster).clusterKey, defaultMode: 0o440 };
   return {
     volumes: [{ name: volumeName, secret }],
     mounts: [{ name: volumeName, mountPath, readOnly: true }],
-    variables: { [keyFileVariable]: `${mountPath}/${keysField}` },
+    variables: { [keyFileVariable]: `${mountPath}/${clusterKeySecretField}` },
   };
 }
 

@@ -3,9 +3,9 @@
  * CRD may have allowed, are reported in `problems`, and such a spec is not applied.
  */
 import type { V1Affinity, V1ResourceRequirements, V1Toleration } from '@kubernetes/client-node';
-import { defaultLimits, limitProblems } from '../../../core/limits.js';
+import { defaultLimits, validateLimits } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
-import { replicationFactorOf } from '../../../core/ring/replication-factor.js';
+import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { backupSettings } from '../../../platform/configuration/backup-settings.js';
 import { parseDurationMs } from '../../../platform/configuration/setting.js';
@@ -18,14 +18,14 @@ import { parseFields } from '../schemas/parse-fields.js';
 import type { ParsedFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
-import { namesOf } from './object-names.js';
+import { objectNames } from './object-names.js';
 import { toRestoreSource } from './restore-source.js';
 
 /** The spec of a KvorumCluster with all defaults applied. `schemas/cluster.ts` documents the fields. */
 export type ClusterSpec = ReturnType<typeof resolveSpec>;
 
 /** The authentication and TLS modes of the client port. */
-export type ClientEntry = Pick<ClusterSpec, 'auth' | 'tls'>;
+export type ClientSecurityModes = Pick<ClusterSpec, 'auth' | 'tls'>;
 
 export interface KvorumCluster {
   namespace: string;
@@ -141,7 +141,7 @@ function resolveBackup(
   const isUsable = !isInvalid('backup.target') && !isInvalid('backup.encryption');
   const { logArchiveIntervalMs, logArchiveRetentionMs } = backupSettings;
   return {
-    target: isUsable ? toTargetSpec(target, namesOf(name).backups, encryption?.recipients) : null,
+    target: isUsable ? toTargetSpec(target, objectNames(name).backups, encryption?.recipients) : null,
     /** The Secret with the credentials; '' to use the pods' cloud identity. */
     secret: credentials?.secretName ?? '',
     log: {
@@ -152,7 +152,7 @@ function resolveBackup(
 }
 
 /** Returns the client authentication and TLS modes of a cluster. */
-export function entryOf({ spec: { auth, tls } }: KvorumCluster): ClientEntry {
+export function clientSecurityModes({ spec: { auth, tls } }: KvorumCluster): ClientSecurityModes {
   return { auth, tls };
 }
 
@@ -177,12 +177,12 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
 
 /** Returns the problems that involve several fields, or that the schema cannot express. */
 function problemsOf(spec: ClusterSpec): string[] {
-  const problems = limitProblems(limitsOfCluster(spec, defaultLimits));
+  const problems = validateLimits(limitsOfCluster(spec, defaultLimits));
   const { workers, replicationFactor, image, storage } = spec;
   if (replicationFactor !== null && workers < replicationFactor)
     problems.push(`workers (${workers}) must be at least replicationFactor (${replicationFactor})`);
   if (image === '') problems.push('image must be set, because the operator has no default image');
-  if (quantityOf(storage.size) === null)
+  if (parseQuantity(storage.size) === null)
     problems.push(`storage.size (${storage.size}) must be a size such as 10Gi`);
   return problems;
 }
@@ -193,9 +193,9 @@ function problemsOf(spec: ClusterSpec): string[] {
  *
  * @param ring - The current ring, or null if it is unknown.
  */
-export function withRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
+export function validateAgainstRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;
-  const copies = replicationFactorOf({ chosen, workers, before: ring?.replicationFactor ?? 0 });
+  const copies = desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
   if (chosen !== null || workers >= copies) return cluster;
   const problem = `workers (${workers}) must be at least ${copies}, which is the current replication factor`;
   return { ...cluster, problems: [...cluster.problems, problem] };
@@ -218,7 +218,7 @@ const scales: Record<string, number> = {
 };
 
 /** Parses a Kubernetes quantity such as `10Gi` into bytes. Returns null if it is invalid. */
-export function quantityOf(text: string): number | null {
+export function parseQuantity(text: string): number | null {
   const parts = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text);
   const scale = scales[parts?.[2] ?? ''];
   return parts === null || scale === undefined ? null : Number(parts[1]) * scale;

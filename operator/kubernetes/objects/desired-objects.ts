@@ -1,13 +1,13 @@
 /** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
 import type { ApiObject, Json } from '../api/api-objects.js';
-import { entryOf, ownerReference } from './cluster-spec.js';
+import { clientSecurityModes, ownerReference } from './cluster-spec.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
-import { dataVolume, labelsOf, namesOf, opsPort, workerSelector } from './object-names.js';
+import { dataVolume, commonLabels, objectNames, opsPort, workerSelector } from './object-names.js';
 import type { Resource } from '../api/resource-paths.js';
-import { notForVelero } from './velero.js';
+import { veleroExcludeLabels } from './velero.js';
 
 export interface DesiredObject {
   resource: Resource;
@@ -25,7 +25,7 @@ function head(
   const metadata = {
     name,
     namespace: cluster.namespace,
-    labels: { ...labelsOf(cluster.name, 'worker'), ...labels },
+    labels: { ...commonLabels(cluster.name, 'worker'), ...labels },
     ownerReferences: [ownerReference(cluster)],
   };
   return { apiVersion, kind, metadata };
@@ -38,7 +38,7 @@ const secure = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' }
 
 /** Returns the workers' headless Service and the Service for clients. */
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
-  const names = namesOf(cluster.name);
+  const names = objectNames(cluster.name);
   const selector = workerSelector(cluster.name);
   return [
     {
@@ -69,7 +69,7 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
           selector,
           ports: [
             { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
-            ...(entryOf(cluster).tls === 'none' ? [] : [secure]),
+            ...(clientSecurityModes(cluster).tls === 'none' ? [] : [secure]),
           ],
         },
       },
@@ -81,8 +81,8 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
  * Returns the PodDisruptionBudget of the workers. Kubernetes counts only unready pods and is unaware of
  * under-replicated partitions, so `maxUnavailable` must be 0 while there are any.
  */
-export function desiredBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
-  const { workers: name } = namesOf(cluster.name);
+export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
+  const { workers: name } = objectNames(cluster.name);
   return {
     resource: 'poddisruptionbudgets',
     name,
@@ -98,7 +98,7 @@ export function desiredBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): De
   };
 }
 
-export interface StatefulSetFacts {
+export interface StatefulSetInput {
   replicas: number;
   /** The size in the claim template, which is immutable in an existing StatefulSet. */
   volumeSize: string;
@@ -112,15 +112,15 @@ export interface StatefulSetFacts {
   restore: RestoreSource | null;
 }
 
-export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetFacts): DesiredObject {
-  const names = namesOf(cluster.name);
+export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetInput): DesiredObject {
+  const names = objectNames(cluster.name);
   const { volumeSize, volumeClass } = facts;
-  const claimLabels = facts.claimLabels ?? { ...workerSelector(cluster.name), ...notForVelero };
+  const claimLabels = facts.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
   return {
     resource: 'statefulsets',
     name: names.workers,
     body: {
-      ...head(cluster, 'apps/v1', 'StatefulSet', names.workers, notForVelero),
+      ...head(cluster, 'apps/v1', 'StatefulSet', names.workers, veleroExcludeLabels),
       spec: {
         replicas: facts.replicas,
         serviceName: names.workers,

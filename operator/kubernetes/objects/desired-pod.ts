@@ -13,23 +13,23 @@ import { withDeprecatedVariables } from '../../../platform/configuration/depreca
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import type { ClusterSpec, KvorumCluster } from './cluster-spec.js';
-import { backupParts, identityParts } from './backup-volume.js';
-import type { BackupParts } from './backup-volume.js';
-import { entryParts } from './client-entry.js';
+import { backupCredentialMounts, decryptionKeyMounts } from './backup-volume.js';
+import type { PodMounts } from './backup-volume.js';
+import { buildClientPortConfig } from './client-entry.js';
 import { clusterIdOf } from './cluster-spec.js';
 import {
   clientPort,
   dataVolume,
-  labelsOf,
-  namesOf,
+  commonLabels,
+  objectNames,
   opsPort,
   peerPort,
   secureDefaultsAnnotations,
   workerSelector,
 } from './object-names.js';
 import type { RestoreSource } from './restore-source.js';
-import { clusterKeyParts } from './cluster-key-volume.js';
-import { notForVelero } from './velero.js';
+import { clusterKeyMounts } from './cluster-key-volume.js';
+import { veleroExcludeLabels } from './velero.js';
 
 const dataDir = '/data';
 const userId = 1000;
@@ -39,7 +39,7 @@ const lingerSeconds = 5;
 /** How long a pod stays bound to an unreachable node. The Kubernetes default is 300 seconds. */
 const nodeLossSeconds = 30;
 /** Security context of the pods that the operator creates. It meets the restricted Pod Security Standard. */
-export const podSecurity = {
+export const podSecurityContext = {
   runAsNonRoot: true,
   runAsUser: userId,
   runAsGroup: userId,
@@ -47,7 +47,7 @@ export const podSecurity = {
   fsGroupChangePolicy: 'OnRootMismatch',
   seccompProfile: { type: 'RuntimeDefault' },
 };
-export const containerSecurity = {
+export const containerSecurityContext = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
@@ -67,17 +67,17 @@ const scrapeAnnotations = {
 export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null): Json<V1PodTemplateSpec> {
   const { spec, name } = cluster;
   const { pod } = spec;
-  const key = clusterKeyParts(name);
+  const key = clusterKeyMounts(name);
   const secret = (restore?.secretName ?? '') === '' ? spec.backup.secret : (restore?.secretName ?? '');
-  const backup = backupParts(secret);
+  const backup = backupCredentialMounts(secret);
   const identity = identityOf(cluster, restore);
-  const parts = [key, entryParts(cluster), backup, identity];
+  const parts = [key, buildClientPortConfig(cluster), backup, identity];
   const variables = { ...backup.variables, ...identity.variables };
   const mounts = parts.flatMap((part) => part.mounts);
   return {
     metadata: {
       // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
-      labels: { ...notForVelero, ...pod.labels, ...labelsOf(name, 'worker') },
+      labels: { ...veleroExcludeLabels, ...pod.labels, ...commonLabels(name, 'worker') },
       annotations: {
         ...scrapeAnnotations,
         ...pod.annotations,
@@ -88,7 +88,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
       automountServiceAccountToken: false,
       enableServiceLinks: false,
       terminationGracePeriodSeconds: gracePeriodSeconds,
-      securityContext: podSecurity,
+      securityContext: podSecurityContext,
       ...placement(name, spec),
       ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
       containers: [container(cluster, mounts, variables)],
@@ -101,11 +101,11 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
  * Mounts the backup decryption key. For key restores the Secret is optional, so that it can be created while
  * the pods run and deleted afterwards.
  */
-function identityOf({ name, spec }: KvorumCluster, restore: RestoreSource | null): BackupParts {
+function identityOf({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
   const secret = restore?.identitySecret ?? '';
-  if (secret !== '') return identityParts(secret);
+  if (secret !== '') return decryptionKeyMounts(secret);
   const isEncrypted = (spec.backup.target?.recipients ?? []).length > 0;
-  return identityParts(isEncrypted ? namesOf(name).backupIdentity : '', true);
+  return decryptionKeyMounts(isEncrypted ? objectNames(name).backupIdentity : '', true);
 }
 
 /**
@@ -174,7 +174,7 @@ function container(
     livenessProbe: probe('/livez', 5, 3, 6),
     readinessProbe: probe('/readyz', 1, 2, 2),
     resources: spec.resources,
-    securityContext: containerSecurity,
+    securityContext: containerSecurityContext,
     volumeMounts: [{ name: dataVolume, mountPath: dataDir }, { name: 'tmp', mountPath: '/tmp' }, ...mounts],
   };
 }
@@ -192,7 +192,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_PORT: String(clientPort),
     KVORUM_PEER_PORT: String(peerPort),
     KVORUM_OPS_PORT: String(opsPort),
-    ...clusterKeyParts(cluster.name).variables,
+    ...clusterKeyMounts(cluster.name).variables,
     // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
     KVORUM_WAIT_FOR_ACCESS_POLICY: 'true',
     KVORUM_SHUTDOWN_DELAY: `${lingerSeconds}s`,
@@ -205,7 +205,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),
     ...variables,
-    ...entryParts(cluster).variables,
+    ...buildClientPortConfig(cluster).variables,
   };
   return [
     { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },

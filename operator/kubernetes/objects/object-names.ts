@@ -38,7 +38,7 @@ export const workersMax = 1_000;
 /** Name of the workers' data volume and of its claim template. */
 export const dataVolume = 'data';
 /** The field of the cluster key Secret that contains the keys. */
-export const keysField = 'keys';
+export const clusterKeySecretField = 'keys';
 export const peerPort = 7_400;
 export const clientPort = 8_080;
 /** Port for probes and metrics. */
@@ -46,7 +46,7 @@ export const opsPort = 8_082;
 /** Port of a backup volume server. */
 export const volumePort = 7_410;
 
-export function namesOf(cluster: string): ObjectNames {
+export function objectNames(cluster: string): ObjectNames {
   return {
     cluster,
     workers: `${cluster}-worker`,
@@ -76,7 +76,7 @@ export function ordinalOf(names: ObjectNames, pod: string): number | null {
 }
 
 /** Returns the name of a worker's PVC. */
-export function claimName(names: ObjectNames, ordinal: number): string {
+export function workerPvcName(names: ObjectNames, ordinal: number): string {
   return `${dataVolume}-${workerName(names, ordinal)}`;
 }
 
@@ -91,7 +91,7 @@ export function workerSelector(cluster: string): Record<string, string> {
 
 type Component = 'worker' | 'operator' | 'backups' | 'test-restore';
 
-export function labelsOf(cluster: string, component: Component): Record<string, string> {
+export function commonLabels(cluster: string, component: Component): Record<string, string> {
   return {
     ...workerSelector(cluster),
     'app.kubernetes.io/component': component,
@@ -101,7 +101,7 @@ export function labelsOf(cluster: string, component: Component): Record<string, 
 }
 
 /** Formats labels as a `labelSelector` query parameter. */
-export function selectorText(labels: Record<string, string>): string {
+export function formatLabelSelector(labels: Record<string, string>): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)
     .join(',');

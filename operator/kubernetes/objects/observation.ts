@@ -8,13 +8,13 @@ import type {
 } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import { isPodReady, isTerminating, readinessOf, nameOf, uidOf } from '../api/api-objects.js';
+import { isPodReady, isTerminating, readyCondition, nameOf, uidOf } from '../api/api-objects.js';
 import type { Pod, StatefulSet, VolumeClaim } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { namesOf, ordinalOf, workerName, workersMax } from './object-names.js';
+import { objectNames, ordinalOf, workerName, workersMax } from './object-names.js';
 import type { ObjectNames } from './object-names.js';
 
-export interface ControllerFacts {
+export interface ObservedController {
   status: ClusterStatus;
   /** Null if the ring does not exist or has not been loaded. */
   ring: RingRecord | null;
@@ -26,7 +26,7 @@ export interface ControllerFacts {
   stopped: string;
 }
 
-export interface Observation {
+export interface ObservedState {
   cluster: KvorumCluster;
   /** An outdated CRD is installed, so the spec is not reconciled. */
   isSuspended: boolean;
@@ -40,7 +40,7 @@ export interface Observation {
   /** Zone label of each node; null if nodes cannot be read. */
   zones: ReadonlyMap<string, string> | null;
   /** Null if this operator is not running a controller. */
-  controller: ControllerFacts | null;
+  controller: ObservedController | null;
   /** Why the cluster key cannot be used; '' if it can. */
   keyProblem: string;
   backup: BackupSnapshot;
@@ -51,24 +51,24 @@ export interface Observation {
 }
 
 /** Identifies the pod selected for a restart. It is stored in an annotation so that all operators see it. */
-export interface RestartMark {
+export interface RestartTarget {
   pod: string;
   uid: string;
 }
 
-/** Annotation on the StatefulSet that stores the `RestartMark` as `<pod>/<uid>`. */
+/** Annotation on the StatefulSet that stores the `RestartTarget` as `<pod>/<uid>`. */
 export const restartAnnotation = 'kvorum.dev/restarting';
 
-export function restartMarkOf(statefulSet: StatefulSet | null): RestartMark | null {
+export function parseRestartAnnotation(statefulSet: StatefulSet | null): RestartTarget | null {
   const [pod, uid] = statefulSet?.metadata?.annotations?.[restartAnnotation]?.split('/') ?? [];
   return pod === undefined || uid === undefined || uid === '' ? null : { pod, uid };
 }
 
 /** Reason in the `Ready` condition of a pod that the operator has marked as not ready. */
-export const withdrawnReason = 'KvorumWorkerLost';
+export const markedNotReadyReason = 'KvorumWorkerLost';
 
 /** The state of one worker, combined from Kubernetes and the controller. */
-export interface WorkerView {
+export interface ObservedWorker {
   ordinal: number;
   id: WorkerId;
   pod: Pod | null;
@@ -85,10 +85,10 @@ export interface WorkerView {
   holds: boolean;
 }
 
-export interface ClusterView {
+export interface ObservedCluster {
   names: ObjectNames;
   /** One entry per ordinal, from 0 to the highest that the StatefulSet requests or the ring references. */
-  workers: WorkerView[];
+  workers: ObservedWorker[];
   /** The StatefulSet's current `spec.replicas`; 0 if it does not exist. */
   currentReplicas: number;
   /**
@@ -100,11 +100,11 @@ export interface ClusterView {
 }
 
 /** Combines the observed pods, StatefulSet and controller state into one entry per worker. */
-export function viewOf(observation: Observation): ClusterView {
+export function observeCluster(observation: ObservedState): ObservedCluster {
   const { cluster, statefulSet, pods, controller } = observation;
-  const names = namesOf(cluster.name);
+  const names = objectNames(cluster.name);
   const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, workersMax);
-  const holders = holdersOf(names, controller?.ring ?? null);
+  const holders = replicaHostOrdinals(names, controller?.ring ?? null);
   const status = statefulSet?.status;
   const generation = statefulSet?.metadata?.generation ?? 0;
   const revision = status?.updateRevision ?? '';
@@ -112,7 +112,7 @@ export function viewOf(observation: Observation): ClusterView {
   const count = Math.max(currentReplicas, ...[...holders].map((ordinal) => ordinal + 1));
   const podOf = new Map(pods.map((pod) => [nameOf(pod), pod]));
   const statusOf = new Map(controller?.status.workers.map((worker) => [worker.id, worker]) ?? []);
-  const workers = Array.from({ length: count }, (_, ordinal): WorkerView => {
+  const workers = Array.from({ length: count }, (_, ordinal): ObservedWorker => {
     const id = workerName(names, ordinal);
     const pod = podOf.get(id) ?? null;
     const terminating = pod !== null && isTerminating(pod);
@@ -122,7 +122,7 @@ export function viewOf(observation: Observation): ClusterView {
       pod,
       uid: pod === null ? '' : uidOf(pod),
       podReady: pod !== null && !terminating && isPodReady(pod),
-      withdrawn: pod !== null && readinessOf(pod)?.reason === withdrawnReason,
+      withdrawn: pod !== null && readyCondition(pod)?.reason === markedNotReadyReason,
       terminating,
       outdated: pod === null || !revisionKnown ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
@@ -138,7 +138,7 @@ export function viewOf(observation: Observation): ClusterView {
  * Returns the partition counts to report to users. Partitions that are settling after a planned change count
  * as fully replicated, because they have lost no redundancy.
  */
-export function toldCounts(controller: ControllerFacts | null): PartitionCounts | undefined {
+export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts | undefined {
   if (controller === null) return undefined;
   const { settling, fullyReplicated, underReplicated, ...counts } = controller.status.partitions;
   return {
@@ -154,7 +154,7 @@ function revisionOf(pod: Pod): string {
 }
 
 /** Returns the ordinals of the workers that the ring references in any partition. */
-export function holdersOf(names: ObjectNames, ring: RingRecord | null): Set<number> {
+export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null): Set<number> {
   const ids = new Set<WorkerId>();
   for (const { primary, voters, learners } of ring?.partitions ?? []) {
     if (primary.id !== '') ids.add(primary.id);

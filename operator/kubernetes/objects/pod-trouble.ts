@@ -1,6 +1,6 @@
 /** Diagnoses why a pod is not ready, based on its Kubernetes status. */
 import type { ContainerStatus, Pod } from '../api/api-objects.js';
-import type { WorkerView } from './observation.js';
+import type { ObservedWorker } from './observation.js';
 
 /** Container waiting reasons that are part of a normal startup. */
 const passing = new Set(['ContainerCreating', 'PodInitializing']);
@@ -8,7 +8,7 @@ const passing = new Set(['ContainerCreating', 'PodInitializing']);
 const graceMs = 120_000;
 
 /** Returns why a worker's pod is broken, or '' if it is ready or may still become ready. */
-export function brokenBecause({ pod, podReady }: WorkerView, wallMs: number): string {
+export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: number): string {
   if (pod === null || podReady) return '';
   for (const status of pod.status?.containerStatuses ?? []) {
     const reason = containerTrouble(status);
@@ -22,7 +22,7 @@ export function brokenBecause({ pod, podReady }: WorkerView, wallMs: number): st
 }
 
 /** Whether the kubelet reports that all of the pod's containers have terminated and none is running again. */
-export function hasEnded({ status }: Pod): boolean {
+export function hasPodTerminated({ status }: Pod): boolean {
   const containers = status?.containerStatuses ?? [];
   return (
     containers.length > 0 &&

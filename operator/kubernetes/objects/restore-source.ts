@@ -3,16 +3,16 @@
  * need to read it. Pods reference these only until the cluster has been created. Afterwards the PVC and the
  * Secrets may be deleted, and the field may remain in the spec.
  */
-import { formatWanted } from '../../../core/backup/wanted-restore.js';
+import { formatRestoreSpec } from '../../../core/backup/wanted-restore.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
-import { namesOf } from './object-names.js';
+import { objectNames } from './object-names.js';
 import { isFields } from './untrusted-fields.js';
 
 export interface RestoreSource {
-  /** A `WantedRestore` as JSON. */
+  /** A `RestoreSpec` as JSON. */
   wanted: string;
   /** Name of the PVC that contains the backups; '' if they are in S3. */
   claimName: string;
@@ -31,11 +31,11 @@ export function toRestoreSource(
   const claimName = source.persistentVolumeClaim?.claimName ?? '';
   // If backups are written to the same PVC, one pod serves both.
   const isShared = backup?.target?.persistentVolumeClaim?.claimName === claimName;
-  const target = toTargetSpec(source, namesOf(cluster)[isShared ? 'backups' : 'restored']);
+  const target = toTargetSpec(source, objectNames(cluster)[isShared ? 'backups' : 'restored']);
   if (target === null) return null;
   const time = targetTime === undefined ? {} : { at: Date.parse(targetTime) };
   return {
-    wanted: formatWanted({ target, store: sourceCluster, backup: backupID, ...time }),
+    wanted: formatRestoreSpec({ target, store: sourceCluster, backup: backupID, ...time }),
     claimName,
     secretName: credentials?.secretName ?? '',
     identitySecret: decryptionKey?.secretName ?? '',
@@ -46,7 +46,7 @@ export function toRestoreSource(
  * Returns the problems of a KvorumCluster that only prevent its creation. `restore` has no effect later, so
  * it must not stop an existing cluster.
  */
-export function creationProblems(object: ApiObject): string[] {
+export function validateForCreation(object: ApiObject): string[] {
   const { restore } = withCurrentNames('kvorumclusters', object).spec;
   return isFields(restore) && !isFields(restore.source)
     ? ['restore.source must be set; to start an empty cluster, remove restore']
@@ -54,7 +54,7 @@ export function creationProblems(object: ApiObject): string[] {
 }
 
 /** Whether a worker pod spec mounts one of the Secrets of the restore source. */
-export function hasRestoreParts(source: RestoreSource, { volumes = [] }: PodSpec = {}): boolean {
+export function mountsRestoreSecrets(source: RestoreSource, { volumes = [] }: PodSpec = {}): boolean {
   const own = [source.secretName, source.identitySecret].filter((name) => name !== '');
   return volumes.some(({ secret }) => own.includes(secret?.secretName ?? ''));
 }

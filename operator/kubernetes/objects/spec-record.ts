@@ -13,7 +13,7 @@
 import { uidOf } from '../api/api-objects.js';
 import type { ApiObject } from '../api/api-objects.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
-import { fieldsOf, isFields, limitDepth } from './untrusted-fields.js';
+import { asObject, isFields, limitDepth } from './untrusted-fields.js';
 import type { Fields } from './untrusted-fields.js';
 
 export interface SpecRecord {
@@ -27,7 +27,7 @@ export interface SpecRecord {
   retained: Fields;
 }
 
-export const emptyRecord: SpecRecord = { uid: '', generation: 0, revision: 0, spec: {}, retained: {} };
+export const emptySpecRecord: SpecRecord = { uid: '', generation: 0, revision: 0, spec: {}, retained: {} };
 
 /** Optional fields whose absence is always accepted. */
 const neverRetained = new Set([
@@ -45,19 +45,19 @@ export function schemaMarker(revision: number, record: SpecRecord): { schema: Re
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
 
-export function hasMarker(object: ApiObject, revision: number): boolean {
-  return fieldsOf(statusOf(object).schema)[`revision${revision}`] === true;
+export function hasSchemaMarker(object: ApiObject, revision: number): boolean {
+  return asObject(statusOf(object).schema)[`revision${revision}`] === true;
 }
 
 function statusOf(object: ApiObject): Fields {
-  return fieldsOf(fieldsOf(object).status);
+  return asObject(asObject(object).status);
 }
 
 /** Returns the recorded values, by path, that pruning may have removed from `object`. */
 function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number): Fields {
   const { schema, observedGeneration } = statusOf(object);
-  if (hasMarker(object, revision) || hasMarker(object, record.revision))
-    return fieldsOf(schema).pruned === true ? record.retained : {};
+  if (hasSchemaMarker(object, revision) || hasSchemaMarker(object, record.revision))
+    return asObject(schema).pruned === true ? record.retained : {};
   // After a rollback, an operator that keeps no record has put a later spec into effect.
   const isSuperseded = typeof observedGeneration === 'number' && observedGeneration > record.generation;
   return { ...record.retained, ...(isSuperseded ? {} : missingFields(record.spec, specOf(object))) };
@@ -68,13 +68,13 @@ function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number)
  *
  * @param revision - The schema revision of this operator.
  */
-export function updateRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
+export function updateSpecRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
   const spec = specOf(object);
-  const record = previous.uid === uidOf(object) ? previous : emptyRecord;
+  const record = previous.uid === uidOf(object) ? previous : emptySpecRecord;
   const retained = Object.fromEntries(
     Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
-  if (!hasMarker(object, revision)) return { ...record, retained };
+  if (!hasSchemaMarker(object, revision)) return { ...record, retained };
   const generation = object.metadata?.generation ?? 0;
   return { uid: uidOf(object), generation, revision, spec, retained };
 }
@@ -86,7 +86,7 @@ export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
   const spec = { ...(isUnchanged ? record.spec : specOf(object)) };
   for (const [path, value] of Object.entries(record.retained)) {
     const [name = '', member] = path.split('.');
-    spec[name] = member === undefined ? value : { ...fieldsOf(spec[name]), [member]: value };
+    spec[name] = member === undefined ? value : { ...asObject(spec[name]), [member]: value };
   }
   return spec;
 }
@@ -100,7 +100,7 @@ function specOf(object: ApiObject): Fields {
 function missingFields(complete: Fields, spec: Fields): Fields {
   const candidates = Object.entries(complete).flatMap(([name, value]): [string, unknown][] => [
     [name, value],
-    ...Object.entries(fieldsOf(value)).map(([member, inner]): [string, unknown] => [
+    ...Object.entries(asObject(value)).map(([member, inner]): [string, unknown] => [
       `${name}.${member}`,
       inner,
     ]),
@@ -118,20 +118,20 @@ function isMissing(spec: Fields, path: string): boolean {
   if (!isFields(parent)) return false;
   const value = parent[member ?? name];
   // Pruning leaves an empty target if the CRD does not define its kind.
-  return value === undefined || (path === 'backup.target' && Object.keys(fieldsOf(value)).length === 0);
+  return value === undefined || (path === 'backup.target' && Object.keys(asObject(value)).length === 0);
 }
 
 /** Parses a stored record. If it is malformed, returns the empty record. */
-export function parseRecord(text: string): SpecRecord {
+export function parseSpecRecord(text: string): SpecRecord {
   let fields: Fields;
   try {
-    fields = fieldsOf(limitDepth(JSON.parse(text), 34));
+    fields = asObject(limitDepth(JSON.parse(text), 34));
   } catch {
-    return emptyRecord;
+    return emptySpecRecord;
   }
   const { uid, generation, revision, spec, retained } = fields;
   if (typeof uid !== 'string' || typeof generation !== 'number' || typeof revision !== 'number')
-    return emptyRecord;
-  if (!isFields(spec) || !isFields(retained)) return emptyRecord;
+    return emptySpecRecord;
+  if (!isFields(spec) || !isFields(retained)) return emptySpecRecord;
   return { uid, generation, revision, spec, retained };
 }

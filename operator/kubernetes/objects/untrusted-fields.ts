@@ -10,12 +10,12 @@ export function isFields(value: unknown): value is Fields {
 }
 
 /** Returns `value` if it is a JSON object, and an empty object otherwise. */
-export function fieldsOf(value: unknown): Fields {
+export function asObject(value: unknown): Fields {
   return isFields(value) ? value : {};
 }
 
 /** Returns `value` if it is an array, and an empty array otherwise. */
-export function listOf(value: unknown): unknown[] {
+export function asArray(value: unknown): unknown[] {
   return Array.isArray(value) ? value : [];
 }
 

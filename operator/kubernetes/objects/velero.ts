@@ -11,22 +11,22 @@ const excludedLabel = 'velero.io/exclude-from-backup';
 const restoredLabel = 'velero.io/restore-name';
 
 /** Labels that exclude an object from Velero backups. */
-export const notForVelero: Readonly<Record<string, string>> = { [excludedLabel]: 'true' };
+export const veleroExcludeLabels: Readonly<Record<string, string>> = { [excludedLabel]: 'true' };
 
 /** Whether the object has the exclusion label, with any value. A value set by the user is left unchanged. */
-export function isSettledForVelero({ metadata }: ApiObject): boolean {
+export function hasVeleroExcludeLabel({ metadata }: ApiObject): boolean {
   return metadata?.labels?.[excludedLabel] !== undefined;
 }
 
 /** Status message for a backup or restore object that Velero has restored. */
-export const broughtBackText =
+export const restoredByVeleroMessage =
   'This object was restored by Velero and is not run again. Create a new object to repeat the operation.';
 
 /**
  * Whether Velero restored the object and it has no status. Velero does not restore statuses, so a request
  * that completed long ago looks new, and running it again could overwrite current values with old ones.
  */
-export function isBroughtBack(object: ApiObject): boolean {
+export function isRestoredByVelero(object: ApiObject): boolean {
   const { phase } = ((object as { status?: unknown }).status ?? {}) as { phase?: unknown };
   return object.metadata?.labels?.[restoredLabel] !== undefined && phase === undefined;
 }

@@ -2,28 +2,28 @@
  * Builds the controller's list of expected workers and their addresses. It uses pod IPs instead of DNS names:
  * Kubernetes reports the IP of a recreated pod within a second, while DNS caches keep returning the old one.
  */
-import { replicationFactorOf } from '../../../core/ring/replication-factor.js';
+import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
-import type { WorkerExpectation } from '../../ports.js';
+import type { ExpectedWorker } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
-import { entryOf } from './cluster-spec.js';
+import { clientSecurityModes } from './cluster-spec.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
-import type { ClusterView, Observation } from './observation.js';
+import type { ObservedCluster, ObservedState } from './observation.js';
 
 /** The desired state of a worker: stay, restart or be removed. */
-export type Wish = WorkerExpectation['wish'];
+export type DesiredWorkerState = ExpectedWorker['wish'];
 
 /** Returns the expected workers with the ordinals from 0 to `count - 1`. */
 export function expectedWorkers(
-  observation: Observation,
-  view: ClusterView,
+  observation: ObservedState,
+  view: ObservedCluster,
   count: number,
-  wishes: ReadonlyMap<WorkerId, Wish>,
-): WorkerExpectation[] {
+  wishes: ReadonlyMap<WorkerId, DesiredWorkerState>,
+): ExpectedWorker[] {
   const zoneOf = zonesOf(observation);
-  const isSecure = entryOf(observation.cluster).tls === 'required';
+  const isSecure = clientSecurityModes(observation.cluster).tls === 'required';
   const members = observation.controller?.ring?.members ?? {};
-  return Array.from({ length: count }, (_, ordinal): WorkerExpectation => {
+  return Array.from({ length: count }, (_, ordinal): ExpectedWorker => {
     const id = workerName(view.names, ordinal);
     const worker = view.workers[ordinal];
     const pod = worker?.pod ?? null;
@@ -48,10 +48,10 @@ export function expectedWorkers(
  * is the node's zone if there are at least as many zones as replicas. Otherwise it is the node, because two
  * replicas on one node would be worse than two in one zone.
  */
-function zonesOf({ zones, cluster, controller }: Observation): (pod: Pod | null) => string | null {
+function zonesOf({ zones, cluster, controller }: ObservedState): (pod: Pod | null) => string | null {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));
   const { replicationFactor: chosen, workers } = cluster.spec;
-  const copies = replicationFactorOf({ chosen, workers, before: controller?.ring?.replicationFactor ?? 0 });
+  const copies = desiredReplicationFactor({ chosen, workers, before: controller?.ring?.replicationFactor ?? 0 });
   const byZone = distinct.size >= Math.max(2, copies);
   return (pod) => {
     const node = pod?.spec?.nodeName ?? '';

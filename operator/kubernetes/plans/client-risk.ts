@@ -1,16 +1,16 @@
 /** Describes how the client port is insecure, and how to secure it, for the `Secured` condition. */
-import { accessStatusOf } from '../access/access-status.js';
-import { entryOf } from '../objects/cluster-spec.js';
-import type { Observation } from '../objects/observation.js';
+import { parseAccessStatus } from '../access/access-status.js';
+import { clientSecurityModes } from '../objects/cluster-spec.js';
+import type { ObservedState } from '../objects/observation.js';
 
 const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/security.md";
 
 /** Returns the most serious security risk of the client port, or null if it requires both a token and TLS. */
-export function clientRisk({
+export function findClientSecurityRisk({
   cluster,
   certificateProblem,
-}: Pick<Observation, 'cluster' | 'certificateProblem'>): { reason: string; message: string } | null {
-  const { auth, tls } = entryOf(cluster);
+}: Pick<ObservedState, 'cluster' | 'certificateProblem'>): { reason: string; message: string } | null {
+  const { auth, tls } = clientSecurityModes(cluster);
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   if (auth !== 'enforce') {
     return {
@@ -18,7 +18,7 @@ export function clientRisk({
       message: `Any client that can reach the cluster can read and write all keys: spec.clients.auth is ${auth}. ${howTo}`,
     };
   }
-  const published = accessStatusOf(cluster.status)?.mode ?? auth;
+  const published = parseAccessStatus(cluster.status)?.mode ?? auth;
   if (published !== auth) {
     const message = `Workers still use auth mode ${published}: the access policy has not been published yet`;
     return { reason: 'PolicyPending', message };

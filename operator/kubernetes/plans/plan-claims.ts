@@ -2,14 +2,14 @@
  * Plans the backup volume servers: one for the backup target, and one for a restore source until the restore
  * is complete.
  */
-import { desiredClaimObjects, servedClaims } from '../objects/backup-claims.js';
+import { desiredPvcServerObjects, requiredPvcServers } from '../objects/backup-claims.js';
 import type { DesiredObject } from '../objects/desired-objects.js';
-import { namesOf } from '../objects/object-names.js';
-import type { Observation } from '../objects/observation.js';
+import { objectNames } from '../objects/object-names.js';
+import type { ObservedState } from '../objects/observation.js';
 
-export function planClaims({ cluster, controller, claimServers }: Observation): DesiredObject[] {
+export function planBackupPvcServers({ cluster, controller, claimServers }: ObservedState): DesiredObject[] {
   const { backup, restore } = cluster.spec;
-  const names = namesOf(cluster.name);
+  const names = objectNames(cluster.name);
   const wanted = new Map<string, string>();
   if (backup.target !== null && 'claim' in backup.target) wanted.set(names.backups, backup.target.claim.name);
   const isRestored = controller !== null && controller.ring !== null;
@@ -18,8 +18,8 @@ export function planClaims({ cluster, controller, claimServers }: Observation): 
   // If both use the same PVC, one pod serves it.
   const isShared = [...wanted.values()].includes(claimName);
   if (claimName !== '' && !isShared && !isRestored) wanted.set(names.restored, claimName);
-  const served = servedClaims(wanted, claimServers);
+  const served = requiredPvcServers(wanted, claimServers);
   // Leave the restore source's server unchanged while it is unknown whether a ring exists.
   const known = served.filter(({ name }) => name !== names.restored || !isUnknown);
-  return known.flatMap((claim) => desiredClaimObjects(cluster, claim));
+  return known.flatMap((claim) => desiredPvcServerObjects(cluster, claim));
 }

@@ -4,14 +4,14 @@
  * operator that takes over needs no other state.
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { WorkerExpectation } from '../../ports.js';
+import type { ExpectedWorker } from '../../ports.js';
 import { nameOf } from '../api/api-objects.js';
-import { desiredBudget, desiredServices, desiredStatefulSet } from '../objects/desired-objects.js';
+import { desiredPodDisruptionBudget, desiredServices, desiredStatefulSet } from '../objects/desired-objects.js';
 import type { DesiredObject } from '../objects/desired-objects.js';
 import { ordinalOf, workerName } from '../objects/object-names.js';
-import { toldCounts, viewOf } from '../objects/observation.js';
-import type { ClusterView, Observation } from '../objects/observation.js';
-import { planClaims } from './plan-claims.js';
+import { reportedPartitionCounts, observeCluster } from '../objects/observation.js';
+import type { ObservedCluster, ObservedState } from '../objects/observation.js';
+import { planBackupPvcServers } from './plan-claims.js';
 import { planRestore } from './plan-restore.js';
 import { planRollout } from './plan-rollout.js';
 import type { RolloutPlan } from './plan-rollout.js';
@@ -19,30 +19,30 @@ import { planScale } from './plan-scale.js';
 import type { ScalePlan } from './plan-scale.js';
 import { planLostVolumes } from './plan-lost-volumes.js';
 import type { LostVolume } from './plan-lost-volumes.js';
-import { planWithdrawals } from './plan-withdrawals.js';
-import type { Withdrawal } from './plan-withdrawals.js';
-import { planGrowth, unsettledClaims } from './plan-volumes.js';
-import type { Growth } from './plan-volumes.js';
+import { planNotReadyPods } from './plan-withdrawals.js';
+import type { NotReadyMark } from './plan-withdrawals.js';
+import { planVolumeExpansion, unlabeledPvcs } from './plan-volumes.js';
+import type { VolumeExpansion } from './plan-volumes.js';
 import { expectedWorkers } from '../objects/worker-discovery.js';
-import type { Wish } from '../objects/worker-discovery.js';
+import type { DesiredWorkerState } from '../objects/worker-discovery.js';
 
 export interface ClusterPlan {
-  view: ClusterView;
+  view: ObservedCluster;
   scale: ScalePlan;
   rollout: RolloutPlan;
-  growth: Growth[];
+  growth: VolumeExpansion[];
   /** Names of the PVCs that lack the Velero exclusion label. */
   claimsToLabel: string[];
   lostVolumes: LostVolume[];
-  withdrawals: Withdrawal[];
-  expected: WorkerExpectation[];
+  withdrawals: NotReadyMark[];
+  expected: ExpectedWorker[];
   supportingObjects: DesiredObject[];
   /** The StatefulSet to apply; null to leave it unchanged. */
   statefulSet: DesiredObject | null;
 }
 
-export function planCluster(observation: Observation): ClusterPlan {
-  const view = viewOf(observation);
+export function planCluster(observation: ObservedState): ClusterPlan {
+  const view = observeCluster(observation);
   const scale = planScale(observation, view);
   const { cluster, controller } = observation;
   const { paused } = cluster.spec;
@@ -53,7 +53,7 @@ export function planCluster(observation: Observation): ClusterPlan {
   // Until the controller has settled, a missing heartbeat does not mean that a worker is down.
   if (frozen || controller?.settled !== true) rollout.steps = [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
-  const wishes = new Map<WorkerId, Wish>();
+  const wishes = new Map<WorkerId, DesiredWorkerState>();
   if (!frozen) {
     if (rollout.restarting !== null && rollout.wishRestart) wishes.set(rollout.restarting, 'restart');
     for (let ordinal = scale.wanted; ordinal < count; ordinal += 1) {
@@ -64,14 +64,14 @@ export function planCluster(observation: Observation): ClusterPlan {
     view,
     scale,
     rollout,
-    growth: frozen ? [] : planGrowth(observation),
-    claimsToLabel: frozen ? [] : unsettledClaims(observation),
+    growth: frozen ? [] : planVolumeExpansion(observation),
+    claimsToLabel: frozen ? [] : unlabeledPvcs(observation),
     lostVolumes: frozen ? [] : planLostVolumes(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
-    withdrawals: planWithdrawals(observation, view),
+    withdrawals: planNotReadyPods(observation, view),
     expected: expectedWorkers(observation, view, count, wishes),
     supportingObjects: [
-      ...(frozen ? [] : [...desiredServices(cluster), ...planClaims(observation)]),
+      ...(frozen ? [] : [...desiredServices(cluster), ...planBackupPvcServers(observation)]),
       ...budgetOf(observation, frozen),
     ],
     statefulSet: frozen ? null : statefulSetOf(observation, scale),
@@ -83,23 +83,23 @@ export function planCluster(observation: Observation): ClusterPlan {
  * under-replicated, which makes node drains wait. It is updated even while other changes are frozen;
  * otherwise evictions would stay blocked after recovery.
  */
-function budgetOf({ cluster, controller, statefulSet }: Observation, frozen: boolean): DesiredObject[] {
-  if (statefulSet === null) return frozen ? [] : [desiredBudget(cluster, 1)];
-  const counts = toldCounts(controller);
+function budgetOf({ cluster, controller, statefulSet }: ObservedState, frozen: boolean): DesiredObject[] {
+  if (statefulSet === null) return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
+  const counts = reportedPartitionCounts(controller);
   // Leave the budget unchanged while the replication state is unknown.
   if (controller?.settled !== true || counts === undefined || counts.total === 0) return [];
-  return [desiredBudget(cluster, counts.fullyReplicated === counts.total ? 1 : 0)];
+  return [desiredPodDisruptionBudget(cluster, counts.fullyReplicated === counts.total ? 1 : 0)];
 }
 
 /**
  * Returns the highest pod ordinal plus one, including terminating pods. Clients can reach a removed worker
  * for as long as it runs, and it can serve them only while the other workers still communicate with it.
  */
-function podCount({ pods }: Observation, { names }: ClusterView): number {
+function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));
 }
 
-function statefulSetOf(observation: Observation, scale: ScalePlan): DesiredObject {
+function statefulSetOf(observation: ObservedState, scale: ScalePlan): DesiredObject {
   const { cluster, statefulSet } = observation;
   const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
   const { size, className } = cluster.spec.storage;

@@ -6,8 +6,8 @@
  */
 import type { NodeSelectorTerm, Volume, VolumeClaim } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import { claimName } from '../objects/object-names.js';
-import type { ClusterView, Observation, WorkerView } from '../objects/observation.js';
+import { workerPvcName } from '../objects/object-names.js';
+import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observation.js';
 
 export interface LostVolume {
   worker: string;
@@ -24,14 +24,14 @@ export interface LostVolume {
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;
 
-export function planLostVolumes(observation: Observation, view: ClusterView): LostVolume[] {
+export function planLostVolumes(observation: ObservedState, view: ObservedCluster): LostVolume[] {
   const { controller, zones, claims, wallMs } = observation;
   const counts = controller?.status.partitions;
   if (zones === null || controller?.settled !== true || controller.ring === null) return [];
   if (counts === undefined || counts.total === 0 || counts.withoutQuorum > 0) return [];
   const claimOf = new Map(claims.map((claim) => [nameOf(claim), claim]));
   return view.workers.flatMap((worker) => {
-    const claim = claimOf.get(claimName(view.names, worker.ordinal));
+    const claim = claimOf.get(workerPvcName(view.names, worker.ordinal));
     const node = claim === undefined ? '' : nodeOf(claim);
     if (claim === undefined || node === '' || zones.has(node) || !isStranded(worker, wallMs)) return [];
     return [{ worker: worker.id, podUid: worker.uid, claim: nameOf(claim), claimUid: uidOf(claim), node }];
@@ -39,7 +39,7 @@ export function planLostVolumes(observation: Observation, view: ClusterView): Lo
 }
 
 /** Whether the volume's node affinity restricts it to `node`. Network disks specify a zone or no affinity. */
-export function isDiskIn(node: string, { spec }: Volume): boolean {
+export function isVolumeBoundToNode(node: string, { spec }: Volume): boolean {
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const names = (value: string) =>
     value === node || node.startsWith(`${value}.`) || value.startsWith(`${node}.`);
@@ -55,7 +55,7 @@ function nodeOf(claim: VolumeClaim): string {
 }
 
 /** Whether the pod has been unscheduled for at least `graceMs` and its worker is unreachable. */
-function isStranded({ pod, terminating, worker }: WorkerView, wallMs: number): boolean {
+function isStranded({ pod, terminating, worker }: ObservedWorker, wallMs: number): boolean {
   if (pod === null || terminating || (pod.spec?.nodeName ?? '') !== '') return false;
   if (worker !== null && worker.state !== 'unreachable' && worker.state !== 'starting') return false;
   const created = Date.parse(pod.metadata?.creationTimestamp ?? '');

@@ -3,13 +3,13 @@
  * been created. While it is unknown whether a ring exists, the template is left unchanged, because each
  * change restarts all pods.
  */
-import type { Observation } from '../objects/observation.js';
-import { hasRestoreParts } from '../objects/restore-source.js';
+import type { ObservedState } from '../objects/observation.js';
+import { mountsRestoreSecrets } from '../objects/restore-source.js';
 import type { RestoreSource } from '../objects/restore-source.js';
 
-export function planRestore({ cluster, statefulSet, controller }: Observation): RestoreSource | null {
+export function planRestore({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
   const { restore } = cluster.spec;
   if (restore === null || (controller !== null && controller.ring !== null)) return null;
   if (statefulSet === null || controller?.isRingAbsent === true) return restore;
-  return hasRestoreParts(restore, statefulSet.spec?.template?.spec) ? restore : null;
+  return mountsRestoreSecrets(restore, statefulSet.spec?.template?.spec) ? restore : null;
 }

@@ -11,15 +11,15 @@
  * the rollout stalls. Once a corrected template makes that pod outdated, it is replaced immediately, because
  * a pod that is down need not wait for the others.
  */
-import { awaitedBeforeRestart } from '../../../core/control/status/restart-safety.js';
+import { describeRestartBlocker } from '../../../core/control/status/restart-safety.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { brokenBecause } from '../objects/pod-trouble.js';
-import { restartMarkOf } from '../objects/observation.js';
-import type { ClusterView, Observation, RestartMark, WorkerView } from '../objects/observation.js';
+import { podFailureReason } from '../objects/pod-trouble.js';
+import { parseRestartAnnotation } from '../objects/observation.js';
+import type { ObservedCluster, ObservedState, RestartTarget, ObservedWorker } from '../objects/observation.js';
 
 export type RolloutStep =
-  | { type: 'mark'; mark: RestartMark; id: WorkerId }
-  | { type: 'unmark'; mark: RestartMark }
+  | { type: 'mark'; mark: RestartTarget; id: WorkerId }
+  | { type: 'unmark'; mark: RestartTarget }
   | { type: 'deletePod'; id: WorkerId; uid: string; resourceVersion: string; reason: string };
 
 export interface RolloutPlan {
@@ -36,8 +36,8 @@ export interface RolloutPlan {
 }
 
 export function planRollout(
-  observation: Observation,
-  view: ClusterView,
+  observation: ObservedState,
+  view: ObservedCluster,
   leaving: readonly WorkerId[],
 ): RolloutPlan {
   const members = view.workers.filter(({ ordinal }) => ordinal < view.currentReplicas);
@@ -50,25 +50,25 @@ export function planRollout(
     awaited: '',
     stuck: false,
   };
-  const mark = restartMarkOf(observation.statefulSet);
+  const mark = parseRestartAnnotation(observation.statefulSet);
   plan.steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletion);
   if (mark !== null) followMark(mark, view, members, plan);
   else if (outdated.length > 0) chooseNext(view, members, leaving, plan);
   const broken = members.find(
-    (worker) => worker.outdated === false && brokenBecause(worker, observation.wallMs) !== '',
+    (worker) => worker.outdated === false && podFailureReason(worker, observation.wallMs) !== '',
   );
   if (broken !== undefined && (outdated.length > 0 || mark !== null)) {
     plan.stuck = plan.steps.length === 0;
-    const reason = brokenBecause(broken, observation.wallMs);
+    const reason = podFailureReason(broken, observation.wallMs);
     plan.awaited = `${broken.id} is failing after the update: ${reason}`;
   }
   return plan;
 }
 
 function followMark(
-  mark: RestartMark,
-  view: ClusterView,
-  members: readonly WorkerView[],
+  mark: RestartTarget,
+  view: ObservedCluster,
+  members: readonly ObservedWorker[],
   plan: RolloutPlan,
 ): void {
   const worker = members.find(({ id }) => id === mark.pod);
@@ -95,10 +95,10 @@ function followMark(
 
 /** Plans the next step while the pod selected for the restart still exists. */
 function finishOld(
-  mark: RestartMark,
-  worker: WorkerView,
-  view: ClusterView,
-  members: readonly WorkerView[],
+  mark: RestartTarget,
+  worker: ObservedWorker,
+  view: ObservedCluster,
+  members: readonly ObservedWorker[],
   plan: RolloutPlan,
 ): void {
   if (worker.terminating) {
@@ -122,8 +122,8 @@ function finishOld(
 }
 
 function chooseNext(
-  view: ClusterView,
-  members: readonly WorkerView[],
+  view: ObservedCluster,
+  members: readonly ObservedWorker[],
   leaving: readonly WorkerId[],
   plan: RolloutPlan,
 ): void {
@@ -147,15 +147,15 @@ function chooseNext(
   plan.steps.push({ type: 'mark', mark: { pod: next.id, uid: next.uid }, id: next.id });
 }
 
-function inOrder(a: WorkerView, b: WorkerView): number {
+function inOrder(a: ObservedWorker, b: ObservedWorker): number {
   return (a.worker?.primaries ?? 0) - (b.worker?.primaries ?? 0) || b.ordinal - a.ordinal;
 }
 
-function without(worker: WorkerView, members: readonly WorkerView[]): WorkerView[] {
+function without(worker: ObservedWorker, members: readonly ObservedWorker[]): ObservedWorker[] {
   return members.filter(({ id }) => id !== worker.id);
 }
 
-function deletion(worker: WorkerView): RolloutStep {
+function deletion(worker: ObservedWorker): RolloutStep {
   const resourceVersion = worker.pod?.metadata?.resourceVersion ?? '';
   const reason = isDown(worker) ? 'the pod is down and outdated' : 'the pod is outdated';
   return { type: 'deletePod', id: worker.id, uid: worker.uid, resourceVersion, reason };
@@ -164,13 +164,13 @@ function deletion(worker: WorkerView): RolloutStep {
 /**
  * Whether the worker is down, so that deleting its pod is safe. The controller and the kubelet must agree.
  */
-function isDown({ podReady, withdrawn, terminating, worker }: WorkerView): boolean {
+function isDown({ podReady, withdrawn, terminating, worker }: ObservedWorker): boolean {
   if (podReady || withdrawn || terminating) return false;
   return worker === null || worker.state === 'unreachable' || worker.state === 'starting';
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
-function whatKeeps(worker: WorkerView, view: ClusterView, members: readonly WorkerView[]): string {
+function whatKeeps(worker: ObservedWorker, view: ObservedCluster, members: readonly ObservedWorker[]): string {
   const missing = whatIsMissing(view, without(worker, members));
   if (missing !== '') return missing;
   const primaries = worker.worker?.primaries ?? 0;
@@ -180,12 +180,12 @@ function whatKeeps(worker: WorkerView, view: ClusterView, members: readonly Work
 /**
  * Returns the first unmet health condition of `workers`, ignoring outdated pods, or '' if all are healthy.
  */
-function whatIsMissing(view: ClusterView, workers: readonly WorkerView[]): string {
+function whatIsMissing(view: ObservedCluster, workers: readonly ObservedWorker[]): string {
   for (const { id, pod, podReady, terminating } of workers) {
     if (pod === null) return `the pod ${id} to be created`;
     if (terminating) return `${id} to terminate`;
     if (!podReady) return `${id} to become ready`;
   }
   const known = workers.map(({ id, worker }) => ({ id, state: worker?.state ?? ('starting' as const) }));
-  return awaitedBeforeRestart(known, view.fullyReplicated);
+  return describeRestartBlocker(known, view.fullyReplicated);
 }

@@ -2,15 +2,15 @@
  * Builds the status of a KvorumCluster: a phase, a message that describes what it is waiting for, and
  * conditions. Everything except the conditions' transition times is derived from the current observation.
  */
-import { noPartitions } from '../../../core/control/status/cluster-status.js';
+import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { Condition } from '../api/api-objects.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
-import { statusText } from './status-text.js';
-import type { StatusText, StatusFacts } from './status-text.js';
-import { toldCounts } from '../objects/observation.js';
-import { selectorText, workerSelector } from '../objects/object-names.js';
-import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
+import { summarizeStatus } from './status-text.js';
+import type { StatusSummary, StatusSummaryInput } from './status-text.js';
+import { reportedPartitionCounts } from '../objects/observation.js';
+import { formatLabelSelector, workerSelector } from '../objects/object-names.js';
+import { asObject, limitDepth } from '../objects/untrusted-fields.js';
 
 /** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
 type ToldCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
@@ -31,13 +31,13 @@ export interface KvorumClusterStatus {
 }
 
 /** Returns the new status, or null to keep the existing one while the controller has not settled. */
-export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
+export function planStatus(facts: StatusSummaryInput): KvorumClusterStatus | null {
   const { observation, view, scale } = facts;
   const { cluster, controller } = observation;
   const unsure =
     controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
   if (unsure && cluster.status.phase !== undefined) return null;
-  const text = statusText(facts);
+  const text = summarizeStatus(facts);
   const readyWorkers = view.workers.filter(
     ({ podReady, ordinal }) => podReady && ordinal < scale.wanted,
   ).length;
@@ -50,7 +50,7 @@ export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
     replicated: `${partitions.fullyReplicated}/${partitions.total}`,
     replicas: view.workers.filter(({ pod, terminating }) => pod !== null && !terminating).length,
     readyWorkers,
-    selector: selectorText(workerSelector(cluster.name)),
+    selector: formatLabelSelector(workerSelector(cluster.name)),
     image: cluster.spec.image,
     ringVersion: controller?.status.ringVersion ?? 0,
     partitions,
@@ -58,17 +58,17 @@ export function planStatus(facts: StatusFacts): KvorumClusterStatus | null {
   };
 }
 
-function partitionsOf({ observation }: StatusFacts): ToldCounts {
+function partitionsOf({ observation }: StatusSummaryInput): ToldCounts {
   const { cluster, controller } = observation;
   const {
     settling: _settling,
     lowReplicationFactor: _fewCopies,
     ...counts
-  } = toldCounts(controller) ?? noPartitions;
+  } = reportedPartitionCounts(controller) ?? emptyPartitionCounts;
   return { ...counts, total: counts.total === 0 ? cluster.spec.partitions : counts.total };
 }
 
-function conditionsOf(cluster: KvorumCluster, text: StatusText, wallMs: number): Required<Condition>[] {
+function conditionsOf(cluster: KvorumCluster, text: StatusSummary, wallMs: number): Required<Condition>[] {
   const before = cluster.status.conditions ?? [];
   const now = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   return text.conditions.map(({ type, status, reason, message }) => {
@@ -86,7 +86,7 @@ export function sameStatus(status: object, before: unknown): boolean {
 
 /** Returns the part of a status that {@link planStatus} produces. The other fields are written separately. */
 export function withoutAccess(status: unknown): unknown {
-  const { access: _access, schema: _schema, ...others } = fieldsOf(status);
+  const { access: _access, schema: _schema, ...others } = asObject(status);
   return others;
 }
 

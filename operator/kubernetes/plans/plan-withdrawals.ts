@@ -6,17 +6,17 @@
  */
 import { nameOf } from '../api/api-objects.js';
 import type { Condition } from '../api/api-objects.js';
-import { withdrawnReason } from '../objects/observation.js';
-import type { ClusterView, Observation } from '../objects/observation.js';
+import { markedNotReadyReason } from '../objects/observation.js';
+import type { ObservedCluster, ObservedState } from '../objects/observation.js';
 
-export interface Withdrawal {
+export interface NotReadyMark {
   pod: string;
   resourceVersion: string;
   /** The pod's complete list of conditions, with `Ready` updated. */
   conditions: Condition[];
 }
 
-export function planWithdrawals({ controller, wallMs }: Observation, view: ClusterView): Withdrawal[] {
+export function planNotReadyPods({ controller, wallMs }: ObservedState, view: ObservedCluster): NotReadyMark[] {
   if (controller?.settled !== true || controller.ring === null) return [];
   const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
   // If fewer than half of the workers are reachable, the operator itself is probably the one that is
@@ -28,7 +28,7 @@ export function planWithdrawals({ controller, wallMs }: Observation, view: Clust
     const lost: Condition = {
       type: 'Ready',
       status: 'False',
-      reason: withdrawnReason,
+      reason: markedNotReadyReason,
       message: 'The Kvorum operator cannot reach this worker',
       lastTransitionTime,
     };

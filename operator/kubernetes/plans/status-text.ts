@@ -2,20 +2,20 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
-import { noPartitions } from '../../../core/control/status/cluster-status.js';
+import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { toldCounts } from '../objects/observation.js';
+import { reportedPartitionCounts } from '../objects/observation.js';
 import { requiresClusterKey } from '../objects/cluster-key-volume.js';
-import type { ClusterView, Observation, WorkerView } from '../objects/observation.js';
+import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observation.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
-import { clientRisk } from './client-risk.js';
-import { brokenBecause } from '../objects/pod-trouble.js';
+import { findClientSecurityRisk } from './client-risk.js';
+import { podFailureReason } from '../objects/pod-trouble.js';
 
-export interface StatusFacts {
-  observation: Observation;
-  view: ClusterView;
+export interface StatusSummaryInput {
+  observation: ObservedState;
+  view: ObservedCluster;
   scale: ScalePlan;
   rollout: RolloutPlan;
   /**
@@ -39,7 +39,7 @@ export interface StatusCondition {
   message: string;
 }
 
-export interface StatusText {
+export interface StatusSummary {
   phase: string;
   message: string;
   conditions: StatusCondition[];
@@ -53,7 +53,7 @@ interface PhaseText {
   progresses: boolean;
 }
 
-export function statusText(facts: StatusFacts): StatusText {
+export function summarizeStatus(facts: StatusSummaryInput): StatusSummary {
   const phaseText = phaseTextOf(facts);
   const trouble = troubleOf(facts);
   const { rollout, observation } = facts;
@@ -93,10 +93,10 @@ export function statusText(facts: StatusFacts): StatusText {
   };
 }
 
-function phaseTextOf(facts: StatusFacts): PhaseText {
+function phaseTextOf(facts: StatusSummaryInput): PhaseText {
   const { observation, view, scale, rollout } = facts;
   const { cluster, controller } = observation;
-  const counts = toldCounts(controller);
+  const counts = reportedPartitionCounts(controller);
   const [problem] = cluster.problems;
   if (problem !== undefined)
     return { phase: 'InvalidSpec', reason: 'InvalidSpec', message: problem, progresses: false };
@@ -149,7 +149,7 @@ function phaseTextOf(facts: StatusFacts): PhaseText {
   };
 }
 
-function noKeyText({ keyProblem }: Observation): string {
+function noKeyText({ keyProblem }: ObservedState): string {
   return `No workers are started or restarted until the cluster key is available: ${keyProblem}`;
 }
 
@@ -162,11 +162,11 @@ function fewCopiesText({ replicationFactor }: RingRecord): string {
  * Whether the worker is still joining and has no replicas. A worker that existed before is reported as `lost`
  * until its new pod sends a heartbeat, so a new pod that is not broken counts as joining.
  */
-function isComing(view: WorkerView, wallMs: number): boolean {
+function isComing(view: ObservedWorker, wallMs: number): boolean {
   const { holds, worker, pod, terminating } = view;
   if (holds) return false;
   return (
-    worker?.state !== 'unreachable' || (pod !== null && !terminating && brokenBecause(view, wallMs) === '')
+    worker?.state !== 'unreachable' || (pod !== null && !terminating && podFailureReason(view, wallMs) === '')
   );
 }
 
@@ -175,18 +175,18 @@ function going(phase: string, reason: string, awaited: string | null): PhaseText
 }
 
 /** Describes a permanent failure of `spec.restore`, if there is one. */
-function restoreFailure({ controller }: Observation): { reason: string; message: string } | null {
+function restoreFailure({ controller }: ObservedState): { reason: string; message: string } | null {
   const failure = controller?.ring === null ? controller.status.restoreFailure : undefined;
   return failure?.permanent === true ? { reason: 'RestoreFailed', message: failure.message } : null;
 }
 
-function creating(facts: StatusFacts): PhaseText {
+function creating(facts: StatusSummaryInput): PhaseText {
   const broken = brokenWorkers(facts)[0];
   const awaited = facts.observation.controller?.status.waitingFor ?? 'workers';
   return going('Creating', 'Creating', broken === undefined ? awaited : `${awaited} (${broken})`);
 }
 
-function draining({ scale, view, observation }: StatusFacts): PhaseText {
+function draining({ scale, view, observation }: StatusSummaryInput): PhaseText {
   const held = view.workers.filter(({ id }) => scale.leaving.includes(id));
   const replicas = held.reduce(
     (sum, { worker }) => sum + (worker?.replicas ?? 0) + (worker?.learners ?? 0),
@@ -207,7 +207,7 @@ function draining({ scale, view, observation }: StatusFacts): PhaseText {
   return { phase: 'Draining', reason: 'Draining', message, progresses: true };
 }
 
-function missingWorkers({ view, scale }: StatusFacts): string {
+function missingWorkers({ view, scale }: StatusSummaryInput): string {
   const missing: string[] = [];
   for (let ordinal = 0; ordinal < scale.wanted; ordinal += 1) {
     if (view.workers[ordinal]?.podReady !== true) missing.push(`${view.names.workers}-${ordinal}`);
@@ -215,7 +215,7 @@ function missingWorkers({ view, scale }: StatusFacts): string {
   return missing.join(', ');
 }
 
-function upgradeSentence({ rollout, view, observation }: StatusFacts): string {
+function upgradeSentence({ rollout, view, observation }: StatusSummaryInput): string {
   const total = view.workers.length;
   const done = total - rollout.outdated.length;
   const head = `${done} of ${total} workers are up to date`;
@@ -227,7 +227,7 @@ function upgradeSentence({ rollout, view, observation }: StatusFacts): string {
  * Returns the `Ready` condition, which is true when the cluster fully matches its spec. Helm and other tools
  * that do not know the Kvorum-specific conditions wait for it.
  */
-function readiness(facts: StatusFacts, phaseText: PhaseText, upgrading: boolean): StatusCondition {
+function readiness(facts: StatusSummaryInput, phaseText: PhaseText, upgrading: boolean): StatusCondition {
   const { view, scale } = facts;
   const settled = availability(facts).status === 'True' && replication(facts).status === 'True';
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
@@ -236,9 +236,9 @@ function readiness(facts: StatusFacts, phaseText: PhaseText, upgrading: boolean)
   return { type: 'Ready', status: holds ? 'True' : 'False', reason: holds ? 'Ready' : reason, message };
 }
 
-function availability({ observation }: StatusFacts): StatusCondition {
+function availability({ observation }: StatusSummaryInput): StatusCondition {
   const { controller } = observation;
-  const counts: PartitionCounts | undefined = toldCounts(controller);
+  const counts: PartitionCounts | undefined = reportedPartitionCounts(controller);
   const type = 'Available';
   if (controller === null)
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
@@ -268,12 +268,12 @@ function availability({ observation }: StatusFacts): StatusCondition {
   };
 }
 
-function replication({ observation }: StatusFacts): StatusCondition {
+function replication({ observation }: StatusSummaryInput): StatusCondition {
   const { controller } = observation;
   const type = 'FullyReplicated';
   if (controller === null)
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
-  const { total, fullyReplicated, lowReplicationFactor, moving } = toldCounts(controller) ?? noPartitions;
+  const { total, fullyReplicated, lowReplicationFactor, moving } = reportedPartitionCounts(controller) ?? emptyPartitionCounts;
   const full = total > 0 && fullyReplicated === total;
   const few = lowReplicationFactor > 0 ? `; ${lowReplicationFactor} have fewer than three replicas` : '';
   const head = `${fullyReplicated} of ${total} partitions are fully replicated${few}`;
@@ -287,7 +287,7 @@ function replication({ observation }: StatusFacts): StatusCondition {
 }
 
 /** Returns the `Secured` condition, which covers both the peer port and the client port. */
-function security(observation: Observation): StatusCondition {
+function security(observation: ObservedState): StatusCondition {
   const { pods, keyProblem } = observation;
   const open = (reason: string, message: string): StatusCondition => {
     return { type: 'Secured', status: 'False', reason, message };
@@ -302,7 +302,7 @@ function security(observation: Observation): StatusCondition {
       `${workers} accept peers without the cluster key until they are replaced`,
     );
   }
-  const risky = clientRisk(observation);
+  const risky = findClientSecurityRisk(observation);
   if (risky !== null) return open(risky.reason, risky.message);
   const message = 'Peers must have the cluster key, and clients must use TLS and a token';
   return { type: 'Secured', status: 'True', reason: 'AuthAndTLSEnforced', message };
@@ -311,7 +311,7 @@ function security(observation: Observation): StatusCondition {
 /**
  * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
  */
-function backups({ cluster, backup: { state, message: text } }: Observation): StatusCondition {
+function backups({ cluster, backup: { state, message: text } }: ObservedState): StatusCondition {
   if (cluster.spec.backup.target === null) {
     const message = 'Backups are disabled: spec.backup.target is not set';
     return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
@@ -328,7 +328,7 @@ function backups({ cluster, backup: { state, message: text } }: Observation): St
 }
 
 /** Returns the most serious problem, for the `Degraded` condition, or null if there is none. */
-function troubleOf(facts: StatusFacts): { reason: string; message: string } | null {
+function troubleOf(facts: StatusSummaryInput): { reason: string; message: string } | null {
   const { observation, view, rollout, refusals } = facts;
   const { cluster, controller } = observation;
   const [problem] = cluster.problems;
@@ -339,7 +339,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   const failure = restoreFailure(observation);
   if (failure !== null) return failure;
   if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.awaited };
-  const isLost = (known: WorkerView) =>
+  const isLost = (known: ObservedWorker) =>
     known.worker?.state === 'unreachable' && !isComing(known, observation.wallMs);
   const lost = view.workers.filter(isLost).map(({ id }) => id);
   if (lost.length > 0)
@@ -350,7 +350,7 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   const full = controller?.status.workers.filter(({ diskFull }) => diskFull).map(({ id }) => id) ?? [];
   if (full.length > 0) return { reason: 'DiskFull', message: `The volumes of ${full.join(', ')} are full` };
-  const counts = toldCounts(controller);
+  const counts = reportedPartitionCounts(controller);
   if (counts !== undefined && counts.underReplicated > 0) {
     return {
       reason: 'UnderReplicated',
@@ -379,9 +379,9 @@ function troubleOf(facts: StatusFacts): { reason: string; message: string } | nu
   return null;
 }
 
-function brokenWorkers({ view, observation }: StatusFacts): string[] {
-  return view.workers.flatMap((worker: WorkerView) => {
-    const reason = brokenBecause(worker, observation.wallMs);
+function brokenWorkers({ view, observation }: StatusSummaryInput): string[] {
+  return view.workers.flatMap((worker: ObservedWorker) => {
+    const reason = podFailureReason(worker, observation.wallMs);
     return reason === '' ? [] : [`${worker.id}: ${reason}`];
   });
 }

@@ -3,42 +3,42 @@
  * active operator; after an operator failover, a restore resumes from the progress in its status.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { KeyRestores } from '../../backup/key-restores.js';
-import type { TellEvent } from '../../events/event-batcher.js';
-import { ObjectRounds } from '../object-rounds.js';
-import type { ObjectRoundsOptions } from '../object-rounds.js';
-import { broughtBackText } from '../objects/velero.js';
+import type { KeyRestoreRunner } from '../../backup/key-restores.js';
+import type { ClusterEventSink } from '../../events/event-batcher.js';
+import { ReconcileLoop } from '../object-rounds.js';
+import type { ReconcileLoopOptions } from '../object-rounds.js';
+import { restoredByVeleroMessage } from '../objects/velero.js';
 import { patchStatus } from '../patch-status.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
-  eventText,
-  isOver,
+  restoreEventMessage,
+  isRestoreFinished,
   nextRestore,
   parseRestore,
-  progressIn,
-  refusedStatus,
-  statusOf,
+  parseRestoreProgress,
+  rejectedRestoreStatus,
+  buildRestoreStatus,
 } from './restore-objects.js';
 import type { KvorumRestore, RestoreStatus } from './restore-objects.js';
 
-export interface RestoreKeeperOptions extends ObjectRoundsOptions {
+export interface RestoreReconcilerOptions extends ReconcileLoopOptions {
   cluster: string;
-  /** Returns the `KeyRestores` of the running controller, or null if no controller is running. */
-  restores: () => KeyRestores | null;
+  /** Returns the `KeyRestoreRunner` of the running controller, or null if no controller is running. */
+  restores: () => KeyRestoreRunner | null;
   /** Returns the cluster's backup target and cluster ID, or null if it has no target. */
   source: () => { target: TargetSpec; store: string } | null;
-  tell: TellEvent;
+  tell: ClusterEventSink;
 }
 
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 
-export class RestoreKeeper {
-  private readonly rounds: ObjectRounds<'kvorumrestores'>;
+export class RestoreReconciler {
+  private readonly rounds: ReconcileLoop<'kvorumrestores'>;
   /** UIDs of restores whose final status was written. Prevents a rerun while the watch cache lags. */
   private readonly written = new Set<string>();
 
-  constructor(private readonly options: RestoreKeeperOptions) {
-    this.rounds = new ObjectRounds(options, ['kvorumrestores'], () => this.pass());
+  constructor(private readonly options: RestoreReconcilerOptions) {
+    this.rounds = new ReconcileLoop(options, ['kvorumrestores'], () => this.pass());
   }
 
   start(): void {
@@ -59,39 +59,39 @@ export class RestoreKeeper {
     const { busyWith } = running;
     // Deleting the object cancels the restore.
     if (busyWith !== null && !own.some(({ uid }) => uid === busyWith)) running.cancel();
-    for (const restore of own) if (!isOver(restore)) await this.follow(restore, running);
+    for (const restore of own) if (!isRestoreFinished(restore)) await this.follow(restore, running);
     // Skip finished restores, so that a failed status write does not block the next one.
     const next = nextRestore(own.filter(({ uid }) => running.progress(uid) === null));
     if (next !== null && running.busyWith === null) await this.begin(next, running);
   }
 
-  private async follow(restore: KvorumRestore, running: KeyRestores): Promise<void> {
+  private async follow(restore: KvorumRestore, running: KeyRestoreRunner): Promise<void> {
     const progress = running.progress(restore.uid);
     if (progress === null) return;
-    const status = statusOf(restore, progress, this.options.timers.wall());
+    const status = buildRestoreStatus(restore, progress, this.options.timers.wall());
     if (!(await this.write(restore, status)) || status.phase === 'Running') return;
     this.written.add(restore.uid);
     const isDone = status.phase === 'Done';
     this.options.tell(
       isDone ? 'Normal' : 'Warning',
       isDone ? 'KeysRestored' : 'KeyRestoreFailed',
-      `${restore.name}: ${isDone ? eventText(restore, progress) : (status.message ?? '')}`,
+      `${restore.name}: ${isDone ? restoreEventMessage(restore, progress) : (status.message ?? '')}`,
     );
   }
 
-  private async begin(restore: KvorumRestore, running: KeyRestores): Promise<void> {
+  private async begin(restore: KvorumRestore, running: KeyRestoreRunner): Promise<void> {
     const source = this.options.source();
     if (source === null || restore.isBroughtBack || restore.problem !== '') {
       const invalid = `${restore.problem}. Nothing was restored.`;
-      const why = restore.isBroughtBack ? broughtBackText : source === null ? noTarget : invalid;
-      const refused = refusedStatus(restore, why, this.options.timers.wall());
+      const why = restore.isBroughtBack ? restoredByVeleroMessage : source === null ? noTarget : invalid;
+      const refused = rejectedRestoreStatus(restore, why, this.options.timers.wall());
       if (await this.write(restore, refused)) this.written.add(restore.uid);
       return;
     }
     const { uid: id, name, backup, atMs, prefix, existing, isDryRun, status } = restore;
     const store = restore.store === '' ? source.store : restore.store;
     const wish = { id, target: source.target, store, backup, atMs, prefix, existing, isDryRun };
-    running.begin(wish, progressIn(restore));
+    running.begin(wish, parseRestoreProgress(restore));
     const isNew = status.startedAt === undefined;
     const what = isDryRun ? 'dry run started' : 'restore started';
     if (isNew) this.options.tell('Normal', 'KeyRestoreStarted', `${name}: ${what}`);

@@ -1,11 +1,11 @@
 /** Parses KvorumRestore objects and builds their status. */
 import type { z } from 'zod';
-import { restoredTexts } from '../../../platform/restore-summary.js';
-import { nothingDone } from '../../backup/key-restores.js';
+import { formatRestoreSummary } from '../../../platform/restore-summary.js';
+import { initialKeyRestoreProgress } from '../../backup/key-restores.js';
 import type { KeyRestoreProgress } from '../../backup/key-restores.js';
 import type { ApiObject, Condition } from '../api/api-objects.js';
 import { nameOf, uidOf } from '../api/api-objects.js';
-import { isBroughtBack } from '../objects/velero.js';
+import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
 import { parseFields } from '../schemas/parse-fields.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
@@ -52,14 +52,14 @@ export function parseRestore(object: ApiObject): KvorumRestore {
     prefix: prefix ?? '',
     existing: onConflict === 'overwrite' ? 'replace' : 'keep',
     isDryRun: dryRun === true,
-    isBroughtBack: isBroughtBack(object),
+    isBroughtBack: isRestoredByVelero(object),
     problem: problem === undefined ? '' : `spec.${problem}`,
     status: parseFields(restoreStatus, status).fields,
   };
 }
 
 /** Whether the restore is in a terminal phase. */
-export function isOver({ status }: KvorumRestore): boolean {
+export function isRestoreFinished({ status }: KvorumRestore): boolean {
   return status.phase === 'Done' || status.phase === 'Failed';
 }
 
@@ -68,12 +68,12 @@ export function isOver({ status }: KvorumRestore): boolean {
  * none.
  */
 export function nextRestore(restores: readonly KvorumRestore[]): KvorumRestore | null {
-  const open = restores.filter((restore) => !isOver(restore));
+  const open = restores.filter((restore) => !isRestoreFinished(restore));
   return open.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
 }
 
 /** Parses the progress that a previous operator recorded in the status. */
-export function progressIn({ status }: KvorumRestore): KeyRestoreProgress {
+export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgress {
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
   const instantMs = Date.parse(status.recoveryPoint ?? '');
   const { created = 0, replaced = 0, unchanged = 0, skipped = 0, ownerMissing = 0, expired = 0 } = status;
@@ -86,7 +86,7 @@ export function progressIn({ status }: KvorumRestore): KeyRestoreProgress {
     ended: expired,
   };
   return {
-    ...nothingDone,
+    ...initialKeyRestoreProgress,
     ...{ backup: status.backup ?? '', instantMs: Number.isNaN(instantMs) ? null : instantMs },
     ...{ partitions: partitions || 0, done: done || 0, counts },
   };
@@ -94,7 +94,7 @@ export function progressIn({ status }: KvorumRestore): KeyRestoreProgress {
 
 const phases = { working: 'Running', waiting: 'Running', done: 'Done', failed: 'Failed' } as const;
 
-export function statusOf(
+export function buildRestoreStatus(
   { isDryRun, prefix, status: before }: KvorumRestore,
   progress: KeyRestoreProgress,
   wallMs: number,
@@ -102,7 +102,7 @@ export function statusOf(
   const { state, reason, backup, instantMs, partitions, done, counts, changed, kept } = progress;
   const phase = phases[state];
   const isEnded = phase !== 'Running';
-  const texts = restoredTexts(counts, { changed, kept }, isDryRun);
+  const texts = formatRestoreSummary(counts, { changed, kept }, isDryRun);
   const found = texts.length > 0 || phase !== 'Done' ? texts.join('; ') : noneText(prefix);
   const now = timeText(wallMs);
   return {
@@ -126,8 +126,8 @@ export function statusOf(
  * Returns the text of the completion event. It omits key names, which readers of events may not be allowed to
  * see.
  */
-export function eventText({ isDryRun }: KvorumRestore, { counts }: KeyRestoreProgress): string {
-  const texts = restoredTexts(counts, { changed: [], kept: [] }, isDryRun);
+export function restoreEventMessage({ isDryRun }: KvorumRestore, { counts }: KeyRestoreProgress): string {
+  const texts = formatRestoreSummary(counts, { changed: [], kept: [] }, isDryRun);
   return texts.length === 0 ? 'the backup contains no matching keys' : texts.join('; ');
 }
 
@@ -136,7 +136,7 @@ function noneText(prefix: string): string {
 }
 
 /** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */
-export function refusedStatus({ status }: KvorumRestore, message: string, wallMs: number): RestoreStatus {
+export function rejectedRestoreStatus({ status }: KvorumRestore, message: string, wallMs: number): RestoreStatus {
   const now = timeText(wallMs);
   const conditions = [condition(status, 'Failed', message, now)];
   return { ...status, phase: 'Failed', message, completedAt: now, conditions };

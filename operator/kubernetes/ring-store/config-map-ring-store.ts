@@ -2,12 +2,12 @@
  * A `RingStore` that persists the ring in a ConfigMap. The revision is the ConfigMap's resourceVersion, and
  * compare-and-swap is an update that is conditional on it. Reads always go to the API server.
  */
-import type { RingNotes } from '../../../core/ring/ring-notes.js';
+import type { RingMetadata } from '../../../core/ring/ring-notes.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import type { LoadOutcome, Revision, RingStore, SwapOutcome } from '../../ports.js';
+import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../ports.js';
 import type { ConfigMap, OwnerReference } from '../api/api-objects.js';
-import { explain, isNotFound, statusOf } from '../api/api-transport.js';
-import type { ApiReply, ApiTransport } from '../api/api-transport.js';
+import { describeApiFailure, isNotFound, parseStatusDetails } from '../api/api-transport.js';
+import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
 import { fieldManager } from '../field-owner.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 import { decodeRingContents, encodeRingContents } from './ring-encoding.js';
@@ -32,28 +32,28 @@ export class ConfigMapRingStore implements RingStore {
 
   constructor(private readonly options: ConfigMapRingStoreOptions) {}
 
-  load(done: (result: LoadOutcome) => void): void {
+  load(done: (result: RingLoadOutcome) => void): void {
     void this.read().then(done);
   }
 
   swap(
     expected: Revision | null,
     record: RingRecord,
-    notes: RingNotes,
-    done: (result: SwapOutcome) => void,
+    notes: RingMetadata,
+    done: (result: RingUpdateOutcome) => void,
   ): void {
     void this.write(expected, { record, notes }).then((reply) => done(this.outcome(reply)));
   }
 
-  private async read(): Promise<LoadOutcome> {
+  private async read(): Promise<RingLoadOutcome> {
     const { transport, timeoutMs, name } = this.options;
     const reply = await transport.request({ method: 'GET', path: this.path(), timeoutMs });
     if (isNotFound(reply, name)) return { status: 'absent' };
-    if (reply.type !== 'done') return { status: 'failed', reason: explain(reply) };
+    if (reply.type !== 'done') return { status: 'failed', reason: describeApiFailure(reply) };
     return this.take(reply.body as ConfigMap);
   }
 
-  private async take(object: ConfigMap): Promise<LoadOutcome> {
+  private async take(object: ConfigMap): Promise<RingLoadOutcome> {
     const revision = object.metadata?.resourceVersion ?? '';
     if (revision === '') return { status: 'failed', reason: 'the answer is no ConfigMap' };
     let ring: DecodedRing;
@@ -83,7 +83,7 @@ export class ConfigMapRingStore implements RingStore {
    * Takes ownership of a previous installation's ConfigMap, so that it is not garbage-collected with its old
    * owner.
    */
-  private async adopt(ring: DecodedRing, revision: Revision): Promise<LoadOutcome> {
+  private async adopt(ring: DecodedRing, revision: Revision): Promise<RingLoadOutcome> {
     const reply = await this.write(revision, ring);
     const outcome = this.outcome(reply);
     if (outcome.status === 'swapped') return { status: 'loaded', ...ring, revision: outcome.revision };
@@ -91,7 +91,7 @@ export class ConfigMapRingStore implements RingStore {
     return { status: 'failed', reason: `ConfigMap ${this.options.name} cannot be taken over: ${reason}` };
   }
 
-  private write(expected: Revision | null, ring: DecodedRing): Promise<ApiReply> {
+  private write(expected: Revision | null, ring: DecodedRing): Promise<ApiResponse> {
     const { transport, namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
     const metadata = { name, namespace, labels, annotations, ownerReferences: [owner] };
     const contents = encodeRingContents(ring);
@@ -111,7 +111,7 @@ export class ConfigMapRingStore implements RingStore {
     return transport.request({ method: 'PUT', path: this.path(), query, body, timeoutMs });
   }
 
-  private outcome(reply: ApiReply): SwapOutcome {
+  private outcome(reply: ApiResponse): RingUpdateOutcome {
     if (reply.type === 'done') {
       const revision = (reply.body as ConfigMap).metadata?.resourceVersion ?? '';
       return revision === ''
@@ -119,12 +119,12 @@ export class ConfigMapRingStore implements RingStore {
         : { status: 'swapped', revision };
     }
     if (reply.type === 'refused' && reply.status === 409) {
-      const { reason } = statusOf(reply.body);
+      const { reason } = parseStatusDetails(reply.body);
       if (reason === 'Conflict' || reason === 'AlreadyExists') return { status: 'conflict' };
     }
     // A missing ConfigMap is not at the expected revision either.
     if (isNotFound(reply, this.options.name)) return { status: 'conflict' };
-    return { status: 'unknown', reason: explain(reply) };
+    return { status: 'unknown', reason: describeApiFailure(reply) };
   }
 
   private path(): string {

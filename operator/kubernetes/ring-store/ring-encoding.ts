@@ -3,31 +3,31 @@
  * kubectl. A larger one is gzipped, because an object is limited to 1 MiB and every update sends all of it.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { parseRing, ringDocument } from '../../../core/ring/ring-json.js';
-import { ringNotesOf } from '../../../core/ring/ring-notes.js';
-import type { RingNotes } from '../../../core/ring/ring-notes.js';
+import { parseRing, toPersistedRing } from '../../../core/ring/ring-json.js';
+import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
+import type { RingMetadata } from '../../../core/ring/ring-notes.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { ConfigMap } from '../api/api-objects.js';
 
 const plainKey = 'ring.json';
 const packedKey = 'ring.json.gz';
 /** Maximum size of a ring that is stored uncompressed. */
-export const plainBytesMax = 256 * 1024;
+export const maxUncompressedBytes = 256 * 1024;
 const unpackedBytesMax = 64 * 1024 * 1024;
 
 const notesKey = 'notes.json';
 
 export interface DecodedRing {
   record: RingRecord;
-  notes: RingNotes | null;
+  notes: RingMetadata | null;
 }
 
 export type RingContents = Pick<ConfigMap, 'data' | 'binaryData'>;
 
 export function encodeRingContents({ record, notes }: DecodedRing): RingContents {
-  const json = JSON.stringify(ringDocument(record));
+  const json = JSON.stringify(toPersistedRing(record));
   const beside: Record<string, string> = notes === null ? {} : { [notesKey]: JSON.stringify(notes) };
-  if (Buffer.byteLength(json) <= plainBytesMax) return { data: { [plainKey]: json, ...beside } };
+  if (Buffer.byteLength(json) <= maxUncompressedBytes) return { data: { [plainKey]: json, ...beside } };
   return { data: beside, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
 }
 
@@ -43,9 +43,9 @@ export function decodeRingContents(contents: RingContents): DecodedRing {
 }
 
 /** Parses the ring's metadata. The ring does not depend on it, so malformed metadata is treated as absent. */
-function notesIn(json: string | undefined): RingNotes | null {
+function notesIn(json: string | undefined): RingMetadata | null {
   try {
-    return json === undefined ? null : ringNotesOf(JSON.parse(json));
+    return json === undefined ? null : parseRingMetadata(JSON.parse(json));
   } catch {
     return null;
   }

@@ -1,7 +1,7 @@
 /** Schemas of the KvorumCluster resource. */
 import { z } from 'zod';
 import { defaultLimits } from '../../../core/limits.js';
-import { readRights } from '../../../core/replication/primary/read-lease.js';
+import { readModes } from '../../../core/replication/primary/read-lease.js';
 import { auditLevels } from '../../../platform/access/audit-level.js';
 import { authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
@@ -231,7 +231,7 @@ export const clusterSpec = z
       .describe("Origins that may call the API from a browser, such as https://app.example. '*' allows any."),
     clients: clients.optional().describe('Client authentication and TLS.'),
     readMode: z
-      .enum(readRights)
+      .enum(readModes)
       .optional()
       .describe(
         'How a primary keeps reads linearizable. lease (default): it serves reads under a read lease. ' +

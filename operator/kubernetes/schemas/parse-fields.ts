@@ -3,7 +3,7 @@
  * against the installed CRD, which can be newer than this operator or edited by hand.
  */
 import type { z } from 'zod';
-import { fieldsOf, isFields, limitDepth } from '../objects/untrusted-fields.js';
+import { asObject, isFields, limitDepth } from '../objects/untrusted-fields.js';
 import type { Fields } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
@@ -27,7 +27,7 @@ const removed = Symbol('removed');
  * @param schema - Must have no required fields at its top level.
  */
 export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFields<T> {
-  let input = compact(limitDepth(fieldsOf(value))) as Fields;
+  let input = compact(limitDepth(asObject(value))) as Fields;
   let result = schema.safeParse(input);
   const issues = new Map(result.error?.issues.map(({ path, message }) => [path.join('.'), message]));
   // Removing a required field invalidates its parent, which the next iteration removes.

@@ -5,7 +5,7 @@
  * accepts both as Helm values. A renamed field must have no default in the CRD, because the API server would
  * add it to existing objects and thereby override the previous name.
  */
-import { fieldsOf, limitDepth } from '../objects/untrusted-fields.js';
+import { asObject, limitDepth } from '../objects/untrusted-fields.js';
 import type { Fields } from '../objects/untrusted-fields.js';
 
 interface Rename {
@@ -85,12 +85,12 @@ export const renamedFields: Partial<Record<string, Rename[]>> = {
  * set, the current one takes precedence.
  */
 export function withCurrentNames(resource: string, object: unknown): { spec: Fields; status: Fields } {
-  const { spec, status } = fieldsOf(object);
-  const result = { spec: fieldsOf(limitDepth(spec)), status: fieldsOf(limitDepth(status)) };
+  const { spec, status } = asObject(object);
+  const result = { spec: asObject(limitDepth(spec)), status: asObject(limitDepth(status)) };
   for (const { path, previous, values = {} } of renamedFields[resource] ?? []) {
     const names = path.split('.');
     const name = names.pop() ?? '';
-    const parent = names.reduce<Fields>((fields, step) => fieldsOf(fields[step]), result);
+    const parent = names.reduce<Fields>((fields, step) => asObject(fields[step]), result);
     const value = parent[name] ?? parent[previous];
     Reflect.deleteProperty(parent, previous);
     if (value !== undefined) parent[name] = Object.keys(values).find((key) => values[key] === value) ?? value;

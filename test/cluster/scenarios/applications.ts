@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect } from '@kvorum/client';
-import { findStore } from '../../../cli/connection/kubernetes/cluster-discovery.js';
+import { findCluster } from '../../../cli/connection/kubernetes/cluster-discovery.js';
 import { runApplications } from '../../client/applications.js';
 import { exportedRows } from '../../client/exported-rows.js';
 import { run } from '../commands.js';
@@ -18,7 +18,7 @@ export function applications(trial: Trial): Promise<void> {
   return recorded(trial, 'watch, lock, counter, import', 'nothing missed or lost', async (row) => {
     const { kubernetes } = trial;
     const { namespace, release } = kubernetes;
-    const { endpoints, fetch } = await findStore({ namespace, cluster: release }, 30_000);
+    const { endpoints, fetch } = await findCluster({ namespace, cluster: release }, 30_000);
     const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
     const file = path.join(folder, 'rows');
     await writeFile(file, exportedRows(rows));

@@ -7,7 +7,7 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parse } from 'yaml';
-import { newPair } from '../../../platform/age.js';
+import { generateAgeKeyPair } from '../../../platform/age.js';
 import { blockText, classifiedBlocks, inlineCode, withValues } from '../../support/backup-page.js';
 import type { BlockId, ExampleValues } from '../../support/backup-page.js';
 import { repositoryRoot } from '../../support/code-blocks.js';
@@ -119,7 +119,7 @@ class Procedures {
 
   async encrypt(): Promise<void> {
     const { trial } = this;
-    const { identity, recipient } = await newPair();
+    const { identity, recipient } = await generateAgeKeyPair();
     await writeFile(path.join(this.folder, 'backup-key.txt'), `${identity}\n`);
     await this.paste(/^kubectl .*/m.exec(this.block('decryptingRestore'))?.[0] ?? 'false');
     await trial.helmUpgrade([

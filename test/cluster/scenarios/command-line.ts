@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect, watch } from '@kvorum/client';
 import type { Collection } from '@kvorum/client';
-import { findStore } from '../../../cli/connection/kubernetes/cluster-discovery.js';
+import { findCluster } from '../../../cli/connection/kubernetes/cluster-discovery.js';
 import { clientCases, runCase } from '../../client/cases.js';
 import { exportedRows } from '../../client/exported-rows.js';
 import { pause, run } from '../commands.js';
@@ -29,7 +29,7 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
   return recorded(trial, 'kubectl kvorum', 'nothing lost', async (row) => {
     const { namespace, release } = trial.kubernetes;
     row.remarks.push(`${await pasteLines(namespace, release)} lines of ${page}`);
-    const { endpoints, fetch } = await findStore({ namespace, cluster: release }, 30_000);
+    const { endpoints, fetch } = await findCluster({ namespace, cluster: release }, 30_000);
     const store = connect(endpoints, { fetch, timeoutMs: 30_000 });
     for (const [number, one] of clientCases.entries()) {
       await runCase(one, store, number).catch((error: unknown) => {

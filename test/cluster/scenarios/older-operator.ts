@@ -1,5 +1,5 @@
 /** An older operator in another namespace downgrades the shared CRDs. */
-import { revisionOf } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { pause, waitFor } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
 import { Trial } from '../trial.js';
@@ -122,7 +122,7 @@ function clusterCrd(kubernetes: Kubernetes) {
 
 async function waitForCrd(kubernetes: Kubernetes, state: 'current' | 'outdated'): Promise<void> {
   await waitFor(`CRD ${state}`, timeoutMs, async () =>
-    revisionOf(await clusterCrd(kubernetes)) > 0 === (state === 'current') ? true : undefined,
+    crdRevision(await clusterCrd(kubernetes)) > 0 === (state === 'current') ? true : undefined,
   );
 }
 

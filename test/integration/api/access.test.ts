@@ -2,40 +2,40 @@
  * Tests authentication and authorization in one worker's API: accepted tokens, error messages and revocation.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
-import type { Grant } from '../../../platform/access/access-document.js';
-import { rulesOfFile } from '../../../platform/access/access-rules.js';
-import { isOwnAuthorization, ownAuthorization } from '../../../platform/access/own-token.js';
-import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
+import type { AccessGrant } from '../../../platform/access/access-document.js';
+import { compileFilePolicy } from '../../../platform/access/access-rules.js';
+import { isInternalAuthorization, internalAuthorizationHeader } from '../../../platform/access/own-token.js';
+import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
 
-const [shop, reader, stranger] = [newToken(), newToken(), newToken()];
+const [shop, reader, stranger] = [generateToken(), generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 const audit = { level: 'none', tell: () => undefined } as const;
 const keys = new ClusterKeys();
 keys.replace('a1'.repeat(32), 'the test');
-const grants: Grant[] = [
+const grants: AccessGrant[] = [
   {
     name: 'shop',
-    subjects: [{ tokenSha256: hashOfToken(shop) }],
+    subjects: [{ tokenSha256: hashToken(shop) }],
     rules: [{ keys: ['shop/*', '{shop}*'], verbs: ['read', 'write', 'delete', 'view'] }],
     limits: null,
   },
   {
     name: 'readers',
-    subjects: [{ tokenSha256: hashOfToken(reader) }],
+    subjects: [{ tokenSha256: hashToken(reader) }],
     rules: [{ keys: ['shop/*'], verbs: ['read'] }],
     limits: null,
   },
 ];
 
-let gate: AccessGate;
+let gate: PolicyAuthorizer;
 let api: RunningApi;
 beforeEach(async () => {
-  gate = new AccessGate({ isOwn: (authorization) => isOwnAuthorization(keys, authorization), audit });
-  gate.adopt(rulesOfFile(grants));
+  gate = new PolicyAuthorizer({ isOwn: (authorization) => isInternalAuthorization(keys, authorization), audit });
+  gate.adopt(compileFilePolicy(grants));
   api = await new RunningApi({}, { gate }).start();
 });
 afterEach(() => api.stop());
@@ -103,7 +103,7 @@ describe('a worker with access control', () => {
   });
 
   it("lets cluster processes read a worker's status, but no keys", async () => {
-    const own = ownAuthorization(keys);
+    const own = internalAuthorizationHeader(keys);
     expect((await get('/v1/activity', own)).status).toBe(200);
     expect((await get('/v1/explain/a', { ...own, 'Kvorum-Own-View': 'true' })).status).toBe(200);
     for (const path of ['/v1/explain/a', '/v1/kv/a', '/v1/keys'])
@@ -131,14 +131,14 @@ describe('a worker with access control', () => {
 });
 
 it('a worker without an access policy rejects all requests', async () => {
-  const closed = await new RunningApi({}, { gate: new AccessGate({ isOwn: () => true, audit }) }).start();
+  const closed = await new RunningApi({}, { gate: new PolicyAuthorizer({ isOwn: () => true, audit }) }).start();
   const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
   expect(problem).toMatchObject({ status: 503, code: 'policy-not-loaded', retryable: true });
   await closed.stop();
 });
 
 describe('permission revocation', () => {
-  const revoke = () => gate.adopt(rulesOfFile(grants.filter(({ name }) => name === 'readers')));
+  const revoke = () => gate.adopt(compileFilePolicy(grants.filter(({ name }) => name === 'readers')));
   const until = async (condition: () => boolean) => {
     while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
   };

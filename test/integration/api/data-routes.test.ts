@@ -7,7 +7,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { dataRoutes } from '../../../node/api/data-routes.js';
 import type { DataRoute } from '../../../node/api/data-routes.js';
 import type { Endpoint } from '../../../node/api/endpoint.js';
-import type { ReplyOutput, ReplySource } from '../../../platform/http/reply.js';
+import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/reply.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
@@ -20,13 +20,13 @@ const echo: Endpoint = {
 };
 
 /** Streaming response source that the test writes to. */
-class Watched implements ReplySource {
+class Watched implements ResponseBodySource {
   readonly isEndless = true;
-  output: ReplyOutput | null = null;
+  output: ResponseBodySink | null = null;
   drains = 0;
   stops = 0;
 
-  begin(output: ReplyOutput): void {
+  begin(output: ResponseBodySink): void {
     this.output = output;
     output.write(Buffer.from('first'));
   }

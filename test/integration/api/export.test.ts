@@ -2,10 +2,10 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { connect, exportKeys, importKeys } from '../../../client/index.js';
 import type { ExportRow } from '../../../client/export-format.js';
-import { keyText } from '../../../core/protocol/entry.js';
-import { deadlineKey } from '../../../core/protocol/expiry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { expiryRecordKey } from '../../../core/protocol/expiry.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { checkReply } from './contract.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
@@ -27,7 +27,7 @@ const client = () => connect(api.url(''));
 beforeAll(() => api.start());
 afterAll(() => api.stop());
 beforeEach(() => store.rows.clear());
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 async function exportText(query = ''): Promise<string> {
   return (await api.fetch(`/v1/export?${query}`)).text();
@@ -147,7 +147,7 @@ describe.each([
   });
 
   it('does not show a key that has expired as permanent', async () => {
-    const names = ['a', keyText(deadlineKey(Buffer.from('a')))];
+    const names = ['a', toKeyString(expiryRecordKey(Buffer.from('a')))];
     store.afterListing = () => Promise.resolve(names.map((name) => store.rows.delete(name)));
     expect(await read()).toEqual([]);
   });
@@ -161,7 +161,7 @@ describe.each([
   });
 
   it('shows it as permanent when expiry-matches-version is disabled', async () => {
-    breakRule('expiry-matches-version');
+    disableRule('expiry-matches-version');
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     const [row] = await read();
     expect(row).toMatchObject({ value: 'old' });

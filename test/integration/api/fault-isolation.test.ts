@@ -4,28 +4,28 @@
  */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { AssertionError } from '../../../core/assert.js';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
 import { BatchEndpoint } from '../../../node/api/batch/batch-endpoint.js';
-import { BodyIntake } from '../../../node/api/http/body-intake.js';
+import { BodyReader } from '../../../node/api/http/body-intake.js';
 import { KvEndpoint } from '../../../node/api/kv-endpoint.js';
 import { NdjsonLines } from '../../../node/service/import/ndjson-lines.js';
-import { Rights } from '../../../core/access/rights.js';
-import type { Grant } from '../../../platform/access/access-document.js';
-import { SignedTokens } from '../../../platform/access/signed-tokens.js';
-import { BrowserGuard } from '../../../platform/http/browser-guard.js';
+import { Permissions } from '../../../core/access/rights.js';
+import type { AccessGrant } from '../../../platform/access/access-document.js';
+import { JwtVerifier } from '../../../platform/access/signed-tokens.js';
+import { OriginGuard } from '../../../platform/http/browser-guard.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { TokenMaker } from '../../support/token-maker.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
-const everything: Grant = {
+const everything: AccessGrant = {
   name: 'all',
   subjects: [{ serviceAccount: { namespace: '*', name: '*' } }],
   rules: [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] }],
   limits: null,
 };
 let maker: TokenMaker;
-let gate: AccessGate;
+let gate: PolicyAuthorizer;
 let api: RunningApi;
 let metrics: Metrics;
 let exitCodes: unknown[];
@@ -34,7 +34,7 @@ beforeEach(async () => {
   exitCodes = [];
   jest.spyOn(process, 'exit').mockImplementation((code) => exitCodes.push(code) as never);
   maker = await TokenMaker.create();
-  gate = new AccessGate({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
+  gate = new PolicyAuthorizer({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
   gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
   metrics = new Metrics();
   api = await new RunningApi({}, { gate, metrics }).start();
@@ -80,14 +80,14 @@ async function expectTermination(): Promise<void> {
 }
 
 describe.each<[string, Method, Request, number]>([
-  ['checking the header', [BrowserGuard.prototype, 'refusal'], put, 500],
+  ['checking the header', [OriginGuard.prototype, 'refusal'], put, 500],
   ['parsing the target', [KvEndpoint.prototype, 'accept'], put, 500],
-  ['parsing a token', [SignedTokens.prototype, 'expect'], put, 500],
-  ['parsing a token in express', [SignedTokens.prototype, 'expect'], status, 500],
-  ['the continuation of a signature check', [SignedTokens.prototype, 'isValid'], put, 500],
-  ['authorization', [Rights.prototype, 'lacking'], put, 500],
-  ['authorization in express', [Rights.prototype, 'lacking'], status, 500],
-  ['reading a body', [BodyIntake.prototype, 'push'], largePut, 500],
+  ['parsing a token', [JwtVerifier.prototype, 'expect'], put, 500],
+  ['parsing a token in express', [JwtVerifier.prototype, 'expect'], status, 500],
+  ['the continuation of a signature check', [JwtVerifier.prototype, 'isValid'], put, 500],
+  ['authorization', [Permissions.prototype, 'lacking'], put, 500],
+  ['authorization in express', [Permissions.prototype, 'lacking'], status, 500],
+  ['reading a body', [BodyReader.prototype, 'push'], largePut, 500],
   ['parsing a body', [BatchEndpoint.prototype, 'complete'], batch, 500],
   ['parsing an import', [NdjsonLines.prototype, 'rest'], importRow, 500],
   ['dispatching', [KvEndpoint.prototype, 'perform'], put, 0],
@@ -151,7 +151,7 @@ it('closes a watch whose permissions cannot be rechecked after a policy change',
   await until(() => api.store.watches.length > 0);
   api.store.watches[0]?.sink.live();
   const response = await watching;
-  inject([Rights.prototype, 'lacking'], new TypeError('injected'));
+  inject([Permissions.prototype, 'lacking'], new TypeError('injected'));
   gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
   await response.text();
   expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
@@ -172,7 +172,7 @@ it('does not count a client that disconnects during an import', async () => {
 it('counts every exception, but does not log each one', async () => {
   const token = await maker.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
-  inject([SignedTokens.prototype, 'expect'], new TypeError('injected'));
+  inject([JwtVerifier.prototype, 'expect'], new TypeError('injected'));
   for (let count = 0; count < 3; count += 1) expect(await send(put, token)).toBe(500);
   expect(await exceptionCount()).toBe(3);
   expect(api.logLines.filter((line) => line.includes('injected'))).toHaveLength(1);

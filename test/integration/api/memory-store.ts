@@ -1,5 +1,5 @@
 /**
- * In-memory, single-partition `Store` for API tests. It returns the same outcomes as a cluster, and can
+ * In-memory, single-partition `KvBackend` for API tests. It returns the same outcomes as a cluster, and can
  * simulate failures.
  */
 import type {
@@ -14,24 +14,24 @@ import type {
 } from '../../../core/protocol/operation.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry, EntryContent } from '../../../core/protocol/entry.js';
-import { parseDeadline } from '../../../core/protocol/expiry.js';
+import { parseExpiryRecord } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
-import { claimKey, isJobOf } from '../../../core/protocol/queue.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
+import { claimKey, belongsToQueue } from '../../../core/protocol/queue.js';
 import { decodeTransaction } from '../../../core/protocol/transaction.js';
-import { evaluate, packed } from '../../../core/replication/primary/transactions.js';
-import { Queues } from '../../../core/replication/state/free-jobs.js';
+import { evaluateTransaction, encodeEvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
+import { QueueCache } from '../../../core/replication/state/free-jobs.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
-import { lookBack } from '../../../node/history/look-back.js';
+import { scanHistory } from '../../../node/history/look-back.js';
 import { recordIdOf } from '../../../node/idempotency-lookup.js';
-import { PartitionsPage } from '../../../node/coordinator/ranges/partitions-page.js';
-import type { LocalReplicas, Store, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
+import { LocalPageReader } from '../../../node/coordinator/ranges/partitions-page.js';
+import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { Positions } from '../../../node/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ringOf } from '../../support/ring-of.js';
-import { TurnBudget } from '../../../node/turn-budget.js';
+import { EventLoopBudget } from '../../../node/turn-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 
 interface Remembered {
@@ -39,7 +39,7 @@ interface Remembered {
   outcome: WriteOutcome;
 }
 
-export class MemoryStore implements Store {
+export class MemoryStore implements KvBackend {
   readonly rows = new Map<string, Row>();
   /** All operations that the store received. */
   readonly writes: WriteOperation[] = [];
@@ -81,8 +81,8 @@ export class MemoryStore implements Store {
     }
     const { range, ...asked } = query;
     const question = { ...asked, ...range, partitions: [{ partition: 0, epoch: 3 }] };
-    const turns = new TurnBudget(1_000, (run) => void setImmediate(run));
-    const page = new PartitionsPage(this.replica, turns, question, (answer) =>
+    const turns = new EventLoopBudget(1_000, (run) => void setImmediate(run));
+    const page = new LocalPageReader(this.replica, turns, question, (answer) =>
       this.answer(() => done({ type: 'found', ...answer })),
     );
     page.start();
@@ -93,7 +93,7 @@ export class MemoryStore implements Store {
     const refused = this.refused();
     const failure = refused?.type === 'unknown' ? notApplied('unavailable') : refused;
     if (failure !== null) return this.answer(() => done(failure));
-    lookBack(this.replica, { ...query, partition: 0, epoch: 3 }, ({ state, ...found }) =>
+    scanHistory(this.replica, { ...query, partition: 0, epoch: 3 }, ({ state, ...found }) =>
       this.answer(() => done(state === 'found' ? { type: 'found', ...found } : { type: 'gone' })),
     );
   }
@@ -169,7 +169,7 @@ export class MemoryStore implements Store {
     if (refused !== null) return refused;
     const { key, value, contentType, idempotencyKey } = operation;
     const request = recordIdOf(operation);
-    const before = this.remembered.get(scopeOf(request));
+    const before = this.remembered.get(recordIdScope(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');
       return before.outcome.type === 'applied' ? { ...before.outcome, replayed: true } : before.outcome;
@@ -192,14 +192,14 @@ export class MemoryStore implements Store {
       replayed: false,
       acks: 2,
     };
-    this.remembered.set(scopeOf(request), { request, outcome });
+    this.remembered.set(recordIdScope(request), { request, outcome });
     return outcome;
   }
 
   /** Evaluates a transaction with the primary's production code, with no other writes in flight. */
   private transacted({ value, headOnly }: WriteOperation, request: string): WriteOutcome {
     const transaction = decodeTransaction(value);
-    const queues = new Queues();
+    const queues = new QueueCache();
     for (const { type, key } of transaction.operations)
       if (type === 'claim') queues.of(name(key)).found(this.freeJobs(name(key)), null);
     const leader = { unapplied: new Map(), queues } as unknown as Leader;
@@ -209,7 +209,7 @@ export class MemoryStore implements Store {
       changes,
       result,
       kept = result,
-    } = evaluate(replica, leader, transaction, this.rows, moment, headOnly);
+    } = evaluateTransaction(replica, leader, transaction, this.rows, moment, headOnly);
     if (changes.length === 0) return { type: 'unchanged', result };
     const version = { epoch: 3, seq: (this.seq += 1) };
     for (const { kind, key, contentType, value: bytes } of changes) {
@@ -217,20 +217,20 @@ export class MemoryStore implements Store {
       else this.rows.set(name(key), { version, contentType, value: bytes });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
-    this.log({ ...entry, contentType: '', value: packed({ changes, result, kept }) });
+    this.log({ ...entry, contentType: '', value: encodeEvaluatedTransaction({ changes, result, kept }) });
     const facts = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...facts, result };
-    this.remembered.set(scopeOf(request), { request, outcome: { ...outcome, result: kept } });
+    this.remembered.set(recordIdScope(request), { request, outcome: { ...outcome, result: kept } });
     return outcome;
   }
 
   private freeJobs(queue: string): string[] {
     const isHeld = (job: string, { version }: Row) => {
       const claim = this.rows.get(name(claimKey(Buffer.from(job, 'latin1'))));
-      return claim !== undefined && parseDeadline(claim.value).version.seq === version.seq;
+      return claim !== undefined && parseExpiryRecord(claim.value).version.seq === version.seq;
     };
     return [...this.rows]
-      .filter(([key, row]) => isJobOf(queue, key) && !isHeld(key, row))
+      .filter(([key, row]) => belongsToQueue(queue, key) && !isHeld(key, row))
       .map(([key]) => key)
       .sort();
   }

@@ -5,24 +5,24 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { Rights, verbs } from '../../../core/access/rights.js';
-import type { Verb } from '../../../core/access/rights.js';
+import { Permissions, accessVerbs } from '../../../core/access/rights.js';
+import type { AccessVerb } from '../../../core/access/rights.js';
 import { KvorumError } from '../../../core/errors.js';
-import { ownerOf } from '../../../core/protocol/expiry.js';
+import { dataKeyOf } from '../../../core/protocol/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
-import type { Visit } from '../../../node/api/access/gate.js';
-import { needsOf } from '../../../node/api/access/needs.js';
-import type { Call } from '../../../node/api/calls.js';
-import type { Store, WatchSink } from '../../../node/ports.js';
+import type { AuthContext } from '../../../node/api/access/gate.js';
+import { requiredPermissions } from '../../../node/api/access/needs.js';
+import type { ApiRequest } from '../../../node/api/calls.js';
+import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import type { Change } from '../../../node/watch/change.js';
-import { patternRange } from '../../../platform/access/key-pattern.js';
+import { keyPatternRange } from '../../../platform/access/key-pattern.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 import '../../support/property-seed.js';
 
 interface PatternRule {
   keys: string[];
-  verbs: Verb[];
+  verbs: AccessVerb[];
 }
 interface Asked {
   method: string;
@@ -37,7 +37,7 @@ const prefixes = ['', '{t}', '{t}a', '{t}b', '{t}b/'];
 const versionsOf = (key: string) => [`3-${1_000 + keys.indexOf(key)}`, `3-${2_000 + keys.indexOf(key)}`];
 
 /** Independent reference implementation of the authorizer's permission check. */
-const may = (rules: PatternRule[], verb: Verb, key: string) =>
+const may = (rules: PatternRule[], verb: AccessVerb, key: string) =>
   rules.some((rule) => {
     const fits = (text: string) => (text.endsWith('*') ? key.startsWith(text.slice(0, -1)) : key === text);
     return rule.verbs.includes(verb) && rule.keys.some(fits);
@@ -45,7 +45,7 @@ const may = (rules: PatternRule[], verb: Verb, key: string) =>
 
 /** Store that reports every watched row to a watcher. */
 class ToldStore extends MemoryStore {
-  override watch(request: Parameters<Store['watch']>[0], sink: WatchSink) {
+  override watch(request: Parameters<KvBackend['watch']>[0], sink: WatchSink) {
     const start = () => {
       const told = [...this.rows].filter(([key]) =>
         request.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
@@ -71,10 +71,10 @@ class Subject {
   readonly api: RunningApi;
   rules: PatternRule[] = [];
   /** Injected bug: only the first `asked` required permissions are checked for requests of this type. */
-  forgotten: { type: Call['type']; asked: number } | null = null;
+  forgotten: { type: ApiRequest['type']; asked: number } | null = null;
 
   constructor() {
-    const store: Store = {
+    const store: KvBackend = {
       write: (operation, done) => this.store.write(operation, done),
       read: (operation, done) => this.store.read(operation, done),
       list: (query, done) => this.store.list(query, done),
@@ -82,11 +82,11 @@ class Subject {
       watch: (request, sink) => this.store.watch(request, sink),
       ring: () => this.store.ring(),
     };
-    const check = ({ authorization }: Visit, call: Call) => {
+    const check = ({ authorization }: AuthContext, call: ApiRequest) => {
       if (authorization === 'everything') return;
-      const rules = this.rules.map((rule) => ({ ...rule, keys: rule.keys.map(patternRange) }));
+      const rules = this.rules.map((rule) => ({ ...rule, keys: rule.keys.map(keyPatternRange) }));
       const known = call.type === this.forgotten?.type ? this.forgotten.asked : Infinity;
-      if (new Rights(rules).lacking(needsOf(call).slice(0, known)) !== null)
+      if (new Permissions(rules).lacking(requiredPermissions(call).slice(0, known)) !== null)
         throw new KvorumError('forbidden', 'No.');
     };
     const identify = () => ({ subject: '', access: [], rules: [] });
@@ -161,7 +161,7 @@ const item = versioned.chain(([one, version]) =>
 );
 /** Request generators by type. The omitted types do not themselves read or change keys. */
 // `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
-const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redrive'>, fc.Arbitrary<Asked>> = {
+const asked: Record<Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive'>, fc.Arbitrary<Asked>> = {
   get: fc
     .tuple(
       conditioned,
@@ -249,7 +249,7 @@ const asked: Record<Exclude<Call['type'], 'import' | 'explain' | 'view' | 'redri
 
 const pattern = fc.constantFrom(...keys, ...prefixes.map((one) => `${one}*`));
 const anyRules = fc.array(
-  fc.record({ keys: fc.array(pattern, { maxLength: 2 }), verbs: fc.subarray([...verbs]) }),
+  fc.record({ keys: fc.array(pattern, { maxLength: 2 }), verbs: fc.subarray([...accessVerbs]) }),
   { maxLength: 4 },
 );
 
@@ -263,7 +263,7 @@ afterAll(() => Promise.all(subjects.map(({ api }) => api.stop())));
  */
 async function hold(rules: PatternRule[], request: Asked, present: boolean[][], isRepeat: boolean) {
   const [first, second] = subjects;
-  const mayDo = (verb: Verb, one: string) => may(rules, verb, one);
+  const mayDo = (verb: AccessVerb, one: string) => may(rules, verb, one);
   const rows = (which: 0 | 1) =>
     keys.map((one, index) => {
       const isSecret = !mayDo('read', one);
@@ -289,7 +289,7 @@ async function hold(rules: PatternRule[], request: Asked, present: boolean[][], 
   if (answer.status === 403) expect(after).toEqual(before);
   for (const name of new Set([...before.keys(), ...after.keys()])) {
     if (before.get(name) === after.get(name)) continue;
-    const one = Buffer.from(ownerOf(Buffer.from(name, 'latin1'))).toString('latin1');
+    const one = Buffer.from(dataKeyOf(Buffer.from(name, 'latin1'))).toString('latin1');
     const verb = name === one && !after.has(name) ? 'delete' : 'write';
     const isCleared = name !== one && !after.has(name);
     expect({ one, verb, may: isCleared || mayDo(verb, one) }).toEqual({ one, verb, may: true });
@@ -304,14 +304,14 @@ function property(request: fc.Arbitrary<Asked>) {
   return fc.asyncProperty(anyRules, request, present, fc.boolean(), hold);
 }
 
-const all = Object.entries(asked) as [Call['type'], fc.Arbitrary<Asked>][];
+const all = Object.entries(asked) as [ApiRequest['type'], fc.Arbitrary<Asked>][];
 
 describe('data that a client may not read or change', () => {
   it.each(all)('is neither revealed nor changed by a request of type %s', async (_type, request) => {
     await fc.assert(property(request), { numRuns: 60 });
   });
 
-  async function isFoundIfForgotten(type: Call['type'], asksFor: number, request: fc.Arbitrary<Asked>) {
+  async function isFoundIfForgotten(type: ApiRequest['type'], asksFor: number, request: fc.Arbitrary<Asked>) {
     for (const subject of subjects) subject.forgotten = { type, asked: asksFor };
     const { failed } = await fc.check(property(request), { numRuns: 1_000, endOnFailure: true });
     for (const subject of subjects) subject.forgotten = null;

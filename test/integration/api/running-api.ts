@@ -9,7 +9,7 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { createApi } from '../../../node/api/api.js';
 import type { Api, ApiOptions } from '../../../node/api/api.js';
 import { readActivity } from '../../../node/status/activity.js';
-import { explainKey, statusView } from '../../../node/status/status-view.js';
+import { explainKey, buildStatusResponse } from '../../../node/status/status-view.js';
 import { LatencyHistory } from '../../../core/snapshot/latency-history.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { createLogger } from '../../../platform/logger.js';
@@ -37,7 +37,7 @@ export class RunningApi {
     };
     const views: ApiOptions['views'] = {
       ring: () => this.ring,
-      status: () => statusView(this.ring, perspective),
+      status: () => buildStatusResponse(this.ring, perspective),
       explain: (key) => Promise.resolve(this.ring === null ? null : explainKey(this.ring, key, perspective)),
       activity: (since) =>
         readActivity(

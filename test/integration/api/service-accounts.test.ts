@@ -1,13 +1,13 @@
 /** Tests authentication with Kubernetes ServiceAccount tokens in one worker's API. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
-import type { Grant } from '../../../platform/access/access-document.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
-import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
+import type { AccessGrant } from '../../../platform/access/access-document.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
+import type { RateLimits } from '../../../platform/access/subject-limits.js';
 import { TokenMaker } from '../../support/token-maker.js';
 import { RunningApi } from './running-api.js';
 
-const teams: Grant = {
+const teams: AccessGrant = {
   name: 'teams',
   subjects: [{ serviceAccount: { namespace: '*', name: '*' } }],
   rules: [{ keys: ['{namespace}/*'], verbs: ['read', 'write'] }],
@@ -15,9 +15,9 @@ const teams: Grant = {
 };
 
 let maker: TokenMaker;
-let gate: AccessGate;
+let gate: PolicyAuthorizer;
 let api: RunningApi;
-let rules: AccessRules;
+let rules: CompiledPolicy;
 let wall = Date.now();
 
 beforeEach(async () => {
@@ -25,7 +25,7 @@ beforeEach(async () => {
   maker = await TokenMaker.create();
   rules = { mode: 'enforce', grants: [teams], issuers: [maker.known] };
   const audit = { level: 'none', tell: () => undefined } as const;
-  gate = new AccessGate({ isOwn: () => false, audit, help: 'Mount a token.', wall: () => wall });
+  gate = new PolicyAuthorizer({ isOwn: () => false, audit, help: 'Mount a token.', wall: () => wall });
   gate.adopt(rules);
   api = await new RunningApi({}, { gate }).start();
 });
@@ -171,7 +171,7 @@ it('applies rate limits to status endpoints and imports', async () => {
     return asked;
   };
   const headers = bearer(await maker.token('shop/cart'));
-  const limited = (limits: Partial<SubjectLimits>) => {
+  const limited = (limits: Partial<RateLimits>) => {
     const all = { requestsPerSecond: Infinity, bytesPerSecond: Infinity, ...limits };
     gate.adopt({ ...rules, grants: [{ ...teams, limits: all }] });
   };

@@ -9,11 +9,11 @@ import { connect as connectSecurely } from 'node:tls';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { once } from 'node:events';
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
 import { ClientTls } from '../../../node/api/http/client-tls.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
-import { askProcess } from '../../../platform/http/ask-process.js';
-import { LocalDoor } from '../../../platform/http/pod-door.js';
+import { fetchFromProcess } from '../../../platform/http/ask-process.js';
+import { LoopbackBypass } from '../../../platform/http/pod-door.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateFolder } from '../../support/certificates.js';
@@ -193,22 +193,22 @@ describe('cluster processes', () => {
     'authenticate with the cluster key in TLS mode %s',
     async (mode) => {
       const { api } = await started(mode);
-      const answer = await askProcess(keys, question(api));
+      const answer = await fetchFromProcess(keys, question(api));
       expect(answer).toMatchObject({ reportedBy: 'a' });
-      await expect(askProcess(strangers, question(api))).rejects.toThrow();
+      await expect(fetchFromProcess(strangers, question(api))).rejects.toThrow();
     },
   );
 
   it('do not fall back to plaintext', async () => {
     const api = await new RunningApi().start();
     apis.push(api);
-    await expect(askProcess(keys, question(api))).rejects.toThrow();
+    await expect(fetchFromProcess(keys, question(api))).rejects.toThrow();
   });
 });
 
 describe('the loopback bypass', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
-    const { api } = await started('required', { door: new LocalDoor(true) });
+    const { api } = await started('required', { door: new LoopbackBypass(true) });
     expect(await plainStatus(api)).toBe(404);
     expect((await api.fetch('/v1/status')).status).toBe(200);
     for (const field of ['X-Forwarded-For', 'Forwarded']) {
@@ -219,9 +219,9 @@ describe('the loopback bypass', () => {
 
   it('does not apply to cross-origin requests, even from allowed origins', async () => {
     const audit = { level: 'none', tell: () => undefined } as const;
-    const gate = new AccessGate({ isOwn: () => false, audit });
+    const gate = new PolicyAuthorizer({ isOwn: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
-    const door = new LocalDoor(true);
+    const door = new LoopbackBypass(true);
     const { api } = await started('optional', { door, gate, allowedOrigins: ['*'] });
     const own = api.url('');
     for (const path of ['/v1/kv/a', '/v1/status', '/v1/whoami']) {

@@ -1,6 +1,6 @@
 /** TTLs, renewals and retries on every write path. Each response is checked against the OpenAPI document. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { checkReply, kvPath } from './contract.js';
 import { RunningApi } from './running-api.js';
 
@@ -14,7 +14,7 @@ beforeEach(() => {
   api.store.writes.length = 0;
 });
 afterEach(() => {
-  mendRules();
+  enableAllRules();
   jest.restoreAllMocks();
 });
 
@@ -79,7 +79,7 @@ describe('a renewal', () => {
   });
 
   it('makes a permanent key expire if `renewal-only-extends` is disabled', async () => {
-    breakRule('renewal-only-extends');
+    disableRule('renewal-only-extends');
     await put('a');
     await renew('a', 5);
     expect(await ttlOf('a')).not.toBeNull();
@@ -124,7 +124,7 @@ describe('a retried put with a TTL', () => {
   });
 
   it('fails if `retry-returns-first-result` is disabled', async () => {
-    breakRule('retry-returns-first-result');
+    disableRule('retry-returns-first-result');
     expect((await retryAfterOverwrite('disabled'))[1].status).toBe(409);
   });
 

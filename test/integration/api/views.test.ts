@@ -7,8 +7,8 @@ import { openApi30Document } from '../../../node/api/contract/openapi30.js';
 import { dataRoutes } from '../../../node/api/data-routes.js';
 import { openApiDocument } from '../../../node/api/contract/openapi.js';
 import { checkReply, problemIn } from './contract.js';
-import { exposeGateway } from '../../../node/api/api-metrics.js';
-import { slotAt, slotMs } from '../../../core/snapshot/latency-history.js';
+import { registerGatewayMetrics } from '../../../node/api/api-metrics.js';
+import { timeSlotAt, slotMs } from '../../../core/snapshot/latency-history.js';
 import type { Activity } from '../../../node/status/activity.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { RunningApi } from './running-api.js';
@@ -100,7 +100,7 @@ describe('status endpoints', () => {
   });
 
   it('report recently acknowledged writes', async () => {
-    const before = slotAt(Date.now());
+    const before = timeSlotAt(Date.now());
     for (let key = 0; key < 3; key += 1) expect((await api.put(`key-${key}`, 'x')).status).toBe(201);
     const activity = await read('/v1/activity', `/v1/activity?since=${before}`);
     expect(activity).toMatchObject({ worker: 'a', bootId: 'run-a', slotMs });
@@ -260,7 +260,7 @@ describe('metrics', () => {
     const metrics = new Metrics();
     const zero = { forwarded: 0, forwardsBroken: 0, retried: 0, overloaded: 0, expired: 0 };
     const counts = { inFlight: 3, ...zero, forwarded: 5 };
-    exposeGateway(metrics, { counts, watching: 2 });
+    registerGatewayMetrics(metrics, { counts, watching: 2 });
     expect(await metrics.text()).toContain('kvorum_forwards_total 5');
     counts.forwarded = 9;
     const text = await metrics.text();

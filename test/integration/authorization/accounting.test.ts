@@ -1,8 +1,8 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { encodeResult } from '../../../core/protocol/transaction.js';
-import { rejectionReply } from '../../../node/api/transactions/transaction-reply.js';
-import { evaluationOf } from '../../../node/service/store-operations.js';
+import { encodeTransactionResult } from '../../../core/protocol/transaction.js';
+import { rejectionResponse } from '../../../node/api/transactions/transaction-reply.js';
+import { toEvaluation } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until } from './secured-api.js';
 import type { HttpRequest } from './secured-api.js';
 
@@ -138,10 +138,10 @@ it('omits the row that an older primary returns when the owner of a dependent ke
   const rows = [{ ...row, value: Buffer.from('canary') }];
   const outcome = {
     type: 'unchanged',
-    result: encodeResult({ outcome: 'noOwner', numbers: [], rows }),
+    result: encodeTransactionResult({ outcome: 'noOwner', numbers: [], rows }),
   } as const;
-  const evaluation = evaluationOf(outcome);
-  const reply = evaluation.type === 'rejected' ? rejectionReply(evaluation) : null;
+  const evaluation = toEvaluation(outcome);
+  const reply = evaluation.type === 'rejected' ? rejectionResponse(evaluation) : null;
   expect(reply?.status).toBe(412);
   expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
 });

@@ -2,13 +2,13 @@
 import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { ClientTls } from '../../../node/api/http/client-tls.js';
-import { backupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
+import { createBackupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
 import type { BackupRoutesOptions } from '../../../operator/backup/backup-routes.js';
-import { LivePage } from '../../../operator/page/live-page.js';
+import { StatusPage } from '../../../operator/page/live-page.js';
 import { createStatusServer } from '../../../operator/status-server.js';
 import type { StatusSource } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import { proveFolder } from '../../../platform/access/folder-proof.js';
+import { createWriteAccessProof } from '../../../platform/access/folder-proof.js';
 import { listenOn } from '../../../platform/listen.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
@@ -43,7 +43,7 @@ let workerUrls: string[] = [];
 let backupsStarted = 0;
 
 const backups = {
-  authorize: backupAuthorizer(testKeys, () => workerUrls),
+  authorize: createBackupAuthorizer(testKeys, () => workerUrls),
   backups: {
     begin: () => ({ id: `backup-${(backupsStarted += 1)}` }),
     progress: (id: string) => ({ id }),
@@ -58,7 +58,7 @@ function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
     ...{ status: () => ({ workers: [] }), ring: () => ringOf(7, 3, 'a'), safety: () => [] },
     ...{ dataBrowser: () => 'http://localhost/ui/', pidOf: () => null, notReady: () => null },
   } as unknown as StatusSource;
-  const { viewers } = new LivePage({
+  const { viewers } = new StatusPage({
     streamId: 'stream',
     source: { controller: 'c', heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => 'c' },
     askWorker: () => Promise.reject(new Error('there are no workers')),
@@ -110,7 +110,7 @@ describe.each([
 describe.each(['the configured target', 'a directory'])('a backup to %s', (destination) => {
   async function attempt(workers: string[], token: string | null) {
     workerUrls = workers;
-    const named = destination === 'a directory' ? { folder, proof: (await proveFolder(folder)).text } : {};
+    const named = destination === 'a directory' ? { folder, proof: (await createWriteAccessProof(folder)).text } : {};
     const before = backupsStarted;
     const { status } = await send(local.port, { ...startBackup, body: JSON.stringify(named) }, token);
     return { status, started: backupsStarted - before };

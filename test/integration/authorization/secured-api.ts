@@ -3,18 +3,18 @@ import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Verb } from '../../../core/access/rights.js';
-import { keyText } from '../../../core/protocol/entry.js';
-import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
+import type { AccessVerb } from '../../../core/access/rights.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
 import { ClientTls } from '../../../node/api/http/client-tls.js';
-import type { Store, WatchSink } from '../../../node/ports.js';
+import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import { Change } from '../../../node/watch/change.js';
-import type { Grant } from '../../../platform/access/access-document.js';
-import type { AuditLine } from '../../../platform/access/audit-log.js';
+import type { AccessGrant } from '../../../platform/access/access-document.js';
+import type { AuditRecord } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
-import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
-import type { SubjectLimits } from '../../../platform/access/subject-limits.js';
+import { hashToken, generateToken } from '../../../platform/access/static-token.js';
+import type { RateLimits } from '../../../platform/access/subject-limits.js';
 import { testKeys } from '../../support/cluster-keys.js';
 import { MemoryStore } from '../api/memory-store.js';
 import { RunningApi } from '../api/running-api.js';
@@ -30,15 +30,15 @@ export interface Caller {
   permissions: readonly Permission[] | null;
 }
 
-export const admin = newToken();
+export const admin = generateToken();
 
 /** Every subset of the permissions, and two unauthenticated callers. */
 export const callers: readonly Caller[] = [
   { name: 'no token', token: null, permissions: null },
-  { name: 'unknown token', token: newToken(), permissions: null },
+  { name: 'unknown token', token: generateToken(), permissions: null },
   ...Array.from({ length: 2 ** permissions.length }, (_, bits) => {
     const granted = permissions.filter((_permission, bit) => (bits & (1 << bit)) !== 0);
-    return { name: granted.join('+') || 'no permissions', token: newToken(), permissions: granted };
+    return { name: granted.join('+') || 'no permissions', token: generateToken(), permissions: granted };
   }),
 ];
 
@@ -62,11 +62,11 @@ export function leaksIn(response: string, granted: readonly Permission[] | null)
   return canaries.flatMap((canary) => canary.exec(response)?.[0] ?? []);
 }
 
-function grantOf(name: string, token: string, rules: Grant['rules'], limits: Grant['limits'] = null): Grant {
-  return { name, subjects: [{ tokenSha256: hashOfToken(token) }], rules, limits };
+function grantOf(name: string, token: string, rules: AccessGrant['rules'], limits: AccessGrant['limits'] = null): AccessGrant {
+  return { name, subjects: [{ tokenSha256: hashToken(token) }], rules, limits };
 }
 
-const everything = [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] as Verb[] }];
+const everything = [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] as AccessVerb[] }];
 const grants = callers.flatMap(({ name, token, permissions: granted }) => {
   if (token === null || granted === null) return [];
   const rules = granted.map((one) =>
@@ -85,17 +85,17 @@ class SeededStore extends MemoryStore {
       this.write({ type: 'put', ...row, precondition, idempotencyKey: '' }, () => undefined);
     }
     // Only a key with a TTL can be renewed.
-    const deadline = formatDeadline({
+    const deadline = formatExpiryRecord({
       at: Date.now() + 3_600_000,
       ttlMs: 3_600_000,
       version: { epoch: 3, seq: 1 },
     });
-    const name = keyText(deadlineKey(Buffer.from(seed[0][0])));
+    const name = toKeyString(expiryRecordKey(Buffer.from(seed[0][0])));
     this.rows.set(name, { version: { epoch: 3, seq: 1 }, contentType: '', value: deadline });
     this.writes.length = 0;
   }
 
-  override watch(watch: Parameters<Store['watch']>[0], sink: WatchSink) {
+  override watch(watch: Parameters<KvBackend['watch']>[0], sink: WatchSink) {
     const start = () => {
       const rows = [...this.rows].filter(([key]) =>
         watch.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
@@ -119,12 +119,12 @@ export interface HttpRequest {
 
 export class SecuredApi {
   store = new SeededStore();
-  readonly audit: AuditLine[] = [];
+  readonly audit: AuditRecord[] = [];
   /** The rate limiter's clock, in milliseconds. It advances only when a test changes it. */
   now = 0;
   /** While not null, writes are applied and their outcomes wait here. */
   heldWrites: (() => void)[] | null = null;
-  readonly gate = new AccessGate({
+  readonly gate = new PolicyAuthorizer({
     isOwn: () => false,
     audit: { level: 'writes', tell: (line) => void this.audit.push(line) },
     now: () => this.now,
@@ -132,7 +132,7 @@ export class SecuredApi {
   readonly api: RunningApi;
 
   constructor() {
-    const store: Store = {
+    const store: KvBackend = {
       write: (operation, done) =>
         this.store.write(operation, (outcome) => {
           if (this.heldWrites === null) done(outcome);
@@ -149,13 +149,13 @@ export class SecuredApi {
   }
 
   /** Replaces the policy with the standard grants and `more`. */
-  adopt(more: readonly Grant[], mode: AuthMode = 'enforce'): void {
+  adopt(more: readonly AccessGrant[], mode: AuthMode = 'enforce'): void {
     this.gate.adopt({ mode, grants: [grantOf('admin', admin, everything), ...grants, ...more], issuers: [] });
   }
 
   /** Returns a new token with all permissions and the given limits. Revokes the previous such token. */
-  limitedToken(limits: Partial<SubjectLimits>, mode: AuthMode = 'enforce'): string {
-    const token = newToken();
+  limitedToken(limits: Partial<RateLimits>, mode: AuthMode = 'enforce'): string {
+    const token = generateToken();
     const all = { requestsPerSecond: Infinity, bytesPerSecond: Infinity, ...limits };
     this.adopt([grantOf('limited', token, everything, all)], mode);
     return token;

@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { openApiDocument } from '../../../node/api/contract/openapi.js';
-import { createViewsApp } from '../../../node/api/status-routes.js';
-import type { ViewsOptions } from '../../../node/api/status-routes.js';
+import { createStatusApp } from '../../../node/api/status-routes.js';
+import type { StatusAppOptions } from '../../../node/api/status-routes.js';
 import { methods, pathOf, routesWithoutEntry } from './express-routes.js';
 import { admin, callers, leaksIn, SecuredApi, serialize, until } from './secured-api.js';
 import type { Caller } from './secured-api.js';
@@ -95,7 +95,7 @@ describe('the matrix has an entry', () => {
   });
 
   it('for every route that Express serves', () => {
-    expect(routesWithoutEntry(createViewsApp({ gate: null } as ViewsOptions), entries)).toEqual([]);
+    expect(routesWithoutEntry(createStatusApp({ gate: null } as StatusAppOptions), entries)).toEqual([]);
   });
 
   it('for every method that is not rejected', async () => {

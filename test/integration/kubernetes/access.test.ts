@@ -1,7 +1,7 @@
 /** Tests how the operator turns KvorumAccess objects into the access policy that every worker enforces. */
 import { expect, it, jest } from '@jest/globals';
-import { readRules } from '../../../platform/access/access-rules.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
+import { parsePolicy } from '../../../platform/access/access-rules.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
 jest.setTimeout(120_000);
@@ -45,12 +45,12 @@ function allow(cluster: ModelCluster, name: string, spec: object = {}): void {
 }
 
 /** Returns the policy that all workers enforce. Fails if their policies differ. */
-function enforced(cluster: ModelCluster): AccessRules & { version: number } {
+function enforced(cluster: ModelCluster): CompiledPolicy & { version: number } {
   const held = cluster.pods().map(({ metadata }) => cluster.heldAccess.get(metadata.name));
   expect(new Set(held.map((copy) => copy?.hash)).size).toBe(1);
   const [copy] = held;
   if (copy === undefined) throw new Error('no worker has been told who may do what');
-  return { ...readRules(Buffer.from(copy.body).toString()).rules, version: copy.version };
+  return { ...parsePolicy(Buffer.from(copy.body).toString()).rules, version: copy.version };
 }
 
 const names = (cluster: ModelCluster) => enforced(cluster).grants.map(({ name }) => name);

@@ -1,11 +1,11 @@
 /** Contract tests for the API server behavior that the operator relies on, using the production transport. */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, ConfigMap, Lease } from '../../../operator/kubernetes/api/api-objects.js';
-import { isNotFound, statusOf } from '../../../operator/kubernetes/api/api-transport.js';
-import type { ApiReply, ContentType } from '../../../operator/kubernetes/api/api-transport.js';
+import { isNotFound, parseStatusDetails } from '../../../operator/kubernetes/api/api-transport.js';
+import type { ApiResponse, ContentType } from '../../../operator/kubernetes/api/api-transport.js';
 import { ConfigMapRingStore } from '../../../operator/kubernetes/ring-store/config-map-ring-store.js';
 import {
-  desiredBudget,
+  desiredPodDisruptionBudget,
   desiredServices,
   desiredStatefulSet,
 } from '../../../operator/kubernetes/objects/desired-objects.js';
@@ -14,7 +14,7 @@ import { LeaseElection } from '../../../operator/kubernetes/election/lease-elect
 import { ListWatch } from '../../../operator/kubernetes/api/list-watch.js';
 import { collectionPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import type { LoadOutcome, Revision, SwapOutcome } from '../../../operator/ports.js';
+import type { RingLoadOutcome, Revision, RingUpdateOutcome } from '../../../operator/ports.js';
 import { ringOf } from '../../support/ring-of.js';
 import { clusterOf } from '../../support/cluster-of.js';
 import { targets } from './api-targets.js';
@@ -33,7 +33,7 @@ async function eventually(holds: () => boolean): Promise<void> {
   }
 }
 
-function versionOf(reply: ApiReply): string {
+function versionOf(reply: ApiResponse): string {
   return reply.type === 'unanswered' ? '' : ((reply.body as ApiObject).metadata?.resourceVersion ?? '');
 }
 
@@ -87,7 +87,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect((await send('POST', maps(), configMap('once', { a: '1' }))).type).toBe('done');
     const again = await send('POST', maps(), configMap('once', { a: '2' }));
     expect(again).toMatchObject({ type: 'refused', status: 409 });
-    if (again.type === 'refused') expect(statusOf(again.body).reason).toBe('AlreadyExists');
+    if (again.type === 'refused') expect(parseStatusDetails(again.body).reason).toBe('AlreadyExists');
   });
 
   it('rejects an update with a stale resource version', async () => {
@@ -105,7 +105,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
       configMap('versions', { a: '3' }, { resourceVersion }),
     );
     expect(stale).toMatchObject({ type: 'refused', status: 409 });
-    if (stale.type === 'refused') expect(statusOf(stale.body).reason).toBe('Conflict');
+    if (stale.type === 'refused') expect(parseStatusDetails(stale.body).reason).toBe('Conflict');
     const now = await send('GET', mapPath('versions'));
     expect(now).toMatchObject({ body: { data: { a: '2' } } });
   });
@@ -170,7 +170,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     };
     for (const { resource, name, body } of [
       ...desiredServices(cluster),
-      desiredBudget(cluster, 1),
+      desiredPodDisruptionBudget(cluster, 1),
       desiredStatefulSet(cluster, facts),
     ].map(withoutOwner)) {
       const path = objectPath(resource, target.namespace, name);
@@ -244,9 +244,9 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
       timeoutMs: 5_000,
     });
     const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
-    const load = () => new Promise<LoadOutcome>((resolve) => store.load(resolve));
+    const load = () => new Promise<RingLoadOutcome>((resolve) => store.load(resolve));
     const swap = (expected: Revision | null, version: number) =>
-      new Promise<SwapOutcome>((resolve) => store.swap(expected, ringOf(version, 1, 'a'), notes, resolve));
+      new Promise<RingUpdateOutcome>((resolve) => store.swap(expected, ringOf(version, 1, 'a'), notes, resolve));
     expect(await load()).toEqual({ status: 'absent' });
     expect(await swap('12345', 1)).toEqual({ status: 'conflict' });
     const first = await swap(null, 1);

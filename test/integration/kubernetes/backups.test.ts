@@ -1,12 +1,12 @@
 /** Tests how the operator reconciles KvorumBackup and KvorumBackupSchedule objects. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-run.js';
-import type { Keep } from '../../../core/backup/retention.js';
+import type { RetentionCounts } from '../../../core/backup/retention.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { Backups, BackupWish, Survey } from '../../../operator/backup/backups.js';
-import { BackupKeeper } from '../../../operator/kubernetes/backups/backup-keeper.js';
+import type { BackupRunner, BackupRequest, BackupListing } from '../../../operator/backup/backups.js';
+import { BackupReconciler } from '../../../operator/kubernetes/backups/backup-keeper.js';
 import type { BackupStatus } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
@@ -22,13 +22,13 @@ const place: TargetSpec = { s3: { bucket: 'acme', prefix: '', region: '', endpoi
  */
 class BackupsAtHand {
   current: BackupProgress | null = null;
-  readonly wishes: BackupWish[] = [];
-  readonly surveys: (Keep | null)[] = [];
+  readonly wishes: BackupRequest[] = [];
+  readonly surveys: (RetentionCounts | null)[] = [];
   expired: string[] = [];
   surveyFailure = '';
   private readonly known = new Map<string, BackupProgress>();
 
-  begin(wish: BackupWish): { id: string } {
+  begin(wish: BackupRequest): { id: string } {
     this.wishes.push(wish);
     const id = `2026-${this.wishes.length}`;
     const times = { begunAtMs: startOfTime, endedAtMs: 0, markMs: null };
@@ -55,7 +55,7 @@ class BackupsAtHand {
     return this.known.get(id) ?? null;
   }
 
-  survey(_target: TargetSpec, keep: Keep | null, done: (survey: Survey) => void): void {
+  survey(_target: TargetSpec, keep: RetentionCounts | null, done: (survey: BackupListing) => void): void {
     this.surveys.push(keep);
     done({ type: 'surveyed', run: '', reason: this.surveyFailure, backups: [], expired: this.expired });
   }
@@ -66,7 +66,7 @@ let api: FakeApiServer;
 let backups: BackupsAtHand;
 let target: TargetSpec | null;
 let told: string[];
-let measured: BackupMeasurements;
+let measured: BackupStats;
 
 beforeEach(() => {
   time = new EventQueue();
@@ -74,11 +74,11 @@ beforeEach(() => {
   backups = new BackupsAtHand();
   target = place;
   told = [];
-  measured = new BackupMeasurements();
+  measured = new BackupStats();
 });
 
-function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}): BackupKeeper {
-  const keeper = new BackupKeeper({
+function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}): BackupReconciler {
+  const keeper = new BackupReconciler({
     transport: new MemoryTransport(api, time, faults),
     timers: {
       now: () => time.now(),
@@ -92,7 +92,7 @@ function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}
       },
     },
     ...{ namespace: 'default', cluster: 'kv', target: () => target, measured },
-    backups: () => made as unknown as Backups,
+    backups: () => made as unknown as BackupRunner,
     tests: null,
     tell: (_type, reason, text) => told.push(`${reason}: ${text}`),
     warn: () => undefined,

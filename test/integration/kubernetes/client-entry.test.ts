@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
-import { readRules } from '../../../platform/access/access-rules.js';
+import { parsePolicy } from '../../../platform/access/access-rules.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
@@ -46,7 +46,7 @@ const secured = (cluster: ModelCluster) => cluster.status.conditions?.find(({ ty
 function tlsOf(cluster: ModelCluster): string | undefined {
   const told = cluster.pods().map(({ metadata }) => {
     const body = cluster.heldAccess.get(metadata.name)?.body;
-    return body === undefined ? undefined : readRules(Buffer.from(body).toString()).rules.tls;
+    return body === undefined ? undefined : parsePolicy(Buffer.from(body).toString()).rules.tls;
   });
   return new Set(told).size === 1 ? told[0] : undefined;
 }

@@ -2,9 +2,9 @@
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
-import { definitionPathOf } from '../../../operator/kubernetes/api/resource-paths.js';
-import { applyDefinition, customResources } from '../../../operator/kubernetes/custom-resource-definition.js';
-import { revisionAnnotation, revisionOf } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';
+import { applyCrd, customResources } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { revisionAnnotation, crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import type { CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { definitionCollection, schemaOf } from '../../support/fake-api/fake-pruning.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
@@ -33,7 +33,7 @@ function older(resource: CustomResource, fields: string[] = []): ApiObject {
 const pruningCrd = older('kvorumclusters', ['clients', 'backup']);
 
 function install({ api }: ModelCluster, definition: ApiObject): void {
-  const path = definitionPathOf(definition.metadata?.name ?? '');
+  const path = crdPath(definition.metadata?.name ?? '');
   const contentType = 'application/apply-patch+yaml';
   api.handle({ method: 'PATCH', path, query: { fieldManager: 'other' }, body: definition, contentType });
 }
@@ -107,7 +107,7 @@ describe.each(Object.keys(permissions) as Permission[])('an operator that %s CRD
     cluster.api.terminate(stored(cluster, 'api/v1/pods', 'kv-worker-1'), 0);
     await cluster.time.run(20_000);
 
-    const isRestored = revisionOf(installed(cluster, 'kvorumclusters')) > 0;
+    const isRestored = crdRevision(installed(cluster, 'kvorumclusters')) > 0;
     expect(isRestored).toBe(permission === 'manages');
     if (!isRestored) {
       expect(eventReasons(cluster)).toContain('Suspended');
@@ -209,7 +209,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
     const newer = structuredClone(definitions[resource]);
     schemaOf(newer).title = 'schema revision 999';
     newer.metadata = { ...newer.metadata, annotations: { [revisionAnnotation]: '999' } };
-    expect(revisionOf(installed(await started(newer), resource))).toBe(999);
+    expect(crdRevision(installed(await started(newer), resource))).toBe(999);
   });
 });
 
@@ -219,7 +219,7 @@ it('does not apply a CRD that has changed since it was compared', async () => {
   const { resourceVersion } = installed(cluster, 'kvorumclusters').metadata;
   install(cluster, older('kvorumclusters'));
   const transport = new MemoryTransport(cluster.api, cluster.time);
-  const result = applyDefinition(transport, definitions.kvorumclusters, resourceVersion);
+  const result = applyCrd(transport, definitions.kvorumclusters, resourceVersion);
   await cluster.time.run(100);
   expect(await result).toMatch(/^409/);
 });

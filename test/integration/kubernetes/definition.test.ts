@@ -4,11 +4,11 @@
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { limitsOfCluster, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { applyDefinition, readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
-import { explain } from '../../../operator/kubernetes/api/api-transport.js';
+import { applyCrd, readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { describeApiFailure } from '../../../operator/kubernetes/api/api-transport.js';
 import {
   collectionPath,
-  definitionPath,
+  clusterCrdPath,
   objectPath,
 } from '../../../operator/kubernetes/api/resource-paths.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -23,7 +23,7 @@ interface Schema {
   properties?: Record<string, Schema>;
 }
 
-const definition = readDefinitions().kvorumclusters;
+const definition = readCrds().kvorumclusters;
 
 /** Returns the result of applying the schema's defaults to an empty spec. */
 function defaulted(schema: Schema): unknown {
@@ -93,7 +93,7 @@ if (realCluster !== undefined) {
       const real = targets.find(({ name }) => name === 'real');
       if (real === undefined) throw new Error('there is no real API server');
       target = await real.open();
-      expect(await applyDefinition(target.transport, definition)).toBeNull();
+      expect(await applyCrd(target.transport, definition)).toBeNull();
       const { transport, namespace } = target;
       const body = {
         apiVersion: 'kvorum.dev/v1alpha1',
@@ -109,7 +109,7 @@ if (realCluster !== undefined) {
           body,
         });
         if (made.type === 'done') break;
-        if (Date.now() > end) throw new Error(explain(made));
+        if (Date.now() > end) throw new Error(describeApiFailure(made));
         await new Promise((resolve) => setTimeout(resolve, 200));
       }
     }, 30_000);
@@ -141,7 +141,7 @@ if (realCluster !== undefined) {
     it.each(refusals)('rejects $what with an explanation', async ({ spec, says }) => {
       const reply = await patch(spec);
       expect(reply).toMatchObject({ type: 'refused', status: 422 });
-      expect(explain(reply)).toMatch(says);
+      expect(describeApiFailure(reply)).toMatch(says);
     });
 
     it('can be overwritten by Helm without a field ownership conflict', async () => {
@@ -149,14 +149,14 @@ if (realCluster !== undefined) {
       const apply = (fieldManager: string, force: string, description: string) =>
         transport.request({
           method: 'PATCH',
-          path: definitionPath,
+          path: clusterCrdPath,
           query: { fieldManager, force },
           body: withDescription(description),
           contentType: 'application/apply-patch+yaml',
         });
-      expect(await applyDefinition(transport, definition)).toBeNull();
+      expect(await applyCrd(transport, definition)).toBeNull();
       expect(await apply('helm', 'false', 'another')).toMatchObject({ type: 'done' });
-      expect(await applyDefinition(transport, definition)).toBeNull();
+      expect(await applyCrd(transport, definition)).toBeNull();
     });
 
     it('allows raising the replication factor, and lowering it to three', async () => {

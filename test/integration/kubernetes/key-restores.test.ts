@@ -1,14 +1,14 @@
 /** Tests KvorumRestore reconciliation with the real operator components and scripted worker reports. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { noKeys } from '../../../core/backup/key-restore-message.js';
+import { emptyKeyRestoreCounts } from '../../../core/backup/key-restore-message.js';
 import type {
-  KeyRestoreOrder,
+  KeyRestoreCommand,
   KeyRestoreReport,
-  KeyRestoreWork,
+  KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
-import { KeyRestores } from '../../../operator/backup/key-restores.js';
-import { RestoreKeeper } from '../../../operator/kubernetes/restores/restore-keeper.js';
+import { KeyRestoreRunner } from '../../../operator/backup/key-restores.js';
+import { RestoreReconciler } from '../../../operator/kubernetes/restores/restore-keeper.js';
 import type { RestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
@@ -21,7 +21,7 @@ const group = 'apis/kvorum.dev/v1alpha1';
 let time: EventQueue;
 let api: FakeApiServer;
 let told: string[];
-let sent: { worker: string; order: KeyRestoreOrder }[];
+let sent: { worker: string; order: KeyRestoreCommand }[];
 
 beforeEach(() => {
   time = new EventQueue();
@@ -44,21 +44,21 @@ const timers = () => ({
 
 /** An operator that has just become active. */
 class Operator {
-  readonly restores: KeyRestores;
+  readonly restores: KeyRestoreRunner;
   readonly transport = new MemoryTransport(api, time, {});
-  readonly keeper: RestoreKeeper;
+  readonly keeper: RestoreReconciler;
   private isActive = true;
 
   constructor() {
     const workers = ['w1', 'w2'].map((id) => {
       return { id, connected: true, liveness: 'alive', runId: 'run' };
     });
-    this.restores = new KeyRestores({
+    this.restores = new KeyRestoreRunner({
       clock: timers(),
       view: () => ({ workers: { all: () => workers } }) as unknown as ControllerView,
       send: (worker, order) => sent.push({ worker, order }),
     });
-    this.keeper = new RestoreKeeper({
+    this.keeper = new RestoreReconciler({
       transport: this.transport,
       timers: timers(),
       ...{ namespace: 'default', cluster: 'kv', restores: () => this.restores },
@@ -86,12 +86,12 @@ class Operator {
     const { worker, order } = lastWork();
     this.restores.reported(worker, {
       ...{ run: order.run, state: 'working', reason: '', id: '2026', instantMs, partitions: 8, done: 0 },
-      ...{ counts: noKeys, changed: [], kept: [], ...report },
+      ...{ counts: emptyKeyRestoreCounts, changed: [], kept: [], ...report },
     });
   }
 }
 
-function lastWork(): { worker: string; order: KeyRestoreWork } {
+function lastWork(): { worker: string; order: KeyRestoreTask } {
   const last = sent.findLast(({ order }) => order.type === 'work');
   if (last?.order.type !== 'work') throw new Error('nobody was asked');
   return { worker: last.worker, order: last.order };
@@ -158,7 +158,7 @@ describe('KvorumRestore', () => {
     operator.report({ done: 3 });
     await reached(() => statusOf('one')?.progress === '3/8');
     const changed = [Buffer.from('users/1')];
-    operator.report({ state: 'done', done: 8, counts: { ...noKeys, created: 2, equal: 1 }, changed });
+    operator.report({ state: 'done', done: 8, counts: { ...emptyKeyRestoreCounts, created: 2, equal: 1 }, changed });
     await reached(() => statusOf('one')?.phase === 'Done');
     const text = '2 keys restored, such as "users/1"; 1 key unchanged';
     expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });
@@ -173,20 +173,20 @@ describe('KvorumRestore', () => {
     create('one', {});
     const first = new Operator();
     await reached(() => asked() === 1);
-    first.report({ done: 3, counts: { ...noKeys, created: 5 } });
+    first.report({ done: 3, counts: { ...emptyKeyRestoreCounts, created: 5 } });
     const { worker } = lastWork();
     first.restores.disconnected(worker);
     await reached(() => asked() === 2);
     expect(lastWork().worker).not.toBe(worker);
     // Uses the same point in time, even if newer backups exist by now.
     expect(lastWork().order).toMatchObject({ from: 3, atMs: instantMs });
-    first.report({ done: 5, counts: { ...noKeys, created: 1 } });
+    first.report({ done: 5, counts: { ...emptyKeyRestoreCounts, created: 1 } });
     await reached(() => statusOf('one')?.created === 6);
     first.stop();
     const second = new Operator();
     await reached(() => asked() === 3);
     expect(lastWork().order).toMatchObject({ from: 5, atMs: instantMs });
-    second.report({ state: 'done', done: 8, counts: { ...noKeys, created: 1 } });
+    second.report({ state: 'done', done: 8, counts: { ...emptyKeyRestoreCounts, created: 1 } });
     await reached(() => statusOf('one')?.phase === 'Done');
     expect(statusOf('one')).toMatchObject({ created: 7, progress: '8/8' });
   });

@@ -4,12 +4,12 @@
  */
 import type { ConfigMap, Pod } from '../../../operator/kubernetes/api/api-objects.js';
 import { defaultLimits } from '../../../core/limits.js';
-import type { AccessCopy } from '../../../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../../../core/protocol/access-copy.js';
 import type { WorkerReport, ControlRequest } from '../../../core/protocol/control-message.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import type { ClosableLinks } from '../../../operator/kubernetes/controller-host.js';
-import { readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
+import type { ClosableWorkerConnections } from '../../../operator/kubernetes/controller-host.js';
+import { readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { KubernetesOperator } from '../../../operator/kubernetes/kubernetes-operator.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import type { KvorumClusterStatus } from '../../../operator/kubernetes/plans/plan-status.js';
@@ -24,7 +24,7 @@ import type { WorkerDependencies } from '../../unit/control/fake-cluster.js';
 import { EventQueue } from './virtual-time.js';
 
 export const namespace = 'default';
-export const definitions = readDefinitions();
+export const definitions = readCrds();
 const heartbeatIntervalMs = 500;
 const startOfTime = Date.parse('2026-01-01T00:00:00Z');
 
@@ -47,7 +47,7 @@ export class ModelCluster implements WorkerDependencies {
   readonly operators: OperatorProcess[] = [];
   readonly acknowledged = new Map<number, string[]>();
   /** The latest access policy that each worker received. */
-  readonly heldAccess = new Map<string, AccessCopy>();
+  readonly heldAccess = new Map<string, SerializedPolicy>();
   readonly log: string[] = [];
   private readonly volumes = new Map<string, string>();
   private readonly open = new Set<string>();
@@ -225,7 +225,7 @@ export class ModelCluster implements WorkerDependencies {
     return () => (isOver = true);
   }
 
-  private links(name: string, inbox: () => ControllerInbox): ClosableLinks {
+  private links(name: string, inbox: () => ControllerInbox): ClosableWorkerConnections {
     return {
       connect: () => {
         this.controllers.set(name, inbox());
@@ -274,7 +274,7 @@ export class ModelCluster implements WorkerDependencies {
     });
   }
 
-  private takeAccess(worker: FakeWorker, name: string, copy: AccessCopy): void {
+  private takeAccess(worker: FakeWorker, name: string, copy: SerializedPolicy): void {
     const known = this.heldAccess.get(worker.id);
     const held = known !== undefined && known.version >= copy.version ? known : copy;
     this.heldAccess.set(worker.id, held);

@@ -1,12 +1,12 @@
 /**
- * Tests that `watchProcess` distinguishes a process that exited from broken connections and from an
+ * Tests that `watchProcessExit` distinguishes a process that exited from broken connections and from an
  * unreachable one.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { watchProcess } from '../../../operator/links/process-watch.js';
+import { watchProcessExit } from '../../../operator/links/process-watch.js';
 
 const host = '127.0.0.1';
 const open = new Set<Socket>();
@@ -55,13 +55,13 @@ afterEach(() => {
   breakAll();
 });
 
-describe('watchProcess', () => {
+describe('watchProcessExit', () => {
   it('reports an exit, but not a broken connection', async () => {
     const server = await listening();
     let told = 0;
     const first = connected(server);
     const ended = new Promise<void>((resolve) => {
-      const stop = watchProcess({ host, port: portOf(server) }, () => {
+      const stop = watchProcessExit({ host, port: portOf(server) }, () => {
         told += 1;
         resolve();
       });
@@ -83,7 +83,7 @@ describe('watchProcess', () => {
     const port = portOf(server);
     await new Promise((resolve) => server.close(resolve));
     let told = 0;
-    ends.push(watchProcess({ host, port }, () => (told += 1)));
+    ends.push(watchProcessExit({ host, port }, () => (told += 1)));
     // The watch keeps retrying, so it connects to a process that starts later.
     await disconnected();
     const later = await listening(port);
@@ -95,7 +95,7 @@ describe('watchProcess', () => {
     const server = await listening();
     let told = 0;
     const first = connected(server);
-    const stop = watchProcess({ host, port: portOf(server) }, () => (told += 1));
+    const stop = watchProcessExit({ host, port: portOf(server) }, () => (told += 1));
     await first;
     stop();
     server.close();
@@ -110,7 +110,7 @@ describe('watchProcess', () => {
     // Freezes the clock, so that the connection counts as short-lived even on a slow host.
     const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
     ends.push(() => clock.mockRestore());
-    ends.push(watchProcess({ host, port: portOf(server) }, () => undefined));
+    ends.push(watchProcessExit({ host, port: portOf(server) }, () => undefined));
     await disconnected();
     expect(dialed).toHaveLength(1);
   });

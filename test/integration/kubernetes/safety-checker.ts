@@ -7,7 +7,7 @@ import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.j
 import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
 import type { Change } from '../../support/fake-api/fake-api-server.js';
 import { commitQuorum, hasIdentity } from '../../../core/ring/ring-record.js';
-import type { Identity, RingRecord } from '../../../core/ring/ring-record.js';
+import type { ReplicaIdentity, RingRecord } from '../../../core/ring/ring-record.js';
 import type { ModelCluster } from './model-cluster.js';
 
 export class SafetyChecker {
@@ -56,7 +56,7 @@ export class SafetyChecker {
     }
   }
 
-  private isCaughtUp({ id, storeId }: Identity, partition: number, epoch: number): boolean {
+  private isCaughtUp({ id, storeId }: ReplicaIdentity, partition: number, epoch: number): boolean {
     const worker = this.cluster.workers.get(id);
     if (worker?.alive !== true || worker.storeId !== storeId) return false;
     return (worker.replicas.get(partition)?.syncedEpoch ?? -1) >= epoch;

@@ -1,6 +1,6 @@
 /** Helpers for tests of a model cluster whose workers receive access policies. */
-import { readRules } from '../../../platform/access/access-rules.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
+import { parsePolicy } from '../../../platform/access/access-rules.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
@@ -48,9 +48,9 @@ export const workerLabels = {
 };
 
 /** Returns the access policy that the first worker has, if any. */
-export function policyOf(cluster: ModelCluster): AccessRules | undefined {
+export function policyOf(cluster: ModelCluster): CompiledPolicy | undefined {
   const body = cluster.heldAccess.get('kv-worker-0')?.body;
-  return body === undefined ? undefined : readRules(Buffer.from(body).toString()).rules;
+  return body === undefined ? undefined : parsePolicy(Buffer.from(body).toString()).rules;
 }
 
 export function conditionOf(cluster: ModelCluster, type: string) {

@@ -2,9 +2,9 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import type { Job } from '../../../operator/kubernetes/backups/test-restore-job.js';
-import { TestRestores } from '../../../operator/kubernetes/backups/test-restores.js';
+import { TestRestoreReconciler } from '../../../operator/kubernetes/backups/test-restores.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
 import { EventQueue } from './virtual-time.js';
@@ -21,13 +21,13 @@ const spec = {
 let time: EventQueue;
 let api: FakeApiServer;
 let told: string[];
-let measured: BackupMeasurements;
+let measured: BackupStats;
 
 beforeEach(() => {
   time = new EventQueue();
   api = new FakeApiServer(() => startOfTime + time.now());
   told = [];
-  measured = new BackupMeasurements();
+  measured = new BackupStats();
   create(`${group}/namespaces/default/kvorumbackupschedules`, 'nightly', {
     spec: { cluster: 'kv', schedule: '17 3 * * *', testRestore: { interval: '7d' } },
   });
@@ -46,7 +46,7 @@ function createBackup(name: string, status: object): void {
 }
 
 /** Reconciles once per simulated minute for `durationMs`. */
-async function keep(tests: TestRestores, durationMs: number): Promise<void> {
+async function keep(tests: TestRestoreReconciler, durationMs: number): Promise<void> {
   for (let passed = 0; passed < durationMs; passed += 60_000) {
     const schedules = api.all(`${group}/kvorumbackupschedules`).map((one) => parseSchedule(one as object));
     const backups = api.all(`${group}/kvorumbackups`).map((one) => parseBackup(one as object));
@@ -57,9 +57,9 @@ async function keep(tests: TestRestores, durationMs: number): Promise<void> {
   }
 }
 
-function started(): TestRestores {
+function started(): TestRestoreReconciler {
   const cluster = parseKvorumCluster({ metadata: { name: 'kv', namespace: 'default' }, spec } as object, '');
-  return new TestRestores({
+  return new TestRestoreReconciler({
     transport: new MemoryTransport(api, time, {}),
     timers: { now: () => time.now(), wall: () => startOfTime + time.now(), after: () => () => undefined },
     ...{ namespace: 'default', cluster: () => cluster, measured },

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { PastEvent } from '../../../operator/events/event-log.js';
+import type { StoredEvent } from '../../../operator/events/event-log.js';
 import { EventFile } from '../../../operator/local/event-file.js';
 
 let folder: string;
@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const event = (text: string): PastEvent => ({ at: 7, severity: 'info', reason: 'R', text });
+const event = (text: string): StoredEvent => ({ at: 7, severity: 'info', reason: 'R', text });
 
 it('persists the latest events for the next controller', async () => {
   const file = path.join(folder, 'events');

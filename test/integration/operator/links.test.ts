@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { workerReportCodec } from '../../../core/protocol/control-message.js';
 import { helloCodec } from '../../../core/protocol/peer-message.js';
 import { encode } from '../../../core/protocol/wire.js';
-import { TcpLinks } from '../../../operator/links/tcp-links.js';
+import { TcpWorkerConnections } from '../../../operator/links/tcp-links.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
@@ -55,7 +55,7 @@ describe('controller connections', () => {
       logger,
       metrics: new StreamMetrics(new Metrics()),
     };
-    const links = new TcpLinks(options, () => ({
+    const links = new TcpWorkerConnections(options, () => ({
       workerConnected: (worker, { storeId }) => connected.push({ worker, storeId }),
       workerDisconnected: (worker) => disconnected.push(worker),
       workerReport: (worker, report, via) => reports.push({ worker, report, via }),

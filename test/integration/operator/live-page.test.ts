@@ -7,12 +7,12 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import type { ClusterSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
-import { applied } from '../../../core/snapshot/snapshot-delta.js';
+import { applySnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
 import type { SnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
 import { SnapshotFeed } from '../../../operator/page/snapshot-feed.js';
-import { Viewers } from '../../../operator/page/viewers.js';
-import { WorkerActivities } from '../../../operator/page/worker-activities.js';
+import { SseClients } from '../../../operator/page/viewers.js';
+import { ActivityPoller } from '../../../operator/page/worker-activities.js';
 import { createStatusServer } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
@@ -83,7 +83,7 @@ async function until(what: string, isTrue: () => boolean): Promise<void> {
 }
 
 let server: Server;
-let viewers: Viewers;
+let viewers: SseClients;
 let feed: SnapshotFeed;
 let log: EventLog;
 let url = '';
@@ -101,9 +101,9 @@ beforeEach(async () => {
     active: () => 'controller-1',
     events: () => log.all(),
   };
-  const activities = new WorkerActivities(() => Promise.reject(new Error('nobody')), timers);
+  const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
   feed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
-  viewers = new Viewers({ feed, timers, viewersMax, stuckMs: 2_000 });
+  viewers = new SseClients({ feed, timers, viewersMax, stuckMs: 2_000 });
   const status = {
     status: () => never(),
     ring: () => null,
@@ -141,7 +141,7 @@ function rebuilt(messages: readonly Message[]): ClusterSnapshot {
   const [first, ...rest] = messages;
   expect(first?.event).toBe('state');
   return rest.reduce(
-    (snapshot, { data }) => applied(snapshot, data as SnapshotDelta),
+    (snapshot, { data }) => applySnapshotDelta(snapshot, data as SnapshotDelta),
     first?.data as ClusterSnapshot,
   );
 }

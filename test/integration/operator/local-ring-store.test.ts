@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { LocalRingStore } from '../../../operator/local/local-ring-store.js';
 import { formatWorker, parseWorker } from '../../../operator/worker-list.js';
 import { ProcessLock } from '../../../platform/process-lock.js';
-import type { LoadOutcome, SwapOutcome } from '../../../operator/ports.js';
+import type { RingLoadOutcome, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 let folder = '';
@@ -40,20 +40,20 @@ function recordOf(version: number): RingRecord {
 
 const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
 
-function load(store: LocalRingStore): Promise<LoadOutcome> {
+function load(store: LocalRingStore): Promise<RingLoadOutcome> {
   return new Promise((resolve) => store.load(resolve));
 }
 
-function swap(store: LocalRingStore, expected: string | null, record: RingRecord): Promise<SwapOutcome> {
+function swap(store: LocalRingStore, expected: string | null, record: RingRecord): Promise<RingUpdateOutcome> {
   return new Promise((resolve) => store.swap(expected, record, notes, resolve));
 }
 
-function recordIn(result: LoadOutcome): RingRecord {
+function recordIn(result: RingLoadOutcome): RingRecord {
   if (result.status !== 'loaded') throw new Error(JSON.stringify(result));
   return result.record;
 }
 
-function revisionOf(result: SwapOutcome): string {
+function revisionOf(result: RingUpdateOutcome): string {
   if (result.status !== 'swapped') throw new Error(JSON.stringify(result));
   return result.revision;
 }

@@ -15,7 +15,7 @@ import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import type { Socket } from 'node:net';
 import type { ControlRequest } from '../../../core/protocol/control-message.js';
-import type { PeerRun } from '../../../core/protocol/log-command.js';
+import type { PeerBoot } from '../../../core/protocol/log-command.js';
 import type { Hello, PeerMessage } from '../../../core/protocol/peer-message.js';
 import type { Member } from '../../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../../../node/ports.js';
@@ -43,13 +43,13 @@ export async function until(what: string, isTrue: () => boolean | Promise<boolea
 }
 
 export class RecordingInbox implements WorkerInbox {
-  readonly connected: PeerRun[] = [];
+  readonly connected: PeerBoot[] = [];
   readonly disconnected: string[] = [];
   readonly messages: { peer: string; message: PeerMessage }[] = [];
   readonly controllers: string[] = [];
   readonly requests: ControlRequest[] = [];
 
-  peerConnected(peer: PeerRun): void {
+  peerConnected(peer: PeerBoot): void {
     this.connected.push(peer);
   }
   peerDisconnected(peer: string): void {

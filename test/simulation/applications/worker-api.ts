@@ -4,7 +4,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { LatencyHistory } from '../../../core/snapshot/latency-history.js';
 import { createApi } from '../../../node/api/api.js';
 import type { Api } from '../../../node/api/api.js';
-import type { Store, WatchSink } from '../../../node/ports.js';
+import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import type { Logger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { versionText } from '../checkers/history.js';
@@ -53,7 +53,7 @@ export class WorkerApi {
   }
 
   /** Returns the gateway with the page size of this seed, callable also from promise callbacks. */
-  private store(): Store {
+  private store(): KvBackend {
     const { gateway, process } = this.run;
     const { scheduler, profile } = this.world;
     const inProcess = (call: () => void) => {

@@ -2,7 +2,7 @@
  * Checks consistent cuts across partitions: a cut that includes a write must include every write that was
  * acknowledged before that write started.
  */
-import type { Mark } from '../../../core/backup/mark.js';
+import type { ConsistentCut } from '../../../core/backup/mark.js';
 import { mergeTries, versionText } from './history.js';
 import type { Finding, HistoryCall } from './history.js';
 
@@ -14,7 +14,7 @@ interface Applied {
   returnedAt: number;
 }
 
-export function checkMarks(history: readonly HistoryCall[], marks: readonly Mark[]): Finding {
+export function checkMarks(history: readonly HistoryCall[], marks: readonly ConsistentCut[]): Finding {
   const writes = mergeTries(history).calls.flatMap(appliedIn);
   for (const { positions } of marks) {
     const seqs = new Map(positions.map(({ partition, seq }) => [partition, seq]));

@@ -8,7 +8,7 @@ import { entryContent } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { EpochStart } from '../../../core/protocol/log-command.js';
 import type { Version } from '../../../core/protocol/operation.js';
-import { isLossAccepted } from '../../../core/ring/ring-record.js';
+import { isDataLossConfirmed } from '../../../core/ring/ring-record.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { SimulationFailure } from '../scheduler.js';
 import type { LogView } from '../storage/storage-engine.js';
@@ -110,7 +110,7 @@ export class ProtocolInvariants {
       const isAdopted = before === null && this.truth(partition).configurations.has(record.epoch);
       if (isAdopted) continue;
       const known = before?.partitions[partition];
-      if (known !== undefined && isLossAccepted(known)) forgetLost(this.truth(partition), record.epoch);
+      if (known !== undefined && isDataLossConfirmed(known)) forgetLost(this.truth(partition), record.epoch);
       this.configured(partition, record);
     }
   }

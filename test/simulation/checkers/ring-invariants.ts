@@ -1,6 +1,6 @@
 /** Checks that each change from one ring version to the next is valid. */
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { hasIdentity, isLossAccepted } from '../../../core/ring/ring-record.js';
+import { hasIdentity, isDataLossConfirmed } from '../../../core/ring/ring-record.js';
 import type { Finding } from './history.js';
 
 export function checkRingChange(before: RingRecord | null, after: RingRecord): Finding {
@@ -38,7 +38,7 @@ function checkChange(
   counterBefore: number,
 ): Finding {
   if (before === undefined) return undefined;
-  if (isLossAccepted(after) && after.attempt === before.attempt) return undefined;
+  if (isDataLossConfirmed(after) && after.attempt === before.attempt) return undefined;
   if (after.epoch < before.epoch) return `epoch decreased from ${before.epoch} to ${after.epoch}`;
   if (after.attempt < before.attempt) return `attempt decreased from ${before.attempt} to ${after.attempt}`;
   if (after.attempt !== before.attempt && after.attempt <= counterBefore) {

@@ -10,15 +10,15 @@ import type {
   LogCommand,
   LogResult,
   RecoveredReplica,
-  RecoveredStore,
+  RecoveredLocalStore,
 } from '../../../core/protocol/log-command.js';
-import { holds } from '../../../core/rules.js';
+import { isRuleEnabled } from '../../../core/rules.js';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
-import type { AppliedPosition, RememberedReply } from '../../../node/ports.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
+import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { Random } from '../random.js';
-import type { BeginningRun } from '../../../node/storage/store-recovery.js';
+import type { StartingBoot } from '../../../node/storage/store-recovery.js';
 import type { LogReplica } from '../../../node/storage/log/log-rules.js';
 import { ModelLog } from './model-log.js';
 import { readModelRange } from './model-range.js';
@@ -105,8 +105,8 @@ export class ModelEngine implements StorageEngine {
     return this.table.partitions.get(partition)?.rows.has(keyText(key)) ?? false;
   }
 
-  getReply(partition: number, recordId: string): RememberedReply | null {
-    const reply = this.table.partitions.get(partition)?.replies.get(scopeOf(recordId));
+  getReply(partition: number, recordId: string): IdempotencyRecord | null {
+    const reply = this.table.partitions.get(partition)?.replies.get(recordIdScope(recordId));
     if (reply === undefined) return null;
     const { idempotencyKey, version, created, kind, digest, result } = reply;
     const found = { idempotencyKey, version: { ...version }, created, kind, digest };
@@ -185,13 +185,13 @@ export class ModelEngine implements StorageEngine {
     return this.log?.storeId ?? '';
   }
 
-  open(run: BeginningRun): Opened {
+  open(run: StartingBoot): Opened {
     if (this.log === null) {
       this.log = new ModelLog(this.newStoreId());
       this.table = { storeId: this.log.storeId, partitions: new Map() };
     }
     const log = this.log;
-    const isOthers = log.worker !== '' && log.worker !== run.worker && holds('store-matches-worker');
+    const isOthers = log.worker !== '' && log.worker !== run.worker && isRuleEnabled('store-matches-worker');
     if (isOthers) return { status: 'foreign', reason: `the store belongs to ${log.worker}` };
     if (log.storeId !== this.table.storeId) return { status: 'lostData', reason: 'two store ids' };
     for (const partition of log.partitions()) {
@@ -216,9 +216,9 @@ export class ModelEngine implements StorageEngine {
     }
     const found = partitionOfTable(this.table, partition);
     if (found.copyNumber !== copyNumber) {
-      if (found.stage?.number === copyNumber && (found.stage.complete || !holds('snapshot-before-log'))) {
+      if (found.stage?.number === copyNumber && (found.stage.complete || !isRuleEnabled('snapshot-before-log'))) {
         adoptStage(found, copyNumber);
-      } else if (holds('snapshot-before-log')) {
+      } else if (isRuleEnabled('snapshot-before-log')) {
         return `the table lacks copy ${copyNumber}`;
       } else {
         Object.assign(found, emptyPartition(), { copyNumber, appliedSeq: replica.baseSeq });
@@ -240,7 +240,7 @@ export class ModelEngine implements StorageEngine {
     return '';
   }
 
-  private recovered(log: ModelLog): RecoveredStore {
+  private recovered(log: ModelLog): RecoveredLocalStore {
     return {
       storeId: log.storeId,
       bootCount: log.bootCount,

@@ -1,17 +1,17 @@
 /**
- * An in-memory model of the log file: the production log commands (`execute`) on maps instead of SQLite. Each
+ * An in-memory model of the log file: the production log commands (`executeLogCommand`) on maps instead of SQLite. Each
  * transaction is durable on completion, as with `synchronous=FULL`. The simulated disk decides the outcome of
  * a commit in flight at a crash.
  */
 import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult, PeerRun, StoreRun } from '../../../core/protocol/log-command.js';
-import { PeerMemory } from '../../../core/replication/state/peer-memory.js';
-import { runsMax } from '../../../node/storage/log/log-owner.js';
-import type { BeginningRun } from '../../../node/storage/store-recovery.js';
-import { execute } from '../../../node/storage/log/log-rules.js';
+import type { LogCommand, LogResult, PeerBoot, BootRecord } from '../../../core/protocol/log-command.js';
+import { PeerBootHistory } from '../../../core/replication/state/peer-memory.js';
+import { maxRecordedBoots } from '../../../node/storage/log/log-owner.js';
+import type { StartingBoot } from '../../../node/storage/store-recovery.js';
+import { executeLogCommand } from '../../../node/storage/log/log-rules.js';
 import type { LogReplica, LogTransaction } from '../../../node/storage/log/log-rules.js';
 import type { ReplicaRow } from '../../../node/storage/log/log-columns.js';
-import { EntryPlaces } from '../../../node/storage/log/entry-places.js';
+import { EntryIndex } from '../../../node/storage/log/entry-places.js';
 
 interface StoredReplica {
   row: LogReplica;
@@ -25,9 +25,9 @@ export class ModelLog implements LogTransaction {
   ring: Uint8Array | null = null;
   worker = '';
   home = '';
-  runs: StoreRun[] = [];
+  runs: BootRecord[] = [];
   position = 0;
-  readonly peerMemory = new PeerMemory();
+  readonly peerMemory = new PeerBootHistory();
   private readonly stored = new Map<number, StoredReplica>();
   private nextId = 1;
 
@@ -36,13 +36,13 @@ export class ModelLog implements LogTransaction {
   commit(commands: LogCommand[]): LogResult[] {
     if (commands.some(({ type }) => type === 'append' || type === 'promise' || type === 'sync'))
       this.position += 1;
-    return commands.map((command) => execute(command, this));
+    return commands.map((command) => executeLogCommand(command, this));
   }
 
-  startRun({ worker, runId }: BeginningRun): void {
+  startRun({ worker, runId }: StartingBoot): void {
     this.worker = worker;
     this.bootCount += 1;
-    this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(-runsMax);
+    this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(-maxRecordedBoots);
   }
 
   /** Returns an independent copy of the log. */
@@ -59,7 +59,7 @@ export class ModelLog implements LogTransaction {
     copy.nextId = this.nextId;
     for (const run of this.peerMemory.all()) copy.peerMemory.remember(run);
     for (const [partition, { row, entries }] of this.stored) {
-      const places = new EntryPlaces(row.baseSeq);
+      const places = new EntryIndex(row.baseSeq);
       for (let seq = row.baseSeq + 1; seq <= row.places.lastSeq; seq += 1) places.push((copy.nextId += 1));
       copy.stored.set(partition, { row: { ...row, places }, entries: new Map(entries) });
     }
@@ -108,7 +108,7 @@ export class ModelLog implements LogTransaction {
       firstRecord: 0,
       lostLog: false,
       acks: [],
-      places: new EntryPlaces(0),
+      places: new EntryIndex(0),
     };
     this.stored.set(partition, { row, entries: new Map() });
     return row;
@@ -141,7 +141,7 @@ export class ModelLog implements LogTransaction {
 
   empty(replica: LogReplica, afterSeq: number): void {
     this.entriesOf(replica).clear();
-    replica.places = new EntryPlaces(afterSeq);
+    replica.places = new EntryIndex(afterSeq);
     replica.baseSeq = afterSeq;
   }
 
@@ -163,7 +163,7 @@ export class ModelLog implements LogTransaction {
     this.home = home;
   }
 
-  keepPeerRun(run: PeerRun): void {
+  keepPeerRun(run: PeerBoot): void {
     this.peerMemory.remember(run);
   }
 

@@ -1,7 +1,7 @@
 /** A minimal implementation of range reads on the model table, in byte order. */
-import { placeAfter } from '../../../core/protocol/key-range.js';
+import { positionAfterKey } from '../../../core/protocol/key-range.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import { rangeTest } from '../../../core/replication/primary/range-merge.js';
+import { rangePredicate } from '../../../core/replication/primary/range-merge.js';
 import type { ModelRow } from './model-table.js';
 
 export function readModelRange(
@@ -9,7 +9,7 @@ export function readModelRange(
   appliedSeq: number,
   { range, wanted, isReverse, limit, bytesMax }: RangeRead,
 ): TableRange | 'corrupt' {
-  const isInRange = rangeTest(range);
+  const isInRange = rangePredicate(range);
   const keys = [...rows.keys()].filter(isInRange).sort();
   if (isReverse) keys.reverse();
   const part: TableRange = { rows: [], count: 0, next: null, appliedSeq };
@@ -24,7 +24,7 @@ export function readModelRange(
     }
     const last = part.rows.at(-1)?.key;
     if (last !== undefined && (part.rows.length === limit || bytes >= bytesMax))
-      return { ...part, next: isReverse ? last : placeAfter(last) };
+      return { ...part, next: isReverse ? last : positionAfterKey(last) };
     if (row.corrupt && wanted === 'values') return 'corrupt';
     const value = wanted === 'values' ? row.value.slice() : new Uint8Array(0);
     bytes += value.length;

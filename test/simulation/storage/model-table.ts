@@ -5,8 +5,8 @@
  */
 import { present } from '../present.js';
 import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
-import { entryContent, hasSeveralChanges } from '../../../core/protocol/entry.js';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
+import { entryContent, isMultiKeyEntry } from '../../../core/protocol/entry.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
 import type { Entry } from '../../../core/protocol/entry.js';
 import type { Limits } from '../../../core/limits.js';
 import {
@@ -16,14 +16,14 @@ import {
   encode,
   list,
   optional,
-  position,
+  positionCodec,
   struct,
   ascii,
   u32,
   WireError,
 } from '../../../core/protocol/wire.js';
-import { rememberedMs } from '../../../core/replication/state/log-time.js';
-import type { RememberedReply } from '../../../node/ports.js';
+import { idempotencyRetentionMs } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyRecord } from '../../../node/ports.js';
 import type { StagedChunk } from './storage-engine.js';
 
 export interface ModelRow {
@@ -35,7 +35,7 @@ export interface ModelRow {
   corrupt: boolean;
 }
 
-export interface ModelReply extends RememberedReply {
+export interface ModelReply extends IdempotencyRecord {
   logTime: number;
 }
 
@@ -60,12 +60,12 @@ export interface ModelTableState {
 }
 
 const packedCodec = struct({
-  logTime: position,
+  logTime: positionCodec,
   rows: list(
     struct({
       key: bytes(4_096),
-      epoch: position,
-      seq: position,
+      epoch: positionCodec,
+      seq: positionCodec,
       contentType: ascii(255),
       value: bytes(24 * 1024 * 1024),
       corrupt: boolean,
@@ -75,13 +75,13 @@ const packedCodec = struct({
   replies: list(
     struct({
       idempotencyKey: ascii(255),
-      epoch: position,
-      seq: position,
+      epoch: positionCodec,
+      seq: positionCodec,
       created: boolean,
       isPut: boolean,
       digest: u32,
       result: optional(bytes(65_536)),
-      logTime: position,
+      logTime: positionCodec,
     }),
     1_000_000,
   ),
@@ -140,15 +140,15 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
   partition.appliedSeq = entry.seq;
   partition.logTime = content.logTime;
   if (content.idempotencyKey !== '') {
-    partition.replies.delete(scopeOf(content.idempotencyKey));
-    partition.replies.set(scopeOf(content.idempotencyKey), {
+    partition.replies.delete(recordIdScope(content.idempotencyKey));
+    partition.replies.set(recordIdScope(content.idempotencyKey), {
       idempotencyKey: content.idempotencyKey,
       version: content.version,
       created: content.created,
       kind: content.kind === 'delete' ? 'delete' : 'put',
       digest: content.digest,
       logTime: content.logTime,
-      ...(hasSeveralChanges(entry) ? { result: keyText(entryResult(entry)) } : {}),
+      ...(isMultiKeyEntry(entry) ? { result: keyText(entryResult(entry)) } : {}),
     });
   }
   prune(partition, content.logTime, limits);
@@ -156,7 +156,7 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
 
 function prune(partition: ModelTablePartition, logTime: number, limits: Limits): void {
   for (const [key, reply] of partition.replies) {
-    if (logTime - reply.logTime <= rememberedMs(partition.replies.size, limits)) break;
+    if (logTime - reply.logTime <= idempotencyRetentionMs(partition.replies.size, limits)) break;
     partition.replies.delete(key);
   }
 }
@@ -218,7 +218,7 @@ export function stageChunk(partition: ModelTablePartition, chunk: StagedChunk): 
     for (const row of packed.rows) stage.rows.set(keyText(row.key), row);
     for (const { epoch, seq, isPut, result, ...reply } of packed.replies) {
       const kind = isPut ? 'put' : 'delete';
-      stage.replies.set(scopeOf(reply.idempotencyKey), {
+      stage.replies.set(recordIdScope(reply.idempotencyKey), {
         ...reply,
         kind,
         version: { epoch, seq },

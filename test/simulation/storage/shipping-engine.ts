@@ -11,13 +11,13 @@ import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
-import { StoreLostData, ForeignStore } from '../../../node/storage/storage-error.js';
-import { recoverStore } from '../../../node/storage/store-recovery.js';
-import type { BeginningRun } from '../../../node/storage/store-recovery.js';
-import type { TableCopy } from '../../../node/storage/table/table-copy.js';
+import { DataLossError, ForeignStoreError } from '../../../node/storage/storage-error.js';
+import { recoverLocalStore } from '../../../node/storage/store-recovery.js';
+import type { StartingBoot } from '../../../node/storage/store-recovery.js';
+import type { PartitionSnapshotReader } from '../../../node/storage/table/table-copy.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { emptyBytes } from '../../../node/storage/table/table-room.js';
-import type { AppliedPosition, RememberedReply } from '../../../node/ports.js';
+import { freePageBytes } from '../../../node/storage/table/table-room.js';
+import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import { spoilEntry } from '../../storage/entries.js';
 import type { Random } from '../random.js';
 import type {
@@ -49,7 +49,7 @@ export class ShippingEngine implements StorageEngine {
   /** The table as of the last sync. */
   private syncedTable: Buffer | null = null;
   private unsynced = false;
-  private readonly copies = new Map<number, TableCopy>();
+  private readonly copies = new Map<number, PartitionSnapshotReader>();
   private copyHandle = 0;
   /** Whether the table may contain a corrupt row. */
   private corrupt = false;
@@ -96,7 +96,7 @@ export class ShippingEngine implements StorageEngine {
     return this.openTable().has(partition, key);
   }
 
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null {
+  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     return this.openTable().getReply(partition, idempotencyKey);
   }
 
@@ -148,20 +148,20 @@ export class ShippingEngine implements StorageEngine {
     this.openTable().drop(partition);
   }
 
-  open(run: BeginningRun): Opened {
+  open(run: StartingBoot): Opened {
     const newStoreId = this.newStoreId();
     try {
       const { clusterId } = this;
       this.log = new LogFile(this.databases.log, { clusterId, newStoreId, worker: run.worker, verify: true });
       const limits = this.limits;
       this.table = new TableFile(this.databases.table, { newStoreId: this.log.store.storeId, limits });
-      const store = recoverStore(this.log, this.table, run);
+      const store = recoverLocalStore(this.log, this.table, run);
       this.corruptLogs.clear();
       this.markSynced();
       return { status: 'open', store };
     } catch (error) {
-      if (error instanceof ForeignStore) return { status: 'foreign', reason: error.message };
-      if (!(error instanceof StoreLostData)) throw error;
+      if (error instanceof ForeignStoreError) return { status: 'foreign', reason: error.message };
+      if (!(error instanceof DataLossError)) throw error;
       return { status: 'lostData', reason: error.message };
     }
   }
@@ -257,7 +257,7 @@ export class ShippingEngine implements StorageEngine {
     const pageBytes = table.pragma('page_size', { simple: true }) as number;
     return {
       log: (this.log?.keptSlots ?? 0) * blockBytes,
-      table: pages * pageBytes - emptyBytes(table),
+      table: pages * pageBytes - freePageBytes(table),
     };
   }
 

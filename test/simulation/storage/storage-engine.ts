@@ -8,12 +8,12 @@ import type {
   EpochStart,
   LogCommand,
   LogResult,
-  RecoveredStore,
+  RecoveredLocalStore,
 } from '../../../core/protocol/log-command.js';
 import type { Row } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import type { AppliedPosition, RememberedReply } from '../../../node/ports.js';
-import type { BeginningRun } from '../../../node/storage/store-recovery.js';
+import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
+import type { StartingBoot } from '../../../node/storage/store-recovery.js';
 import type { Random } from '../random.js';
 
 export interface StagedChunk {
@@ -47,7 +47,7 @@ export interface TableView {
  * `foreign`: they belong to another worker and must not be modified.
  */
 export type Opened =
-  { status: 'open'; store: RecoveredStore } | { status: 'lostData' | 'foreign'; reason: string };
+  { status: 'open'; store: RecoveredLocalStore } | { status: 'lostData' | 'foreign'; reason: string };
 
 /** The size of the live data in each file, in bytes. */
 export interface FileContent {
@@ -76,7 +76,7 @@ export interface StorageEngine {
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
-  getReply(partition: number, idempotencyKey: string): RememberedReply | null;
+  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null;
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];
   openCopy(partition: number): { handle: number; atSeq: number };
@@ -91,7 +91,7 @@ export interface StorageEngine {
    * Opens the files as at process start: runs recovery and increments the boot count. Creates a local store
    * if there is none.
    */
-  open(run: BeginningRun): Opened;
+  open(run: StartingBoot): Opened;
   /** Handles process termination. A power loss randomly keeps or discards unsynced writes. */
   end(ending: Ending, random: Random): LostWrites | null;
   image(): StorageImage;

@@ -2,9 +2,9 @@
  * In-memory transport between one operator and the fake API server, in virtual time. It can inject faults:
  * connection failures, stale reads, dropped watch events, and an operator crash before or after any write.
  */
-import { replyOf } from '../../../operator/kubernetes/api/api-transport.js';
+import { toApiResponse } from '../../../operator/kubernetes/api/api-transport.js';
 import type {
-  ApiReply,
+  ApiResponse,
   ApiRequest,
   ApiTransport,
   WatchEvent,
@@ -74,9 +74,9 @@ export class MemoryTransport implements ApiTransport {
     for (const expire of [...this.expirations]) expire();
   }
 
-  request(request: ApiRequest): Promise<ApiReply> {
+  request(request: ApiRequest): Promise<ApiResponse> {
     return new Promise((resolve) => {
-      const answer = (reply: ApiReply) => {
+      const answer = (reply: ApiResponse) => {
         this.time.after(latencyMs, () => {
           if (this.dead) return;
           resolve(reply);
@@ -88,14 +88,14 @@ export class MemoryTransport implements ApiTransport {
         if (this.down) return answer({ type: 'unanswered', reason: 'connection refused' });
         if (this.faults.forbidden?.(request) === true) {
           const reply = failure(403, 'Forbidden', `${request.method} ${request.path} is forbidden`);
-          return answer(replyOf(reply.status, reply.body));
+          return answer(toApiResponse(reply.status, reply.body));
         }
         const fate = this.isCounted(request) ? this.fateOf(request) : null;
         if (fate === 'before') return this.end();
         const { ownLease = false } = this.faults;
         const { status, body } = this.answer(ownLease ? withOwnLease(request) : request);
         if (fate === 'after') return this.end();
-        answer(replyOf(status, ownLease ? withoutOwnLease(body) : body));
+        answer(toApiResponse(status, ownLease ? withoutOwnLease(body) : body));
       });
     });
   }

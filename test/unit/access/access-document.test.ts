@@ -1,7 +1,7 @@
 /** Checks that an access policy is either parsed in full or rejected with a descriptive message. */
 import { describe, expect, it } from '@jest/globals';
-import { parseAccess, parseGrant } from '../../../platform/access/access-document.js';
-import { formatRules, readRules } from '../../../platform/access/access-rules.js';
+import { parseAccessPolicy, parseGrant } from '../../../platform/access/access-document.js';
+import { serializePolicy, parsePolicy } from '../../../platform/access/access-rules.js';
 
 const hash = 'ab'.repeat(32);
 const head = 'apiVersion: kvorum.dev/v1alpha1\nkind: KvorumAccess\n';
@@ -16,7 +16,7 @@ describe('an access policy file', () => {
       'views',
     );
     const text = `# Ours\n---\n${document(`{cluster: kv, ${subjects}, ${rules}}`)}---\n${second}---\n`;
-    expect(parseAccess(text)).toEqual([
+    expect(parseAccessPolicy(text)).toEqual([
       {
         ...{ name: 'carts', subjects: [{ tokenSha256: hash }] },
         rules: [{ keys: ['carts/*', 'config'], verbs: ['read', 'write'] }],
@@ -78,7 +78,7 @@ describe('an access policy file', () => {
     [`${document(`{${subjects}, ${rules}}`)}---\nkind: Secret\n`, 'document 2: '],
     [`${head}${head}`, 'Map keys must be unique'],
   ])('is rejected if it is invalid: %#', (text, reason) => {
-    expect(() => parseAccess(text)).toThrow(reason);
+    expect(() => parseAccessPolicy(text)).toThrow(reason);
   });
 });
 
@@ -95,9 +95,9 @@ describe('the serialized access policy', () => {
   }
 
   it('round-trips, and is byte-identical regardless of grant order', () => {
-    const text = formatRules({ mode: 'enforce', grants, issuers });
-    expect(formatRules({ mode: 'enforce', grants: grants.toReversed(), issuers })).toBe(text);
-    expect(readRules(text)).toEqual({
+    const text = serializePolicy({ mode: 'enforce', grants, issuers });
+    expect(serializePolicy({ mode: 'enforce', grants: grants.toReversed(), issuers })).toBe(text);
+    expect(parsePolicy(text)).toEqual({
       rules: { mode: 'enforce', grants: grants.toReversed(), issuers },
       leftOut: [],
     });
@@ -108,14 +108,14 @@ describe('the serialized access policy', () => {
     ['permissive', 'observe'],
     ['enforce', 'enforce'],
   ] as const)('serializes the mode %s as %s, which release 0.2.0 reads', (mode, stored) => {
-    const text = formatRules({ mode, audit: 'none', grants: [], issuers: [] });
+    const text = serializePolicy({ mode, audit: 'none', grants: [], issuers: [] });
     expect(JSON.parse(text)).toMatchObject({ mode: stored, audit: 'off' });
-    expect(readRules(text).rules).toMatchObject({ mode, audit: 'none' });
+    expect(parsePolicy(text).rules).toMatchObject({ mode, audit: 'none' });
   });
 
   it('from a newer release grants nothing for fields that are not understood', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
-    const { rules: read, leftOut } = readRules(JSON.stringify({ mode: 'later', grants: [grant] }));
+    const { rules: read, leftOut } = parsePolicy(JSON.stringify({ mode: 'later', grants: [grant] }));
     expect(read).toEqual({ mode: 'enforce', grants: [], issuers: [] });
     expect(leftOut).toEqual([expect.stringContaining('Unrecognized key: "face"')]);
   });

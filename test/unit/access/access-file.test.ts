@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { followAccessFile } from '../../../platform/access/access-file.js';
-import type { AccessFileState } from '../../../platform/access/access-file.js';
+import { watchPolicyFile } from '../../../platform/access/access-file.js';
+import type { PolicyFileState } from '../../../platform/access/access-file.js';
 
 const subjects = `\n    - tokenSha256: ${'ab'.repeat(32)}`;
 const rules = ` [{keys: ['*'], verbs: [read]}]`;
@@ -22,12 +22,12 @@ const [admin, app] = [document('admin'), document('app')];
 const invalid = { rules: ' [{keys: [a], verbs: [peek]}]' };
 let file: string;
 let stop: () => void;
-let changed: (state: AccessFileState) => void = () => undefined;
+let changed: (state: PolicyFileState) => void = () => undefined;
 
 beforeEach(() => {
   file = path.join(mkdtempSync(path.join(tmpdir(), 'kvorum-access-file-')), 'access.yaml');
   writeFileSync(file, admin + app);
-  stop = followAccessFile(file, (state) => changed(state), 2);
+  stop = watchPolicyFile(file, (state) => changed(state), 2);
 });
 afterEach(() => {
   stop();
@@ -36,7 +36,7 @@ afterEach(() => {
 
 /** Returns the names of the documents that grant anything after the edit, and the reported problem. */
 async function after(edit: string | (() => void)): Promise<[string[], string]> {
-  const next = new Promise<AccessFileState>((resolve) => (changed = resolve));
+  const next = new Promise<PolicyFileState>((resolve) => (changed = resolve));
   rmSync(file, { recursive: true, force: true });
   if (typeof edit === 'string') writeFileSync(file, edit);
   else edit();

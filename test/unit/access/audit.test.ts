@@ -4,20 +4,20 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import type { KvorumError } from '../../../core/errors.js';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
-import type { Visit } from '../../../node/api/access/gate.js';
-import type { Call } from '../../../node/api/calls.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
+import type { AuthContext } from '../../../node/api/access/gate.js';
+import type { ApiRequest } from '../../../node/api/calls.js';
 import { getCommand } from '../../../node/service/operations/get.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
 import type { AuditLevel } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
-import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
+import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 
-const token = newToken();
+const token = generateToken();
 const key = Buffer.from('shop/1');
 const range = { start: Buffer.from('shop/'), end: Buffer.from('shop0') };
 const visit = { authorization: `Bearer ${token}`, requestId: 'order-1', address: '10.0.0.7' };
-const put: Call = {
+const put: ApiRequest = {
   ...{ type: 'put', key, value: Buffer.from('secret'), contentType: '', idempotencyKey: '' },
   condition: { type: 'ifNoneMatch', versions: null },
   expiry: null,
@@ -27,11 +27,11 @@ const put: Call = {
 function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
   const lines: string[] = [];
   const output = { backlogBytes: 0, write: (line: string) => void lines.push(line) };
-  const gate = new AccessGate({ isOwn: () => false, audit: new AuditLog(level, output, () => 0) });
-  const grant = { name: 'shop', subjects: [{ tokenSha256: hashOfToken(token) }] };
+  const gate = new PolicyAuthorizer({ isOwn: () => false, audit: new AuditLog(level, output, () => 0) });
+  const grant = { name: 'shop', subjects: [{ tokenSha256: hashToken(token) }] };
   const rules = [{ keys: ['shop/*'], verbs: ['read', 'write'] as const }];
   gate.adopt({ mode, grants: [{ ...grant, rules, limits: null }], issuers: [] });
-  const ask = (call: Call, from: Visit = visit) => {
+  const ask = (call: ApiRequest, from: AuthContext = visit) => {
     const asked = { ...from };
     try {
       gate.check(asked, call);
@@ -85,7 +85,7 @@ describe('the audit log', () => {
   it('never contains a token or a value', () => {
     const { ask, read } = audited('all');
     ask(put);
-    ask(put, { ...visit, authorization: `Bearer ${newToken()}` });
+    ask(put, { ...visit, authorization: `Bearer ${generateToken()}` });
     expect(JSON.stringify(read())).not.toMatch(/kv_|secret/);
   });
 

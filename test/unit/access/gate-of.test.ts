@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { gateOf } from '../../../node/api/access/gate-of.js';
+import { createAuthorizer } from '../../../node/api/access/gate-of.js';
 import { RejectedConfiguration } from '../../../node/status/rejected-configuration.js';
-import { AccessStore } from '../../../node/storage/access-store.js';
+import { PolicyFile } from '../../../node/storage/access-store.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 
@@ -20,12 +20,12 @@ const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: 
 
 function started(
   waitForAccessPolicy: boolean,
-  kept = new AccessStore(folder, logger),
+  kept = new PolicyFile(folder, logger),
   rejected = new RejectedConfiguration(),
 ) {
   const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
   const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
-  return gateOf(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
+  return createAuthorizer(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
 }
 
 it('allows all clients without a stored policy, unless configured to wait for one', () => {
@@ -45,7 +45,7 @@ it.each([
   ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
   ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
 ])('reports a distributed policy that %s until a valid one arrives', async (_what, text, reason) => {
-  const [kept, rejected] = [new AccessStore(folder, logger), new RejectedConfiguration()];
+  const [kept, rejected] = [new PolicyFile(folder, logger), new RejectedConfiguration()];
   started(true, kept, rejected);
   const deliver = async (version: number, body: string) => {
     const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };

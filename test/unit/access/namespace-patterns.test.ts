@@ -1,9 +1,9 @@
 /** Checks that no accepted key pattern gives two namespaces access to the same key. */
 import { expect, it } from '@jest/globals';
-import { readAccess } from '../../../operator/kubernetes/access/compile-access.js';
-import { ownNamespace, patternProblem } from '../../../platform/access/key-pattern.js';
+import { parseAccessObjects } from '../../../operator/kubernetes/access/compile-access.js';
+import { namespacePlaceholder, validateKeyPattern } from '../../../platform/access/key-pattern.js';
 
-const pieces = ['', ownNamespace, 'a', '1', '-', '/', '.', 'A', '{', '}'];
+const pieces = ['', namespacePlaceholder, 'a', '1', '-', '/', '.', 'A', '{', '}'];
 const namespaces = ['a', 'aa', 'a1', 'a-a', 'a-1', '1', '1a'];
 
 function overlap(one: string, other: string): boolean {
@@ -15,10 +15,10 @@ function overlap(one: string, other: string): boolean {
 it('keeps namespaces apart under every accepted pattern, also under two with the same prefix', () => {
   const suffixes = pieces.flatMap((a) => pieces.flatMap((b) => [a + b, `${a}${b}*`]));
   const accepted = suffixes
-    .map((suffix) => ownNamespace + suffix)
-    .filter((one) => patternProblem(one) === '');
+    .map((suffix) => namespacePlaceholder + suffix)
+    .filter((one) => validateKeyPattern(one) === '');
   const expanded = namespaces.flatMap((namespace) =>
-    accepted.map((pattern) => ({ namespace, pattern, keys: pattern.replaceAll(ownNamespace, namespace) })),
+    accepted.map((pattern) => ({ namespace, pattern, keys: pattern.replaceAll(namespacePlaceholder, namespace) })),
   );
   const shared = expanded.find((one) =>
     expanded.some((other) => one.namespace !== other.namespace && overlap(one.keys, other.keys)),
@@ -31,7 +31,7 @@ function isRejected(pattern: string): boolean {
   const subjects = [{ serviceAccount: { namespace: '*', name: '*' } }];
   const spec = { subjects, rules: [{ keys: [pattern], verbs: ['read'] }] };
   const object = { metadata: { name: 'teams' }, spec };
-  return readAccess([object]).refused.has('teams');
+  return parseAccessObjects([object]).refused.has('teams');
 }
 
 it.each([

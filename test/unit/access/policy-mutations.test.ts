@@ -3,30 +3,30 @@
  */
 import { beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';
-import { AccessGate } from '../../../node/api/access/access-gate.js';
-import { compileAccess, readAccess } from '../../../operator/kubernetes/access/compile-access.js';
-import { IssuerKeys } from '../../../operator/kubernetes/access/issuer-keys.js';
+import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
+import { compileAccessPolicy, parseAccessObjects } from '../../../operator/kubernetes/access/compile-access.js';
+import { IssuerKeyFetcher } from '../../../operator/kubernetes/access/issuer-keys.js';
 import type { ApiTransport } from '../../../operator/kubernetes/api/api-transport.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { AccessDocumentError, parseDocuments } from '../../../platform/access/access-document.js';
-import { readRules, rulesOfFile } from '../../../platform/access/access-rules.js';
-import type { AccessRules } from '../../../platform/access/access-rules.js';
+import { parsePolicy, compileFilePolicy } from '../../../platform/access/access-rules.js';
+import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
 import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
-import { hashOfToken, newToken } from '../../../platform/access/static-token.js';
+import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { failedMutations } from '../../support/json-mutations.js';
 import { TokenMaker } from '../../support/token-maker.js';
 
 jest.setTimeout(300_000);
 const issuer = 'https://login.example';
-const token = newToken();
+const token = generateToken();
 const oidc = { issuer, audience: 'kvorum', claim: 'groups', value: 'staff' };
 const limits = { requestsPerSecond: 200, bytesPerSecond: '50Mi' };
 const rules = [{ keys: ['a/*'], verbs: ['read'] }];
-const tokenSubject = { tokenSha256: hashOfToken(token) };
+const tokenSubject = { tokenSha256: hashToken(token) };
 const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*' } }, { oidc }];
 const entry = { auth: 'enforce', tls: 'required' } as const;
 const audit = { level: 'none', tell: () => undefined } as const;
-const gate = new AccessGate({ isOwn: () => false, audit });
+const gate = new PolicyAuthorizer({ isOwn: () => false, audit });
 let maker: TokenMaker;
 let signed: string;
 
@@ -36,7 +36,7 @@ beforeAll(async () => {
 });
 
 /** Applies a policy as a worker does, and returns how many of the two tokens it authenticates. */
-async function authenticated(policy: AccessRules): Promise<number> {
+async function authenticated(policy: CompiledPolicy): Promise<number> {
   gate.adopt({ ...policy, mode: 'enforce' });
   let count = 0;
   for (const authorization of [`Bearer ${token}`, `Bearer ${signed}`]) {
@@ -55,7 +55,7 @@ async function authenticated(policy: AccessRules): Promise<number> {
 
 function compiled(spec: unknown, issuers: readonly TokenIssuer[]): string {
   const object = { metadata: { name: 'carts' }, spec };
-  return compileAccess(entry, readAccess([object]), issuers);
+  return compileAccessPolicy(entry, parseAccessObjects([object]), issuers);
 }
 
 describe('an access policy is accepted or rejected with a validation error', () => {
@@ -67,7 +67,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
       metadata: { name: 'a' },
       spec,
     };
-    const check = (text: string) => authenticated(rulesOfFile(parseDocuments(text).grants));
+    const check = (text: string) => authenticated(compileFilePolicy(parseDocuments(text).grants));
     expect(await check(JSON.stringify(document))).toBe(1);
     // The YAML parser is slow on deep nesting, so the full depth is tried only once.
     expect(await failedMutations(document, check, { depth: 50 })).toEqual([]);
@@ -77,7 +77,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
   it('as a KvorumAccess, and workers understand whatever the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
-      const { rules: policy, leftOut } = readRules(compiled(JSON.parse(text), [maker.known]));
+      const { rules: policy, leftOut } = parsePolicy(compiled(JSON.parse(text), [maker.known]));
       expect(leftOut).toEqual([]);
       return authenticated(policy);
     };
@@ -90,7 +90,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
     const document = { ...policy, audit: 'all', rejected: 'x' };
     const check = async (text: string) => {
       try {
-        return await authenticated(readRules(text).rules);
+        return await authenticated(parsePolicy(text).rules);
       } catch (error) {
         // Rejecting the whole policy would keep the previous one, so only a non-object may cause that.
         if (error instanceof AccessDocumentError && !text.startsWith('{')) return 0;
@@ -113,7 +113,7 @@ describe('the documents of a token issuer', () => {
     const transport: Pick<ApiTransport, 'request'> = {
       request: ({ path }) => Promise.resolve({ type: 'done', status: 200, body: documentAt(path) }),
     };
-    const keys = new IssuerKeys({
+    const keys = new IssuerKeyFetcher({
       transport: transport as ApiTransport,
       timers: new SystemTimers(),
       readPublic: (url) => Promise.resolve(documentAt(url)),
@@ -128,7 +128,7 @@ describe('the documents of a token issuer', () => {
   async function check(configuration: unknown, keySet: unknown): Promise<number> {
     const { issuers, problems } = await fetched(configuration, keySet);
     for (const problem of problems.values()) expect(problem).toMatch(validationErrors);
-    return authenticated(readRules(compiled({ subjects, rules }, issuers)).rules);
+    return authenticated(parsePolicy(compiled({ subjects, rules }, issuers)).rules);
   }
 
   it('are accepted or rejected with a validation error', async () => {

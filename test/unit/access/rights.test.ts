@@ -1,15 +1,15 @@
 /** Checks that access rules are additive and that key patterns are matched bytewise. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { Rights } from '../../../core/access/rights.js';
+import { Permissions } from '../../../core/access/rights.js';
 import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
-import { patternProblem, patternRange } from '../../../platform/access/key-pattern.js';
+import { validateKeyPattern, keyPatternRange } from '../../../platform/access/key-pattern.js';
 import '../../support/property-seed.js';
 
-const rightsOf = (...keys: string[]) => new Rights([{ verbs: ['read'], keys: keys.map(patternRange) }]);
-const mayRead = (rights: Rights, key: string) =>
+const rightsOf = (...keys: string[]) => new Permissions([{ verbs: ['read'], keys: keys.map(keyPatternRange) }]);
+const mayRead = (rights: Permissions, key: string) =>
   rights.lacking([{ verb: 'read', keys: Buffer.from(key) }]) === null;
-const mayList = (rights: Rights, prefix: string) =>
+const mayList = (rights: Permissions, prefix: string) =>
   rights.lacking([{ verb: 'read', keys: rangeOfPrefix(Buffer.from(prefix)) }]) === null;
 
 describe('permissions', () => {
@@ -35,7 +35,7 @@ describe('permissions', () => {
   it('for keys are independent of cluster-wide permissions', () => {
     const view = [{ verb: 'view', keys: null }] as const;
     expect(rightsOf('*').lacking(view)).toEqual(view[0]);
-    const viewer = new Rights([{ verbs: ['view'], keys: [] }]);
+    const viewer = new Permissions([{ verbs: ['view'], keys: [] }]);
     expect([viewer.lacking(view), mayRead(viewer, 'a')]).toEqual([null, false]);
   });
 
@@ -60,10 +60,10 @@ describe('permissions', () => {
 it.each(['', 'a*b', '**', '\0', '{namespace}*', '\ud800', 'k'.repeat(1_025)])(
   'rejects the key pattern %j',
   (pattern) => {
-    expect(patternProblem(pattern)).not.toBe('');
+    expect(validateKeyPattern(pattern)).not.toBe('');
   },
 );
 
 it.each(['*', 'a', 'a/*', '{order-7}*', '%2e%2e', '..'])('accepts the key pattern %j', (pattern) => {
-  expect(patternProblem(pattern)).toBe('');
+  expect(validateKeyPattern(pattern)).toBe('');
 });

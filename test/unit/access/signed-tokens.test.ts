@@ -1,18 +1,18 @@
 /** Tests the verification of JWTs from external issuers, including known forgery techniques. */
 import { createHmac } from 'node:crypto';
 import { beforeAll, describe, expect, it } from '@jest/globals';
-import { SignedTokens, TokenRefused } from '../../../platform/access/signed-tokens.js';
-import { isMeant } from '../../../platform/access/subject.js';
+import { JwtVerifier, TokenRejectedError } from '../../../platform/access/signed-tokens.js';
+import { matchesSubject } from '../../../platform/access/subject.js';
 import { failedMutations } from '../../support/json-mutations.js';
 import { TokenMaker } from '../../support/token-maker.js';
 
 const now = Date.now();
 const seconds = Math.floor(now / 1_000);
 let maker: TokenMaker;
-let tokens: SignedTokens;
+let tokens: JwtVerifier;
 beforeAll(async () => {
   maker = await TokenMaker.create();
-  tokens = new SignedTokens([maker.known]);
+  tokens = new JwtVerifier([maker.known]);
 });
 
 const encoded = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
@@ -27,7 +27,7 @@ it('returns the identity and expiry time of a valid token', async () => {
   });
   expect(signed.endsAt).toBe((seconds + 70) * 1_000);
   expect(tokens.isValid(signed)).toBe(true);
-  expect(new SignedTokens([]).isValid(signed)).toBe(false);
+  expect(new JwtVerifier([]).isValid(signed)).toBe(false);
 });
 
 describe('verification rejects', () => {
@@ -90,7 +90,7 @@ describe('a token with fields of the wrong type', () => {
     verified(token).then(
       () => true,
       (error: unknown) => {
-        if (error instanceof TokenRefused) return false;
+        if (error instanceof TokenRejectedError) return false;
         throw error;
       },
     );
@@ -124,7 +124,7 @@ describe('a token with fields of the wrong type', () => {
 describe('a subject', () => {
   const meant = async (namespace: string, name: string) => {
     const signed = await verified(await maker.token('shop/cart'));
-    return isMeant({ serviceAccount: { namespace, name } }, { signed });
+    return matchesSubject({ serviceAccount: { namespace, name } }, { signed });
   };
 
   it('matches a ServiceAccount by namespace and name, or by wildcard', async () => {
@@ -138,11 +138,11 @@ describe('a subject', () => {
   it('does not match an email address that the issuer marks as unverified', async () => {
     const issuer = 'https://login.example';
     const login = await TokenMaker.create('k1', issuer);
-    const issuers = new SignedTokens([{ ...login.known, isKubernetes: false }]);
+    const issuers = new JwtVerifier([{ ...login.known, isKubernetes: false }]);
     const oidc = { issuer, audience: 'kvorum', claim: 'email', value: 'ann@example.com' };
     const isAnn = async (claims: object) => {
       const token = await login.token('a/b', { email: 'ann@example.com', ...claims });
-      return isMeant({ oidc }, { signed: await issuers.verify(token, now) });
+      return matchesSubject({ oidc }, { signed: await issuers.verify(token, now) });
     };
     const said = [{}, { email_verified: true }, { email_verified: false }, { email_verified: 'false' }];
     expect(await Promise.all(said.map(isAnn))).toEqual([true, true, false, false]);
@@ -153,7 +153,7 @@ describe('a subject', () => {
     const login = await TokenMaker.create('k1', issuer);
     const known = { ...login.known, isKubernetes: false, audiences: ['kvorum', 'other'] };
     const token = await login.token('a/b', { sub: 'ann', groups: ['shop-admins', 'staff'] });
-    const signed = await new SignedTokens([known]).verify(token, now);
+    const signed = await new JwtVerifier([known]).verify(token, now);
     const oidc = { issuer, audience: 'kvorum', claim: 'groups', value: 'staff' };
     const changes = [
       {},
@@ -162,7 +162,7 @@ describe('a subject', () => {
       { audience: 'other' },
       { issuer: 'https://x' },
     ];
-    expect(changes.map((change) => isMeant({ oidc: { ...oidc, ...change } }, { signed }))).toEqual([
+    expect(changes.map((change) => matchesSubject({ oidc: { ...oidc, ...change } }, { signed }))).toEqual([
       ...[true, false, false, false, false],
     ]);
   });

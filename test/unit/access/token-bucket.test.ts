@@ -1,10 +1,10 @@
 /** Tests rate limits: tokens refill over time, and at most one second's worth accumulates. */
 import { expect, it } from '@jest/globals';
-import { Allowance } from '../../../node/api/access/token-bucket.js';
+import { ClientRateLimiter } from '../../../node/api/access/token-bucket.js';
 
 it('limits each worker to its share, and blocks until an overdraft is repaid', () => {
   let now = 0;
-  const allowance = new Allowance(
+  const allowance = new ClientRateLimiter(
     { requestsPerSecond: 8, bytesPerSecond: 4_000 },
     () => 4,
     () => now,
@@ -29,7 +29,7 @@ it('limits each worker to its share, and blocks until an overdraft is repaid', (
 });
 
 it('never throttles without a configured limit', () => {
-  const allowance = new Allowance(
+  const allowance = new ClientRateLimiter(
     { requestsPerSecond: Infinity, bytesPerSecond: Infinity },
     () => 3,
     () => 0,
@@ -41,7 +41,7 @@ it('never throttles without a configured limit', () => {
 it('reduces the share of each worker when workers are added', () => {
   let [now, workers] = [0, 0];
   const limits = { requestsPerSecond: 8, bytesPerSecond: Infinity };
-  const allowance = new Allowance(
+  const allowance = new ClientRateLimiter(
     limits,
     () => workers,
     () => now,

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { parseTagCondition, writePrecondition } from '../../../node/api/entity-tag.js';
-import { formatVersion, isListed, parseVersion } from '../../../node/service/versions.js';
+import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/versions.js';
 
 describe('versions', () => {
   it('round-trip', () => {
@@ -78,11 +78,11 @@ describe('preconditions', () => {
 
   it('match by version, and * matches any existing key', () => {
     const current = { epoch: 1, seq: 2 };
-    expect(isListed({ versions: null }, current)).toBe(true);
-    expect(isListed({ versions: null }, null)).toBe(false);
-    expect(isListed({ versions: [current] }, { epoch: 1, seq: 2 })).toBe(true);
-    expect(isListed({ versions: [current] }, { epoch: 2, seq: 2 })).toBe(false);
-    expect(isListed({ versions: [] }, current)).toBe(false);
+    expect(matchesVersionList({ versions: null }, current)).toBe(true);
+    expect(matchesVersionList({ versions: null }, null)).toBe(false);
+    expect(matchesVersionList({ versions: [current] }, { epoch: 1, seq: 2 })).toBe(true);
+    expect(matchesVersionList({ versions: [current] }, { epoch: 2, seq: 2 })).toBe(false);
+    expect(matchesVersionList({ versions: [] }, current)).toBe(false);
   });
 
   it('of a write allow at most one of If-Match and If-None-Match', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { GaveWay, ImportPlaces } from '../../../node/api/import/import-places.js';
+import { ImportEvictedError, ImportLimiter } from '../../../node/api/import/import-places.js';
 
 /** A request body that stalls after its first piece. */
 async function* body(bytes: number): AsyncGenerator<Uint8Array> {
@@ -9,7 +9,7 @@ async function* body(bytes: number): AsyncGenerator<Uint8Array> {
 
 it('evicts a stalled import when all slots are taken, but none that is sending data', async () => {
   let now = 0;
-  const places = new ImportPlaces(() => now);
+  const places = new ImportLimiter(() => now);
   const ends: Promise<unknown>[] = [];
   const leave: (() => void)[] = [];
   for (let at = 0; at < 8; at += 1) {
@@ -23,7 +23,7 @@ it('evicts a stalled import when all slots are taken, but none that is sending d
   expect(places.take()).toBeNull();
   now = 10_000;
   expect(places.take()).not.toBeNull();
-  await expect(ends[3]).rejects.toBeInstanceOf(GaveWay);
+  await expect(ends[3]).rejects.toBeInstanceOf(ImportEvictedError);
   expect(places.take()).toBeNull();
   leave[0]?.();
   expect(places.take()).not.toBeNull();

@@ -2,14 +2,14 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { parseHead } from '../../../node/api/http/parse-head.js';
 import { splitTarget } from '../../../node/api/key-path.js';
-import { parseCall } from '../../../node/api/kv-call.js';
+import { parseKeyCommand } from '../../../node/api/kv-call.js';
 
 it('reads and deletes keys that exceed the current length limit, but does not write them', () => {
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];
     const { head } = parseHead(lines.join('\r\n'), 64);
-    return parseCall(head, splitTarget(head.target), limits);
+    return parseKeyCommand(head, splitTarget(head.target), limits);
   };
   for (const method of ['GET', 'HEAD', 'DELETE']) expect(() => call(method)).not.toThrow();
   expect(() => call('PUT')).toThrow('longer than 100 bytes');
@@ -20,7 +20,7 @@ it('renews and releases stored keys that exceed the limit, but does not incremen
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];
     const { head } = parseHead(lines.join('\r\n'), 64);
-    return parseCall(head, splitTarget(head.target), limits);
+    return parseKeyCommand(head, splitTarget(head.target), limits);
   };
   for (const query of ['renew=30', 'release']) expect(() => post(query)).not.toThrow();
   expect(() => post('increment=1')).toThrow('--max-key-bytes');

@@ -2,11 +2,11 @@
  * Tests how long a partition's reconfiguration is reported as pending, independently of other ring changes.
  */
 import { expect, it } from '@jest/globals';
-import { OpenAttempts } from '../../../node/status/open-attempts.js';
+import { PendingReconfigurations } from '../../../node/status/open-attempts.js';
 import { ringOf } from '../../support/ring-of.js';
 
 it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {
-  const attempts = new OpenAttempts();
+  const attempts = new PendingReconfigurations();
   const ring = ringOf(7, 3, 'a');
   const show = (change: { epoch?: number; attempt?: number }, now: number) => {
     Object.assign(ring.partitions[0] ?? {}, change);

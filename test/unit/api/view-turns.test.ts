@@ -1,10 +1,10 @@
 /** Checks that requests to status endpoints are rate limited, so that they do not starve client requests. */
 import { expect, it } from '@jest/globals';
-import { ViewTurns } from '../../../node/api/view-turns.js';
+import { StatusThrottle } from '../../../node/api/view-turns.js';
 
 it('pauses between status requests for as long as they take, and runs each once', async () => {
   let now = 0;
-  const turns = new ViewTurns(() => now);
+  const turns = new StatusThrottle(() => now);
   const ran: number[] = [];
   let others = 0;
   for (let view = 0; view < 3; view += 1) {
@@ -24,7 +24,7 @@ it('pauses between status requests for as long as they take, and runs each once'
 });
 
 it('rejects status requests when the queue is full', () => {
-  const turns = new ViewTurns(() => 0);
+  const turns = new StatusThrottle(() => 0);
   const taken = Array.from({ length: 300 }, () => turns.take(() => undefined));
   expect(taken.filter(Boolean)).toHaveLength(257);
 });

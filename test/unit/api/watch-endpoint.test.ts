@@ -1,8 +1,8 @@
 /** Tests the keepalives on an idle watch stream, with and without backpressure from the client. */
 import { expect, it, jest } from '@jest/globals';
-import type { Reply } from '../../../platform/http/reply.js';
+import type { HttpResponse } from '../../../platform/http/reply.js';
 import { WatchEndpoint } from '../../../node/api/watch/watch-endpoint.js';
-import type { Store, WatchSink } from '../../../node/ports.js';
+import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import { KvService } from '../../../node/service/kv-service.js';
 import type { KvServiceOptions } from '../../../node/service/kv-service.js';
 import { Change } from '../../../node/watch/change.js';
@@ -21,15 +21,15 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
         sinks.push(sink);
         return { ...watch, positions: () => positions };
       },
-    } as unknown as Store;
+    } as unknown as KvBackend;
     const service = new KvService({ store, authorizer: null } as KvServiceOptions);
     const endpoint = new WatchEndpoint({ service, metrics: { counted: () => undefined } });
     const watched = [{ text: 'a', isPrefix: false, bytes: bytes('a') }];
     const call = { type: 'watch', watched, hasValues: false, isInitial: false, since: '', waitMs: null };
     let takes = true;
     let written = 0;
-    let reply: Reply | null = null;
-    const respond = (answered: Reply) => {
+    let reply: HttpResponse | null = null;
+    const respond = (answered: HttpResponse) => {
       reply = answered;
       answered.source?.begin({
         write: () => {
@@ -53,7 +53,7 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
     sinks[0]?.changes([new Change({ ...change, key: bytes('a'), value: bytes('') })]);
     expect(writtenWithin(60_000)).toBe(0);
     takes = true;
-    (reply as Reply | null)?.source?.drained();
+    (reply as HttpResponse | null)?.source?.drained();
     expect(writtenWithin(60_000)).toBeGreaterThan(4);
   } finally {
     jest.useRealTimers();

@@ -2,13 +2,13 @@
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
-import type { LogOrder } from '../../../core/backup/log-message.js';
+import type { LogArchiveCommand } from '../../../core/backup/log-message.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
-import { ArchivedLog } from '../../../operator/backup/archived-log.js';
-import type { LogWish } from '../../../operator/backup/archived-log.js';
-import type { Survey } from '../../../operator/backup/backups.js';
-import { finalRestorePointMs, writeFinalRestorePoint } from '../../../operator/backup/final-restore-point.js';
-import { LogMeasurements } from '../../../operator/metrics/log-measurements.js';
+import { LogArchiveRunner } from '../../../operator/backup/archived-log.js';
+import type { LogArchiveSpec } from '../../../operator/backup/archived-log.js';
+import type { BackupListing } from '../../../operator/backup/backups.js';
+import { finalRestorePointTimeoutMs, writeFinalRestorePoint } from '../../../operator/backup/final-restore-point.js';
+import { LogArchiveStats } from '../../../operator/metrics/log-measurements.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { factsOf, ringAcross } from './archiving-workers.js';
 import { ArchivedLogs, FollowingWorker } from './following-workers.js';
@@ -16,14 +16,14 @@ import { ArchivedLogs, FollowingWorker } from './following-workers.js';
 const ids = ['a', 'b', 'c', 'd'];
 const record = ringAcross(ids, 4);
 const startMs = Date.UTC(2026, 0, 1);
-const wish: LogWish = { target: { folder: '/x' }, everyMs: 60_000, keepMs: 7 * 86_400_000 };
+const wish: LogArchiveSpec = { target: { folder: '/x' }, everyMs: 60_000, keepMs: 7 * 86_400_000 };
 
 class Story {
   readonly timers = new ManualTimers(startMs);
   readonly logs = new ArchivedLogs(4);
   readonly workers = new Map(ids.map((id) => [id, new FollowingWorker(this.logs)]));
-  readonly measured = new LogMeasurements();
-  readonly orders: LogOrder['type'][] = [];
+  readonly measured = new LogArchiveStats();
+  readonly orders: LogArchiveCommand['type'][] = [];
   readonly stored: Partial<BackupSummary>[] = [];
   readonly facts = factsOf(record, ids);
   run = '';
@@ -31,7 +31,7 @@ class Story {
   begun = 0;
   /** Whether a started backup runs until `completeBackup`. Otherwise it exits immediately. */
   keepsRunning = false;
-  readonly log: ArchivedLog;
+  readonly log: LogArchiveRunner;
 
   constructor() {
     const { timers, logs, measured, workers, facts } = this;
@@ -51,10 +51,10 @@ class Story {
         if (this.keepsRunning) this.running = { id: 'one' } as BackupProgress;
         return { id: 'one' };
       },
-      survey: (_target: unknown, _keep: unknown, done: (survey: Survey) => void) =>
+      survey: (_target: unknown, _keep: unknown, done: (survey: BackupListing) => void) =>
         done({ type: 'surveyed', run: '', reason: '', backups: this.stored, expired: [] } as never),
     };
-    this.log = new ArchivedLog({
+    this.log = new LogArchiveRunner({
       ...{ id: 'controller', clusterId: 'c', home: '', release: '0', clock: timers, measured, backups },
       view: () => seen,
       takeMark: (done) => done(logs.takeMark(timers.wall())),
@@ -283,7 +283,7 @@ it('stops waiting for a final restore point that cannot be written', async () =>
   story.logs.markRefused = 'partition 1 has no primary';
   const notes: string[] = [];
   const finished = writeFinalRestorePoint(story.log, story.timers, (message) => notes.push(message));
-  story.goOn(finalRestorePointMs / 1_000);
+  story.goOn(finalRestorePointTimeoutMs / 1_000);
   await finished;
   expect(notes).toEqual([expect.stringContaining('not written')]);
 });

@@ -2,12 +2,12 @@
  * Fake workers that take part in a backup. They can disconnect, lose their state and respond late. Their
  * files are modeled as log positions, so that a test can check whether a backup is complete.
  */
-import type { BackupOrder, BackupReport } from '../../../core/backup/backup-message.js';
-import type { SentOrder } from '../../../core/backup/backup-run.js';
+import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
+import type { AddressedBackupCommand } from '../../../core/backup/backup-run.js';
 import { parseManifest } from '../../../core/backup/manifest.js';
 import type { BackupFile, Manifest } from '../../../core/backup/manifest.js';
-import type { SourceFacts } from '../../../core/backup/sources.js';
-import { heard, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
+import type { SourceSelectionInput } from '../../../core/backup/sources.js';
+import { recordContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
 import type { ReplicaReport } from '../../../core/protocol/control-message.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 
@@ -26,13 +26,13 @@ export function ringAcross(workers: readonly WorkerId[], partitionCount: number)
 }
 
 /** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */
-export function factsOf(record: RingRecord, workers: readonly WorkerId[]): SourceFacts {
+export function factsOf(record: RingRecord, workers: readonly WorkerId[]): SourceSelectionInput {
   const directory = new WorkerDirectory();
   for (const id of workers) {
     const facts = directory.ensure(id, 0);
     if (facts === undefined) continue;
     Object.assign(facts, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
-    heard(facts, null, 0);
+    recordContact(facts, null, 0);
   }
   record.partitions.forEach(({ voters, primary }, partition) => {
     const others = voters.filter(({ id }) => id !== primary.id);
@@ -63,7 +63,7 @@ export class ArchivingWorker {
   /** By partition, the position after which the next tail file starts. Empty if no backup is in progress. */
   private readonly followed = new Map<number, number>();
   private readonly files: BackupFile[] = [];
-  private readonly orders: BackupOrder[] = [];
+  private readonly orders: BackupCommand[] = [];
   reports: BackupReport[] = [];
 
   constructor(
@@ -71,7 +71,7 @@ export class ArchivingWorker {
     private readonly target: StoredPositions,
   ) {}
 
-  take(order: BackupOrder): void {
+  take(order: BackupCommand): void {
     this.orders.push(order);
   }
 
@@ -157,6 +157,6 @@ export class StoredPositions {
   }
 }
 
-export function deliver(workers: ReadonlyMap<WorkerId, ArchivingWorker>, orders: readonly SentOrder[]): void {
+export function deliver(workers: ReadonlyMap<WorkerId, ArchivingWorker>, orders: readonly AddressedBackupCommand[]): void {
   for (const { worker, order } of orders) workers.get(worker)?.take(order);
 }

@@ -3,19 +3,19 @@ import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
 import { backupHealth } from '../../../operator/backup/backup-health.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
-import { LogMeasurements } from '../../../operator/metrics/log-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
+import { LogArchiveStats } from '../../../operator/metrics/log-measurements.js';
 
 const dayMs = 86_400_000;
 const startMs = Date.UTC(2026, 0, 1);
-const noLog = new LogMeasurements();
+const noLog = new LogArchiveStats();
 
 function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): BackupProgress {
   return { phase, reason, markMs, endedAtMs: markMs, bytes: 7 } as BackupProgress;
 }
 
 it('tracks the state of daily backups through success, failure and delay', () => {
-  const measured = new BackupMeasurements();
+  const measured = new BackupStats();
   const at = (days: number) => backupHealth({ backups: measured, log: noLog }, startMs + days * dayMs);
   expect(at(0)).toMatchObject({ state: 'none', message: 'Backups are disabled' });
   measured.hasTarget = true;
@@ -51,11 +51,11 @@ it('tracks the state of daily backups through success, failure and delay', () =>
 });
 
 it('reports the existing backups and the recovery window after a restart', () => {
-  const measured = new BackupMeasurements();
+  const measured = new BackupStats();
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;
   measured.found([summary, { ...summary, outcome: 'partial', markMs: startMs + dayMs }]);
-  const log = Object.assign(new LogMeasurements(), { fromMs: startMs - dayMs, markedMs: startMs });
+  const log = Object.assign(new LogArchiveStats(), { fromMs: startMs - dayMs, markedMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
     message:
@@ -64,7 +64,7 @@ it('reports the existing backups and the recovery window after a restart', () =>
 });
 
 it('reports what the target contains now, unless the listing predates the last backup', () => {
-  const backups = new BackupMeasurements();
+  const backups = new BackupStats();
   backups.hasTarget = true;
   const health = () => backupHealth({ backups, log: noLog }, startMs);
   backups.over(ended('Completed', startMs));
@@ -85,9 +85,9 @@ it('reports what the target contains now, unless the listing predates the last b
 });
 
 it('is late when the latest restore point exceeds the objective', () => {
-  const backups = new BackupMeasurements();
+  const backups = new BackupStats();
   backups.over(ended('Completed', startMs));
-  const log = Object.assign(new LogMeasurements(), { latestPointMs: startMs, problem: 'AccessDenied.' });
+  const log = Object.assign(new LogArchiveStats(), { latestPointMs: startMs, problem: 'AccessDenied.' });
   log.wanted(startMs, 60_000);
   expect(backupHealth({ backups, log }, startMs + 60_000).state).toBe('good');
   expect(backupHealth({ backups, log }, startMs + 106_000)).toMatchObject({

@@ -3,16 +3,16 @@
  * itself.
  */
 import { describe, expect, it } from '@jest/globals';
-import type { BackupOrderOf, BackupReport } from '../../../core/backup/backup-message.js';
+import type { BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { ArchiveHost } from '../../../node/backup/snapshot/backup-host.js';
-import type { FromArchiver, ToArchiver } from '../../../node/backup/snapshot/backup-ipc.js';
+import { BackupSupervisor } from '../../../node/backup/snapshot/backup-host.js';
+import type { BackupWriterReport, BackupWriterCommand } from '../../../node/backup/snapshot/backup-ipc.js';
 import { createLogger } from '../../../platform/logger.js';
 
 interface Child {
-  told: (message: FromArchiver) => void;
+  told: (message: BackupWriterReport) => void;
   ended: (reason: string) => void;
-  sent: ToArchiver['type'][];
+  sent: BackupWriterCommand['type'][];
 }
 
 const log = { appliedSeq: 4, durableCommitSeq: 4, syncedEpoch: 5, epochStarts: [{ epoch: 5, firstSeq: 1 }] };
@@ -21,7 +21,7 @@ const replicas = [0, 1, 2].map((partition) => ({ partition, log }) as unknown as
 class Scene {
   readonly children: Child[] = [];
   readonly reports: BackupReport[] = [];
-  readonly host = new ArchiveHost({
+  readonly host = new BackupSupervisor({
     ...{ worker: 'w', tablePath: 'table.db' },
     replicas: () => ({
       inspect: () => replicas,
@@ -38,7 +38,7 @@ class Scene {
   });
 
   archive(run: string, partitions: number[]): void {
-    const order: BackupOrderOf<'archive'> = {
+    const order: BackupCommandOf<'archive'> = {
       ...{ type: 'archive', run, target: '{}', folder: 'c/life', id: '2026-12-18T03-17-02Z' },
       partitions,
     };

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { BackupRun } from '../../../core/backup/backup-run.js';
-import type { BackupRunOptions, MarkTaker } from '../../../core/backup/backup-run.js';
-import { candidatesFor, shareOut } from '../../../core/backup/sources.js';
+import { BackupMachine } from '../../../core/backup/backup-run.js';
+import type { BackupMachineOptions, ConsistentCutProvider } from '../../../core/backup/backup-run.js';
+import { listSourceCandidates, assignBackupSources } from '../../../core/backup/sources.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { ArchivingWorker, deliver, factsOf, ringAcross, StoredPositions } from './archiving-workers.js';
 
-afterEach(() => mendRules());
+afterEach(() => enableAllRules());
 
 const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 12;
@@ -25,18 +25,18 @@ class Story {
   readonly facts = factsOf(record, ids);
   readonly target = new StoredPositions();
   readonly workers = new Map(ids.map((id) => [id, new ArchivingWorker(id, this.target)]));
-  readonly run: BackupRun;
+  readonly run: BackupMachine;
   now = 0;
   /** Current log position of every partition. */
   seq = 100;
   markRefused = '';
 
-  constructor(change: Partial<BackupRunOptions> = {}) {
-    const mark: MarkTaker = {
+  constructor(change: Partial<BackupMachineOptions> = {}) {
+    const mark: ConsistentCutProvider = {
       begin: () => undefined,
       tick: () => (this.markRefused === '' ? this.takeMark() : { refused: this.markRefused }),
     };
-    this.run = new BackupRun(
+    this.run = new BackupMachine(
       {
         ...{
           id: '2026-12-18T03-17-02Z',
@@ -107,9 +107,9 @@ describe('backup source selection', () => {
     const facts = factsOf(record, ids);
     const partitions = record.partitions.map((_, partition) => partition);
     const candidates = new Map(
-      partitions.map((partition) => [partition, candidatesFor(facts, partition, false)]),
+      partitions.map((partition) => [partition, listSourceCandidates(facts, partition, false)]),
     );
-    const shares = shareOut(candidates, new Map());
+    const shares = assignBackupSources(candidates, new Map());
     expect([...shares.values()].map((share) => share.length)).toEqual([3, 3, 3, 3]);
     for (const [worker, share] of shares)
       for (const partition of share) expect(record.partitions[partition]?.primary.id).not.toBe(worker);
@@ -119,10 +119,10 @@ describe('backup source selection', () => {
     const facts = factsOf(record, ids);
     const report = facts.workers.get('a')?.replicas.get(0);
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
-    expect(candidatesFor(facts, 0, false)).toEqual([[], ['a']]);
+    expect(listSourceCandidates(facts, 0, false)).toEqual([[], ['a']]);
     const primary = facts.workers.get('a');
     if (primary !== undefined) primary.runId = '';
-    expect(candidatesFor(facts, 0, false).flat()).toEqual([]);
+    expect(listSourceCandidates(facts, 0, false).flat()).toEqual([]);
   });
 });
 
@@ -159,7 +159,7 @@ describe('a backup', () => {
     const patient = new Story();
     expect(patient.toItsEnd(5)).toBe('Completed');
     expect(patient.target.fault(partitionCount)).toBe('');
-    breakRule('manifest-after-files');
+    disableRule('manifest-after-files');
     const story = new Story();
     expect(story.toItsEnd(5)).toBe('Completed');
     expect(story.target.fault(partitionCount)).not.toBe('');

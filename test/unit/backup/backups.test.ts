@@ -3,13 +3,13 @@
  * reported health.
  */
 import { expect, it } from '@jest/globals';
-import { backupOrderCodec } from '../../../core/backup/backup-message.js';
-import type { BackupOrder } from '../../../core/backup/backup-message.js';
-import { parseKeep } from '../../../core/backup/retention.js';
+import { backupCommandCodec } from '../../../core/backup/backup-message.js';
+import type { BackupCommand } from '../../../core/backup/backup-message.js';
+import { parseRetentionCounts } from '../../../core/backup/retention.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { decode, encode } from '../../../core/protocol/wire.js';
-import { Backups } from '../../../operator/backup/backups.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { BackupRunner } from '../../../operator/backup/backups.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { factsOf, ringAcross } from './archiving-workers.js';
 
@@ -19,14 +19,14 @@ const target = { folder: '/backups' };
 function start(keepMs: number) {
   const clock = new ManualTimers(Date.UTC(2026, 0, 1));
   const facts = factsOf(ringAcross(ids, 3), ids);
-  const measured = new BackupMeasurements();
-  const sent: (BackupOrder & { worker: string })[] = [];
-  const backups = new Backups({
+  const measured = new BackupStats();
+  const sent: (BackupCommand & { worker: string })[] = [];
+  const backups = new BackupRunner({
     ...{ clusterId: 'c', home: '', release: '0', clock, measured },
     view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
     takeMark: () => undefined,
     send: (worker, order) =>
-      sent.push({ worker, ...decode(backupOrderCodec, encode(backupOrderCodec, order)) }),
+      sent.push({ worker, ...decode(backupCommandCodec, encode(backupCommandCodec, order)) }),
     note: () => undefined,
   });
   backups.configure({ target, keepMs });
@@ -35,7 +35,7 @@ function start(keepMs: number) {
 
 it('sends prune commands only to upgraded workers', () => {
   const { backups, facts, sent } = start(1_000);
-  const keep = { ...parseKeep('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
+  const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.survey(target, keep, () => undefined);
   Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.rpo' });
   backups.survey(target, keep, () => undefined);

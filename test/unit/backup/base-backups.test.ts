@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
 import type { LogArchive } from '../../../core/backup/log-archive.js';
 import { parseTarget } from '../../../core/backup/target-spec.js';
-import { BaseBackups } from '../../../operator/backup/base-backups.js';
-import type { BaseBackupsOptions } from '../../../operator/backup/base-backups.js';
+import { BaseBackupScheduler } from '../../../operator/backup/base-backups.js';
+import type { BaseBackupSchedulerOptions } from '../../../operator/backup/base-backups.js';
 import { present } from '../../simulation/present.js';
 
 /** Returns a function that runs the scheduler, without any successful backup, and lists the start times. */
@@ -18,10 +18,10 @@ function withoutBase(): (fromS: number, toS: number) => number[] {
   const options = { clock: { now: () => now }, measured: {}, backups, note: () => undefined };
   const archive = { sinceMs: 1, markedMs: 1, refusedSince: null, baseId: '' };
   const target = present(parseTarget('/backups'));
-  const scheduler = new BaseBackups(
+  const scheduler = new BaseBackupScheduler(
     archive as unknown as LogArchive,
     target,
-    options as unknown as BaseBackupsOptions,
+    options as unknown as BaseBackupSchedulerOptions,
   );
   return (fromS, toS) => {
     for (now = fromS * 1_000; now <= toS * 1_000; now += 1_000) scheduler.tick(now, 0);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals';
-import { choosePoint, chooseScope } from '../../../core/backup/choose-backup.js';
-import type { StoredBackup, WantedInstant } from '../../../core/backup/choose-backup.js';
-import type { LogMark } from '../../../core/backup/log-mark.js';
+import { selectRecoveryPoint, selectTimelineScope } from '../../../core/backup/choose-backup.js';
+import type { StoredBackup, RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
-import { timelinesOf } from '../../../core/backup/timelines.js';
-import { formatWanted, parseWanted } from '../../../core/backup/wanted-restore.js';
-import { newestFormat } from '../../../core/ring/data-format.js';
+import { groupByTimeline } from '../../../core/backup/timelines.js';
+import { formatRestoreSpec, parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
+import { latestFormat } from '../../../core/ring/data-format.js';
 
 /** The contents of one timeline directory, by time in seconds. */
 interface Sketch {
@@ -26,10 +26,10 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
 }
 
 /** Returns the selected backup directory and time, or the reason for rejection. `wanted.at` is in seconds. */
-function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> = {}): string {
+function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> = {}): string {
   const sketches = Object.entries(target);
   const backups = sketches.flatMap(
-    ([folder, { backups: good = [], partial = [], dataFormat = newestFormat() }]) => [
+    ([folder, { backups: good = [], partial = [], dataFormat = latestFormat() }]) => [
       ...good.map((second) => backupOf(folder, second, { outcome: 'good', dataFormat })),
       ...partial.map((second) => backupOf(folder, second, { outcome: 'partial', dataFormat })),
     ],
@@ -53,7 +53,7 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> =
       fromEpoch: 1,
       wallMs: marks.at(-1)?.wallMs,
       partitions: [],
-    } as unknown as LogMark;
+    } as unknown as RestorePoint;
     return { folder, marks, last };
   });
   const marks = new Map(stretches.map((stretch) => [stretch.folder, stretch.marks]));
@@ -64,9 +64,9 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<WantedInstant> =
     ...(wanted.at === undefined ? {} : { at: wanted.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
-  const scope = chooseScope(timelinesOf({ backups, unreadable, marks }), request, time);
+  const scope = selectTimelineScope(groupByTimeline({ backups, unreadable, marks }), request, time);
   if ('refused' in scope) return scope.refused;
-  const point = choosePoint(
+  const point = selectRecoveryPoint(
     scope,
     request.isPrefixRestore === true && wanted.at === undefined ? [] : stretches,
     request,
@@ -102,7 +102,7 @@ describe('selection within one timeline', () => {
 
   it('rejects a backup in the data format of a newer release', () => {
     for (const wanted of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: newestFormat() + 1 } }, wanted)).toContain(
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestFormat() + 1 } }, wanted)).toContain(
         'release 9',
       );
   });
@@ -184,15 +184,15 @@ describe('selection among timelines', () => {
 describe('a serialized restore request', () => {
   it('round-trips through ASCII', () => {
     const wanted = { target: { folder: '/Sicherung \u00fcber Nacht' }, store: 'shop', backup: '' };
-    const text = formatWanted(wanted);
+    const text = formatRestoreSpec(wanted);
     expect(text).toMatch(/^[ -~]+$/);
-    expect(parseWanted(text)).toEqual(wanted);
+    expect(parseRestoreSpec(text)).toEqual(wanted);
   });
 
   it.each(['', '{}', '[]', '{"target":{},"store":"","backup":""}'])(
     'is rejected if it is malformed: %j',
     (text) => {
-      expect(parseWanted(text)).toBeNull();
+      expect(parseRestoreSpec(text)).toBeNull();
     },
   );
 });

@@ -1,6 +1,6 @@
 /** Tests how `CommittedFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
-import type { PastOutcome, PastRead } from '../../../core/protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/history.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { CommittedFeed } from '../../../node/backup/committed-feed.js';
 import { unpackGroups } from '../../../node/storage/entry-batch.js';
@@ -22,7 +22,7 @@ class BusyLogs {
     });
   }
 
-  readPast(partition: number, { fromSeq, bytesMax }: PastRead, done: (outcome: PastOutcome) => void): void {
+  readPast(partition: number, { fromSeq, bytesMax }: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
     this.reads += 1;
     const lastSeq = this.lengths[partition] ?? 0;
     const count = Math.min(lastSeq - fromSeq + 1, Math.floor(bytesMax / valueBytes));

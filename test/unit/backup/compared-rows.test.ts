@@ -2,13 +2,13 @@
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOperation, ReadOutcome } from '../../../core/protocol/operation.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { parseImportRow } from '../../../node/service/import/import-row.js';
 import { RowWriter } from '../../../node/service/import/row-writer.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 /** A store in which a client writes the key right after it was read as absent. */
 class ContendedStore extends MemoryStore {
@@ -43,6 +43,6 @@ it('keeps a key written after the comparison, unless existing keys are to be rep
 });
 
 it('overwrites the concurrent write when key-restore-is-conditional is disabled', async () => {
-  breakRule('key-restore-is-conditional');
+  disableRule('key-restore-is-conditional');
   expect(await restored('keep')).toMatchObject({ value: 'old' });
 });

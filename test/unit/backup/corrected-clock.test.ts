@@ -1,11 +1,11 @@
 /** Checks that scheduled backups continue after a clock that was far ahead is corrected. */
 import { expect, it } from '@jest/globals';
 import type { BackupProgress } from '../../../core/backup/backup-run.js';
-import { keepNothingMore } from '../../../core/backup/retention.js';
-import { ScheduledBackups } from '../../../operator/backup/scheduled-backups.js';
+import { emptyRetentionCounts } from '../../../core/backup/retention.js';
+import { BackupScheduler } from '../../../operator/backup/scheduled-backups.js';
 import type { KvorumBackupSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { dueTime } from '../../../operator/kubernetes/backups/plan-backups.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { nextDueTime } from '../../../operator/kubernetes/backups/plan-backups.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 const hourMs = 3_600_000;
@@ -30,8 +30,8 @@ it('continues the schedule of a single-host cluster after a clock correction', (
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
     survey: () => undefined,
   };
-  const schedule = { target: { folder: '/x' }, times, keep: keepNothingMore };
-  new ScheduledBackups(schedule, backups, timers, new BackupMeasurements()).start();
+  const schedule = { target: { folder: '/x' }, times, keep: emptyRetentionCounts };
+  new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
   timers.aheadMs = 0;
   timers.advance(hourMs);
   expect(begun).toBe(1);
@@ -42,7 +42,7 @@ it('continues a Kubernetes backup schedule after a clock correction, without dup
   const schedule = { times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;
   const due = (lastScheduleTime: number, wallMs: number) =>
-    dueTime({ ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule, wallMs);
+    nextDueTime({ ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule, wallMs);
   expect(due(dueAt + yearMs, dueAt)).toBe(dueAt);
   expect(due(dueAt, dueAt - 1_000)).toBeNull();
   expect(due(dueAt, dueAt + 1_000)).toBeNull();

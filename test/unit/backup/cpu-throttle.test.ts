@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals';
-import { restAfter } from '../../../node/backup/snapshot/cpu-throttle.js';
+import { throttleDelayMs } from '../../../node/backup/snapshot/cpu-throttle.js';
 
 it('throttles background work only under CPU contention', () => {
-  expect(restAfter(10, 10)).toBe(0);
-  expect(restAfter(10, 9)).toBe(0);
-  expect(restAfter(10, 5)).toBe(30);
+  expect(throttleDelayMs(10, 10)).toBe(0);
+  expect(throttleDelayMs(10, 9)).toBe(0);
+  expect(throttleDelayMs(10, 5)).toBe(30);
   // The pause is capped, so that work continues however busy the host is.
-  expect(restAfter(10_000, 5_000)).toBe(500);
+  expect(throttleDelayMs(10_000, 5_000)).toBe(500);
 });

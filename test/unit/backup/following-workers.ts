@@ -2,18 +2,18 @@
  * Fake workers that archive their logs, and the target that they write to. Entries are modeled as sequence
  * numbers, so that a test can check that each restore point is fully covered by files.
  */
-import { parseLogMark } from '../../../core/backup/log-mark.js';
-import type { LogMark } from '../../../core/backup/log-mark.js';
-import type { LogOrder, LogOrderOf, LogReport, LogReportOf } from '../../../core/backup/log-message.js';
-import type { Mark } from '../../../core/backup/mark.js';
+import { parseRestorePoint } from '../../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../../core/backup/log-mark.js';
+import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-message.js';
+import type { ConsistentCut } from '../../../core/backup/mark.js';
 
 const epoch = 5;
 
-type Ranges = Extract<LogReport, { type: 'stored' }>['ranges'];
+type Ranges = Extract<LogArchiveReport, { type: 'stored' }>['ranges'];
 
 /** The logs of all partitions, and the contents of the target. */
 export class ArchivedLogs {
-  readonly marks: LogMark[] = [];
+  readonly marks: RestorePoint[] = [];
   readonly files: { name: string; ranges: Ranges }[] = [];
   markRefused = '';
   /** Whether writes to the target fail. */
@@ -38,7 +38,7 @@ export class ArchivedLogs {
     log.baseSeq = Math.max(log.baseSeq, log.lastSeq - left);
   }
 
-  takeMark(wallMs: number): Mark | { refused: string } {
+  takeMark(wallMs: number): ConsistentCut | { refused: string } {
     if (this.markRefused !== '') return { refused: this.markRefused };
     return { wallMs, positions: this.logs.map(({ lastSeq: seq }, partition) => ({ partition, epoch, seq })) };
   }
@@ -80,17 +80,17 @@ export class FollowingWorker {
   private run = '';
   /** Whether the archiver process is still retrying the upload of a file. */
   private isStoring = false;
-  private readonly orders: LogOrder[] = [];
+  private readonly orders: LogArchiveCommand[] = [];
   /**
    * By partition, the last position sent to the archiver process. `ranges` holds the part not yet in a file.
    */
   private readonly followed = new Map<number, number>();
   private ranges: Ranges = [];
-  private stored: LogReportOf<'stored'>[] = [];
+  private stored: LogArchiveReportOf<'stored'>[] = [];
 
   constructor(private readonly logs: ArchivedLogs) {}
 
-  take(order: LogOrder): void {
+  take(order: LogArchiveCommand): void {
     this.orders.push(order);
   }
 
@@ -109,7 +109,7 @@ export class FollowingWorker {
   }
 
   /** Reads new entries, executes one pending command, and returns the resulting reports. */
-  work(): LogReport[] {
+  work(): LogArchiveReport[] {
     const gaps = [...this.followed.keys()].flatMap((partition) => this.read(partition));
     if (this.isStoring) return [...gaps, ...this.seal()];
     const order = this.orders.shift();
@@ -118,7 +118,7 @@ export class FollowingWorker {
     return [...gaps, ...this.answer(order)];
   }
 
-  private answer(order: LogOrder): LogReport[] {
+  private answer(order: LogArchiveCommand): LogArchiveReport[] {
     switch (order.type) {
       case 'follow':
         return order.items.map(({ partition, seq, takesGap }) => {
@@ -145,7 +145,7 @@ export class FollowingWorker {
     }
   }
 
-  private read(partition: number): LogReport[] {
+  private read(partition: number): LogArchiveReport[] {
     const { baseSeq, lastSeq } = this.logs.of(partition);
     const sentSeq = this.followed.get(partition) ?? 0;
     const afterSeq = Math.max(sentSeq, baseSeq);
@@ -156,7 +156,7 @@ export class FollowingWorker {
     return [{ type: 'following', run: this.run, items: [{ partition, seq: afterSeq }] }];
   }
 
-  private seal(): LogReport[] {
+  private seal(): LogArchiveReport[] {
     const { ranges } = this;
     if (ranges.length === 0) return [];
     this.isStoring = this.logs.isAway;
@@ -170,18 +170,18 @@ export class FollowingWorker {
     return [report];
   }
 
-  private gather(run: string): LogReport[] {
+  private gather(run: string): LogArchiveReport[] {
     this.followed.clear();
     this.seal();
     return [...this.stored.map((report) => ({ ...report, run })), { type: 'gathered', run }];
   }
 
-  private write({ run, number, content }: LogOrderOf<'mark' | 'checkedMark'>): LogReport {
-    this.logs.marks.push(parseLogMark(Buffer.from(content).toString()));
+  private write({ run, number, content }: LogArchiveCommandOf<'mark' | 'checkedMark'>): LogArchiveReport {
+    this.logs.marks.push(parseRestorePoint(Buffer.from(content).toString()));
     return { type: 'marked', run, number, reason: '' };
   }
 
-  private look(run: string): LogReport {
+  private look(run: string): LogArchiveReport {
     const mark = this.logs.marks.at(-1);
     if (mark === undefined) return { type: 'looked', run, reason: '', number: 0, newest: null };
     const partitions = mark.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));

@@ -1,17 +1,17 @@
 /** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { keyText } from '../../../core/protocol/entry.js';
-import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
-import type { Deadline } from '../../../core/protocol/expiry.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
+import type { ExpiryRecord } from '../../../core/protocol/expiry.js';
 import { claimKey } from '../../../core/protocol/queue.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { returnedRows } from '../../../backup/read/import-rows.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const logTime = 1_000_000;
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 /** A partition whose keys all have the version 7-3. */
 class Partition {
@@ -19,18 +19,18 @@ class Partition {
   private readonly stored = new Map<string, StoredRow>();
 
   put(key: Uint8Array, value: Uint8Array, contentType = ''): this {
-    this.stored.set(keyText(key), { key, epoch: 7, seq: 3, contentType, value, checksum: 0 });
+    this.stored.set(toKeyString(key), { key, epoch: 7, seq: 3, contentType, value, checksum: 0 });
     return this;
   }
 
-  ending(key: string, deadline: Partial<Deadline>): this {
+  ending(key: string, deadline: Partial<ExpiryRecord>): this {
     const whole = { at: logTime, ttlMs: 60_000, version: { epoch: 7, seq: 3 }, ...deadline };
-    return this.put(bytes(key), bytes('x')).put(deadlineKey(bytes(key)), formatDeadline(whole));
+    return this.put(bytes(key), bytes('x')).put(expiryRecordKey(bytes(key)), formatExpiryRecord(whole));
   }
 
   *rows({ start, end }: { start: Uint8Array; end: Uint8Array | null } = { start: bytes(''), end: null }) {
     for (const [text, row] of [...this.stored].sort(([a], [b]) => (a < b ? -1 : 1)))
-      if (text >= keyText(start) && (end === null || text < keyText(end))) yield row;
+      if (text >= toKeyString(start) && (end === null || text < toKeyString(end))) yield row;
   }
 }
 
@@ -60,7 +60,7 @@ describe('restored keys', () => {
       ['{q}/claimed', '1 4 5 1000 9000'],
       ['{q}/delayed', '0'],
     ] as const)
-      partition.put(bytes(key), bytes('x')).put(claimKey(bytes(key)), formatDeadline({ ...record, owner }));
+      partition.put(bytes(key), bytes('x')).put(claimKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },
       { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },
@@ -78,7 +78,7 @@ describe('restored keys', () => {
   });
 
   it('are restored without a TTL after expiring when expired-keys-not-restored is disabled', () => {
-    breakRule('expired-keys-not-restored');
+    disableRule('expired-keys-not-restored');
     const partition = new Partition().ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
   });
@@ -90,7 +90,7 @@ describe('restored keys', () => {
 
   it('are ordered with owners before their dependent keys', () => {
     const partition = new Partition()
-      .ending('{w7}:a', { owner: keyText(bytes('{w7}:é')) })
+      .ending('{w7}:a', { owner: toKeyString(bytes('{w7}:é')) })
       .put(bytes('{w7}:é'), bytes('x'));
     expect(returned(partition, '{w7}').rows).toEqual([
       { key: '{w7}:é', value: 'x' },

@@ -1,14 +1,14 @@
 /** Tests how a worker restores keys from a backup into the running cluster on a controller's command. */
 import { afterEach, expect, it } from '@jest/globals';
-import type { KeyRestoreReport, KeyRestoreWork } from '../../../core/backup/key-restore-message.js';
+import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { KeyRestoreHost } from '../../../node/backup/restore/key-restore-host.js';
+import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-host.js';
 import { KeyReaderFailure } from '../../../backup/restore-keys.js';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
 import type { KeyPart } from '../../../backup/restore-keys.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
-const order: KeyRestoreWork = {
+const order: KeyRestoreTask = {
   type: 'work',
   run: 'r',
   wanted: JSON.stringify({ target: { folder: '/backups' }, store: 'kv', backup: '' }),
@@ -19,7 +19,7 @@ const order: KeyRestoreWork = {
   from: 3,
 };
 
-let host: KeyRestoreHost;
+let host: KeyRestoreSupervisor;
 afterEach(() => host.controllerGone('c'));
 
 /** Starts a host whose reader returns `parts` and then rejects with `failure`, if one is given. */
@@ -29,7 +29,7 @@ function start(parts: KeyPart[], failure?: KeyReaderFailure) {
   let ends = 0;
   const reports: KeyRestoreReport[] = [];
   const over = new Promise<KeyRestoreReport>((resolve) => {
-    host = new KeyRestoreHost({
+    host = new KeyRestoreSupervisor({
       ...{ store: () => store, limits: defaultLimits, workFolder: '/tmp' },
       report: (_controller, report) => {
         reports.push(report);

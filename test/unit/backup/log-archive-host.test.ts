@@ -1,15 +1,15 @@
 /** Tests what a worker does with entries buffered for the log archive when its controller disconnects. */
 import { expect, it } from '@jest/globals';
-import type { LogReport } from '../../../core/backup/log-message.js';
+import type { LogArchiveReport } from '../../../core/backup/log-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { LogHost } from '../../../node/backup/log/log-archive-host.js';
-import type { FromLogArchiver, ToLogArchiver } from '../../../node/backup/log/log-archive-ipc.js';
+import { LogArchiveSupervisor } from '../../../node/backup/log/log-archive-host.js';
+import type { LogArchiverReport, LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
 import { createLogger } from '../../../platform/logger.js';
 
 interface Child {
-  told: (message: FromLogArchiver) => void;
+  told: (message: LogArchiverReport) => void;
   ended: (reason: string) => void;
-  sent: ToLogArchiver['type'][];
+  sent: LogArchiverCommand['type'][];
   isOver: boolean;
 }
 
@@ -23,8 +23,8 @@ const stored = {
 
 class Scene {
   readonly children: Child[] = [];
-  readonly reports: [controller: string, report: LogReport][] = [];
-  readonly host = new LogHost({
+  readonly reports: [controller: string, report: LogArchiveReport][] = [];
+  readonly host = new LogArchiveSupervisor({
     worker: 'w',
     replicas: () => ({ inspect: () => replicas, readPast: () => undefined }),
     report: (controller, report) => this.reports.push([controller, report]),
@@ -45,7 +45,7 @@ class Scene {
     this.host.order(controller, { type: 'gather', ...placeOf(run), branch });
   }
 
-  last(): [controller: string, report: LogReport] | undefined {
+  last(): [controller: string, report: LogArchiveReport] | undefined {
     return this.reports.at(-1);
   }
 }

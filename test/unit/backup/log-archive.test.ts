@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import type { MarkTaker } from '../../../core/backup/backup-run.js';
+import type { ConsistentCutProvider } from '../../../core/backup/backup-run.js';
 import { LogArchive } from '../../../core/backup/log-archive.js';
 import type { LogArchiveOptions } from '../../../core/backup/log-archive.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { factsOf, ringAcross } from './archiving-workers.js';
 import { ArchivedLogs, FollowingWorker } from './following-workers.js';
 
-afterEach(() => mendRules());
+afterEach(() => enableAllRules());
 
 const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 6;
@@ -39,7 +39,7 @@ class Story {
   newController(change: Partial<LogArchiveOptions> = {}): LogArchive {
     this.run += 1;
     for (const worker of this.workers.values()) worker.leave();
-    const mark: MarkTaker = { begin: () => undefined, tick: () => this.logs.takeMark(this.now) };
+    const mark: ConsistentCutProvider = { begin: () => undefined, tick: () => this.logs.takeMark(this.now) };
     const place = { run: `run-${this.run}`, target: '{}', folder: 'c/life', release: '0' };
     this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, mark, ...change });
     return this.archive;
@@ -105,12 +105,12 @@ describe('the log archive', () => {
   });
 
   it('has restore points with missing entries when archive-records-gaps is disabled', () => {
-    breakRule('archive-records-gaps');
+    disableRule('archive-records-gaps');
     expect(faultIn(150)).toContain('is missing');
   });
 
   it('has restore points with missing entries when restore-point-after-files is disabled', () => {
-    breakRule('restore-point-after-files');
+    disableRule('restore-point-after-files');
     expect(faultIn(150)).toContain('is missing');
   });
 

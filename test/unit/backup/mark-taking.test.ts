@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
-import { holdExpired, markHoldMaxMs, markHoldMs } from '../../../core/backup/mark.js';
-import type { MarkedPosition } from '../../../core/backup/mark.js';
-import { MarkTaking } from '../../../core/backup/mark-taking.js';
-import type { MarkRequest } from '../../../core/backup/mark-message.js';
+import { writePauseExpiredReason, maxWritePauseMs, writePauseMs } from '../../../core/backup/mark.js';
+import type { CutPosition } from '../../../core/backup/mark.js';
+import { ConsistentCutCoordinator } from '../../../core/backup/mark-taking.js';
+import type { ConsistentCutRequest } from '../../../core/backup/mark-message.js';
 import type { ControlRequest } from '../../../core/protocol/control-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
@@ -17,9 +17,9 @@ function ringOfTwo(): RingRecord {
 }
 
 class Scene {
-  readonly sent: (MarkRequest & { to: string })[] = [];
+  readonly sent: (ConsistentCutRequest & { to: string })[] = [];
   runId = 'run';
-  readonly marks = new MarkTaking({
+  readonly marks = new ConsistentCutCoordinator({
     record: ringOfTwo,
     runIdOf: () => this.runId,
     send: (to, request) => {
@@ -33,7 +33,7 @@ class Scene {
     this.marks.tick(0);
   }
 
-  answer(from: string, step: 'held' | 'vouched', positions: MarkedPosition[], refused = '', now = 1): void {
+  answer(from: string, step: 'held' | 'vouched', positions: CutPosition[], refused = '', now = 1): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
     this.marks.answered(from, { requestId, step, refused, positions }, now);
   }
@@ -86,7 +86,7 @@ describe('a consistent cut', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.steps();
-    scene.marks.tick(markHoldMaxMs);
+    scene.marks.tick(maxWritePauseMs);
     expect(scene.steps()).toEqual(['a letGo', 'b letGo']);
   });
 
@@ -105,7 +105,7 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();
   let now = 0;
-  const marks = new MarkTaking({
+  const marks = new ConsistentCutCoordinator({
     record: ringOfTwo,
     runIdOf: () => runId,
     send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
@@ -117,9 +117,9 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
       const { requestId } = request;
       const isHold = request.type === 'longHold' || request.step === 'hold';
       if (isHold)
-        pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : markHoldMs });
+        pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : writePauseMs });
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
-      const refused = now - from > limitMs ? holdExpired : '';
+      const refused = now - from > limitMs ? writePauseExpiredReason : '';
       const positions = to === 'a' ? ofA : ofB;
       marks.answered(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
     }
@@ -135,10 +135,10 @@ describe('the write pause', () => {
   });
 
   it('stays short while a worker does not respond', () => {
-    expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([markHoldMs]));
+    expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
   });
 
   it('stays short for workers that predate longer pauses', () => {
-    expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([markHoldMs]));
+    expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
   });
 });

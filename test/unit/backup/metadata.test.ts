@@ -2,22 +2,22 @@
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { encodeLogMark, parseLogMark } from '../../../core/backup/log-mark.js';
-import type { LogMark } from '../../../core/backup/log-mark.js';
-import { BadManifest, encodeManifest, parseManifest } from '../../../core/backup/manifest.js';
+import { encodeRestorePoint, parseRestorePoint } from '../../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../../core/backup/log-mark.js';
+import { InvalidMetadataError, encodeManifest, parseManifest } from '../../../core/backup/manifest.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { encodeMetadata } from '../../../core/backup/metadata.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
-import { logMarkName } from '../../../core/backup/names.js';
-import { sha256Of, TargetFailure } from '../../../backup/targets/target.js';
-import type { Target } from '../../../backup/targets/target.js';
+import { restorePointFileName } from '../../../core/backup/names.js';
+import { sha256Hex, TargetError } from '../../../backup/targets/target.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
 import { failedMutations } from '../../support/json-mutations.js';
 
 const file = {
   name: 'p000-1-a.sqlite.gz.age',
   partitions: [0],
   bytes: 1,
-  sha256: sha256Of(Buffer.from('x')),
+  sha256: sha256Hex(Buffer.from('x')),
   rows: 1,
 };
 const manifest: Manifest = {
@@ -26,18 +26,18 @@ const manifest: Manifest = {
   ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }] },
   files: [{ ...file, kind: 'partition', seq: 1 }],
 };
-const mark: LogMark = {
+const mark: RestorePoint = {
   ...{ format: 1, release: '0', number: 1, first: 1, sinceMs: 5, fromEpoch: 1, branch: 0, wallMs: 5 },
   ...{ dataFormat: 2, highestEpoch: 9, partitions: [[1, 50, 0]], files: [file] },
 };
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 const paths = {
   manifest: 'c/l/backups/i/manifest.json',
-  mark: `c/l/log/${logMarkName(1, new Date(5).toISOString(), 'a')}`,
+  mark: `c/l/log/${restorePointFileName(1, new Date(5).toISOString(), 'a')}`,
 };
 
 /** Returns an encrypted backup target whose manifest or restore point has the given content. */
-function targetWith(kind: keyof typeof paths, text: string): Target {
+function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
   const files = new Map([
     [`c/l/backups/i/${file.name}`, 'x'],
     [`c/l/log/${file.name}`, 'x'],
@@ -51,7 +51,7 @@ function targetWith(kind: keyof typeof paths, text: string): Target {
     get: (name) =>
       files.has(name)
         ? Promise.resolve(Readable.from([Buffer.from(files.get(name) ?? '')]))
-        : Promise.reject(new TargetFailure('missing', name)),
+        : Promise.reject(new TargetError('missing', name)),
     put: () => Promise.reject(new Error('read-only')),
     delete: () => Promise.reject(new Error('read-only')),
   };
@@ -67,19 +67,19 @@ describe.each([
   {
     kind: 'mark' as const,
     document: mark,
-    encoded: encodeLogMark(mark, 'c/l'),
-    parse: parseLogMark,
+    encoded: encodeRestorePoint(mark, 'c/l'),
+    parse: parseRestorePoint,
   },
 ])('$kind', ({ kind, document, encoded, parse }) => {
   const original = parse(textOf(encoded));
 
-  /** Returns whether the text is rejected. Any error other than BadManifest fails the test. */
+  /** Returns whether the text is rejected. Any error other than InvalidMetadataError fails the test. */
   function isRejected(text: string): boolean {
     try {
       parse(text);
       return false;
     } catch (error) {
-      if (error instanceof BadManifest) return true;
+      if (error instanceof InvalidMetadataError) return true;
       throw error;
     }
   }

@@ -1,34 +1,34 @@
 import { afterEach, expect, it } from '@jest/globals';
 import {
-  backupIdOf,
+  formatBackupId,
   isBackupId,
   isSafePath,
   logFileName,
-  logMarkName,
-  parseLogMarkName,
-  storeFolder,
+  restorePointFileName,
+  parseRestorePointFileName,
+  timelineDirectory,
 } from '../../../core/backup/names.js';
-import { BadManifest, parseManifest } from '../../../core/backup/manifest.js';
-import { describeTarget, parseTarget, targetSpecOf } from '../../../core/backup/target-spec.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { InvalidMetadataError, parseManifest } from '../../../core/backup/manifest.js';
+import { describeTarget, parseTarget, validateTargetSpec } from '../../../core/backup/target-spec.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 
-afterEach(() => mendRules());
+afterEach(() => enableAllRules());
 
 it('gives a clone and a re-created cluster different directories from the original', () => {
-  const origin = storeFolder('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
+  const origin = timelineDirectory('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
   expect(origin).toBe('default_kv/operator-1-1-a1b2c3d4');
-  expect(storeFolder('default/kv', 'operator-1-1', '99887766')).not.toBe(origin);
-  expect(storeFolder('default/kv', 'operator-2-7', 'a1b2c3d4e5f6')).not.toBe(origin);
-  breakRule('directory-per-incarnation');
-  const broken = storeFolder('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
-  expect(storeFolder('default/kv', 'operator-1-1', '99887766')).toBe(broken);
+  expect(timelineDirectory('default/kv', 'operator-1-1', '99887766')).not.toBe(origin);
+  expect(timelineDirectory('default/kv', 'operator-2-7', 'a1b2c3d4e5f6')).not.toBe(origin);
+  disableRule('directory-per-incarnation');
+  const broken = timelineDirectory('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
+  expect(timelineDirectory('default/kv', 'operator-1-1', '99887766')).toBe(broken);
 });
 
 it('generates names that are valid on every target and cannot traverse paths', () => {
-  expect(isSafePath(storeFolder('..', '.', ''))).toBe(true);
-  expect(isSafePath(storeFolder('a b/ö', '', '../..'))).toBe(true);
+  expect(isSafePath(timelineDirectory('..', '.', ''))).toBe(true);
+  expect(isSafePath(timelineDirectory('a b/ö', '', '../..'))).toBe(true);
   for (const path of ['..', 'a/../b', '/a', 'a/', 'a b', '']) expect(isSafePath(path)).toBe(false);
-  const id = backupIdOf('2026-12-18T03:17:02.123Z');
+  const id = formatBackupId('2026-12-18T03:17:02.123Z');
   expect(id).toBe('2026-12-18T03-17-02Z');
   expect(isBackupId(id)).toBe(true);
   expect(isBackupId('manifest.json')).toBe(false);
@@ -38,10 +38,10 @@ it('groups log files by day, and encodes number and time in restore point names'
   const isoTime = '2026-12-18T14:03:07.812Z';
   const file = logFileName(isoTime, 'worker/2', 'ab12', 3);
   expect(file).toBe('2026-12-18/14-03-07-worker_2-ab12-3.sqlite.gz');
-  const mark = logMarkName(42, isoTime, 'ab12');
+  const mark = restorePointFileName(42, isoTime, 'ab12');
   expect([isSafePath(file), isSafePath(mark)]).toEqual([true, true]);
-  expect(parseLogMarkName(`c/life/log/${mark}`)).toEqual({ number: 42, isoTime });
-  expect(parseLogMarkName(file)).toBeNull();
+  expect(parseRestorePointFileName(`c/life/log/${mark}`)).toEqual({ number: 42, isoTime });
+  expect(parseRestorePointFileName(file)).toBeNull();
 });
 
 it('parses, describes and validates backup targets', () => {
@@ -50,10 +50,10 @@ it('parses, describes and validates backup targets', () => {
   const place = { bucket: 'acme', prefix: 'a/b', region: 'eu-1', endpoint: 'http://localhost:9000' };
   expect(spec).toEqual({ s3: place });
   expect(describeTarget({ s3: place })).toBe('s3://acme/a/b');
-  expect(targetSpecOf(JSON.parse(JSON.stringify(spec)))).toEqual(spec);
+  expect(validateTargetSpec(JSON.parse(JSON.stringify(spec)))).toEqual(spec);
   for (const wrong of ['', 's3://', 's3://A', 's3://acme?zone=1', 'http://acme'])
     expect(parseTarget(wrong)).toBeNull();
-  for (const wrong of [null, 3, {}, { folder: '' }, { s3: {} }]) expect(targetSpecOf(wrong)).toBeNull();
+  for (const wrong of [null, 3, {}, { folder: '' }, { s3: {} }]) expect(validateTargetSpec(wrong)).toBeNull();
 });
 
 it('rejects a truncated or invalid manifest with a descriptive message', () => {
@@ -78,7 +78,7 @@ it('rejects a truncated or invalid manifest with a descriptive message', () => {
       parseManifest(changed);
       return '';
     } catch (error) {
-      return error instanceof BadManifest ? error.message : 'another error';
+      return error instanceof InvalidMetadataError ? error.message : 'another error';
     }
   };
   expect(refusal(text.slice(0, -1))).toContain('truncated');

@@ -1,18 +1,18 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../../core/backup/choose-backup.js';
-import type { LogMark } from '../../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import {
-  formatInstant,
-  instantAt,
-  lastBefore,
-  parseInstant,
-  restorableRanges,
+  formatRecoveryPoint,
+  recoveryPointAt,
+  lastRecoveryPointBefore,
+  parseRecoveryPoint,
+  listRecoveryWindows,
 } from '../../../core/backup/restorable.js';
-import type { LogStretch } from '../../../core/backup/restorable.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import type { ContiguousLogRange } from '../../../core/backup/restorable.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 
-afterEach(() => mendRules());
+afterEach(() => enableAllRules());
 
 /**
  * Builds a backup at time `at` of a cluster with two partitions, each of which gains one entry per time unit.
@@ -28,23 +28,23 @@ function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'):
  * Builds a contiguous log range with restore points at `instants`. Partition 0 lacks the entries up to
  * `sinceSeq`.
  */
-function stretch(sinceSeq: number, ...instants: number[]): LogStretch {
+function stretch(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
   const marks = instants.map((wallMs) => {
     return { name: `shop/life/log/marks/${wallMs}.json`, number: wallMs, wallMs };
   });
   const last = instants.at(-1) ?? 0;
   const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
-  return { folder: 'shop/life', marks, last: { wallMs: last, fromEpoch: 8, partitions } as LogMark };
+  return { folder: 'shop/life', marks, last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint };
 }
 
-const newestAfter = (base: StoredBackup, log: LogStretch[]) => lastBefore([base], log, Infinity);
+const newestAfter = (base: StoredBackup, log: ContiguousLogRange[]) => lastRecoveryPointBefore([base], log, Infinity);
 
 const stretches = [stretch(30, 35, 40, 50), stretch(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
 
 describe('the recovery window', () => {
   it('spans from each backup to the last restore point that its log range reaches', () => {
-    expect(restorableRanges(backups, stretches)).toEqual([
+    expect(listRecoveryWindows(backups, stretches)).toEqual([
       { fromMs: 12, toMs: 20 },
       { fromMs: 25, toMs: 25 },
       { fromMs: 33, toMs: 50 },
@@ -52,13 +52,13 @@ describe('the recovery window', () => {
   });
 
   it('provides the last restorable point before a time that is not restorable', () => {
-    const before = (wallMs: number) => lastBefore(backups, stretches, wallMs)?.wallMs;
+    const before = (wallMs: number) => lastRecoveryPointBefore(backups, stretches, wallMs)?.wallMs;
     expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
   });
 
   it('resolves a time to the latest backup and the latest restore point before it', () => {
     const at = (wallMs: number) => {
-      const found = instantAt(backups, stretches, wallMs);
+      const found = recoveryPointAt(backups, stretches, wallMs);
       return found === null ? null : [found.backup.manifest.mark?.wallMs, found.mark?.wallMs, found.wallMs];
     };
     expect(at(44)).toEqual([33, 40, 40]);
@@ -71,7 +71,7 @@ describe('the recovery window', () => {
 
   it('uses the earlier log range if the backup also leads to a later one', () => {
     const overlapping = [stretch(5, 35, 40), stretch(5, 10, 15, 20)];
-    const at = (wallMs: number) => instantAt([backup(12)], overlapping, wallMs)?.mark?.wallMs;
+    const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.mark?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 
@@ -84,7 +84,7 @@ describe('the recovery window', () => {
 
   it('excludes the log after a backup once retention has pruned its start', () => {
     const { last, ...pruned } = stretch(0, 35, 40, 50);
-    expect(restorableRanges([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }])).toEqual([
+    expect(listRecoveryWindows([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }])).toEqual([
       { fromMs: 12, toMs: 12 },
       { fromMs: 38, toMs: 50 },
     ]);
@@ -99,7 +99,7 @@ describe('the recovery window', () => {
     ];
     const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)])?.mark?.wallMs);
     expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
-    breakRule('replay-without-gaps');
+    disableRule('replay-without-gaps');
     expect(marksAfter()).toEqual([50, 50, undefined, undefined]);
   });
 });
@@ -108,6 +108,6 @@ it('serializes a recovery target so that all workers resolve the same one', () =
   const { folder } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const mark = { name, number: 15, wallMs: 15 };
-  expect(parseInstant(formatInstant({ backup: backup(12), mark }))).toEqual({ folder, mark: name });
-  expect(parseInstant(formatInstant({ backup: backup(12), mark: null }))).toEqual({ folder, mark: null });
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark }))).toEqual({ folder, mark: name });
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark: null }))).toEqual({ folder, mark: null });
 });

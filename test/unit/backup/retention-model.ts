@@ -3,16 +3,16 @@
  * that it wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
  */
 import { Readable } from 'node:stream';
-import type { LogMark } from '../../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../../core/backup/log-mark.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
-import { backupIdOf, logMarkName } from '../../../core/backup/names.js';
-import type { Keep } from '../../../core/backup/retention.js';
+import { formatBackupId, restorePointFileName } from '../../../core/backup/names.js';
+import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { survey } from '../../../backup/retention/prune-backups.js';
-import { TargetFailure } from '../../../backup/targets/target.js';
-import type { StoredFile, Target } from '../../../backup/targets/target.js';
+import { TargetError } from '../../../backup/targets/target.js';
+import type { StoredFile, BackupTarget } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
 
-export class MemoryTarget implements Target {
+export class MemoryTarget implements BackupTarget {
   readonly description = 'memory';
   readonly files = new Map<string, { content: Uint8Array; changedAtMs: number }>();
   readonly deleted: string[] = [];
@@ -30,7 +30,7 @@ export class MemoryTarget implements Target {
 
   get(name: string): Promise<Readable> {
     const file = this.files.get(name);
-    if (file === undefined) return Promise.reject(new TargetFailure('missing', name));
+    if (file === undefined) return Promise.reject(new TargetError('missing', name));
     return Promise.resolve(Readable.from([file.content]));
   }
 
@@ -105,12 +105,12 @@ export class ModelCluster {
     const wallMs = (target.wallMs += minuteMs);
     const number = this.marks.length + 1;
     const segments = this.segments.splice(0);
-    const mark: LogMark = {
+    const mark: RestorePoint = {
       ...{ format: 1, release: '0', number, first: range.first, sinceMs: 0, fromEpoch: 1, branch: 0, wallMs },
       ...{ dataFormat: 2, highestEpoch: 1, files: segments.map((name) => ({ name, ...digest })) },
       partitions: [[1, seq, range.sinceSeq]],
     };
-    const name = logMarkName(number, new Date(wallMs).toISOString(), 'a');
+    const name = restorePointFileName(number, new Date(wallMs).toISOString(), 'a');
     target.write(`${folder}/log/${name}`, Buffer.from(JSON.stringify(mark)));
     const files = [name, ...segments].map((file) => `${folder}/log/${file}`);
     const written = { atMs: wallMs, seq, ...range, files };
@@ -124,7 +124,7 @@ export class ModelCluster {
     const begunAtMs = (target.wallMs += minuteMs);
     const atMs = (target.wallMs += minuteMs);
     const seq = (this.seq += 1);
-    const id = backupIdOf(new Date(begunAtMs).toISOString());
+    const id = formatBackupId(new Date(begunAtMs).toISOString());
     const manifest: Manifest = {
       ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', begunAtMs, endedAtMs: atMs },
       ...{ keepUntilMs, dataFormat: 2, partitionCount: 1, highestEpoch: 1 },
@@ -145,7 +145,7 @@ export class ModelCluster {
   }
 
   async applyRetention(
-    schedules: readonly { name: string; keep: Keep | null }[],
+    schedules: readonly { name: string; keep: RetentionCounts | null }[],
     logMs: number,
   ): Promise<void> {
     const { target, folder } = this;

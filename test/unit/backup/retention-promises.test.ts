@@ -4,12 +4,12 @@
  */
 import { afterEach, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import type { Keep } from '../../../core/backup/retention.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import type { RetentionCounts } from '../../../core/backup/retention.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { MemoryTarget, ModelCluster } from './retention-model.js';
 import type { WrittenBackup, WrittenMark } from './retention-model.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 const dayMs = 86_400_000;
 const stepsPerDay = 2;
@@ -19,7 +19,7 @@ const startMs = Date.UTC(2026, 10, 3, 3, 17);
 interface Schedule {
   name: string;
   everySteps: number;
-  keep: Keep | null;
+  keep: RetentionCounts | null;
   suspendedAt: number;
   deletedAt: number;
 }
@@ -58,7 +58,7 @@ const someSettings = fc
   });
 
 /** Returns the latest backup of each of the most recent periods that have one. `backups` is oldest first. */
-function promisedBy(keep: Keep, backups: readonly WrittenBackup[]): WrittenBackup[] {
+function promisedBy(keep: RetentionCounts, backups: readonly WrittenBackup[]): WrittenBackup[] {
   const prefix = (length: number) => (atMs: number) => new Date(atMs).toISOString().slice(0, length);
   const monday = (atMs: number) => prefix(10)(atMs - ((new Date(atMs).getUTCDay() + 6) % 7) * dayMs);
   const periods = {
@@ -71,7 +71,7 @@ function promisedBy(keep: Keep, backups: readonly WrittenBackup[]): WrittenBacku
   };
   return Object.entries(periods).flatMap(([name, periodOf]) => {
     const newest = [...new Map(backups.map((backup) => [periodOf(backup.atMs), backup])).values()];
-    return newest.reverse().slice(0, keep[name as keyof Keep]);
+    return newest.reverse().slice(0, keep[name as keyof RetentionCounts]);
   });
 }
 
@@ -207,7 +207,7 @@ it('never removes a guaranteed recovery point, and keeps storage bounded', async
 }, 300_000);
 
 it('loses restore points when base-backup-retained is disabled', async () => {
-  breakRule('base-backup-retained');
+  disableRule('base-backup-retained');
   const keep = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
   const schedules = [{ name: 's', everySteps: 2, keep, suspendedAt: Infinity, deletedAt: Infinity }];
   const settings = { schedules, windowDays: 7 };

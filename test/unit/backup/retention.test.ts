@@ -1,25 +1,25 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { periodOf } from '../../../core/backup/calendar.js';
-import { logMarkName } from '../../../core/backup/names.js';
+import { retentionPeriodIndex } from '../../../core/backup/calendar.js';
+import { restorePointFileName } from '../../../core/backup/names.js';
 import {
-  areFilesOver,
-  filesStayMs,
-  keepNothingMore,
-  logNeededFromMs,
-  parseKeep,
+  isDeletionDue,
+  deletionGracePeriodMs,
+  emptyRetentionCounts,
+  logRetentionCutoffMs,
+  parseRetentionCounts,
   planLogDeletion,
   planRetention,
 } from '../../../core/backup/retention.js';
-import type { Keep, KeptBackup } from '../../../core/backup/retention.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import type { RetentionCounts, RetentionCandidate } from '../../../core/backup/retention.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 
-afterEach(() => mendRules());
+afterEach(() => enableAllRules());
 
 const dayMs = 86_400_000;
 const start = Date.UTC(2026, 0, 1, 3, 17);
 
-const backup = (day: number, outcome: 'good' | 'partial' = 'good', keepUntilMs = 0): KeptBackup => {
+const backup = (day: number, outcome: 'good' | 'partial' = 'good', keepUntilMs = 0): RetentionCandidate => {
   return { id: `day-${day}`, outcome, begunAtMs: start + day * dayMs, keepUntilMs };
 };
 
@@ -33,24 +33,24 @@ const someBackups = fc.uniqueArray(
   { selector: ({ begunAtMs }) => begunAtMs, maxLength: 60 },
 );
 const count = fc.integer({ min: 0, max: 5 });
-const someKeep: fc.Arbitrary<Keep> = fc.record({
+const someKeep: fc.Arbitrary<RetentionCounts> = fc.record({
   ...{ last: count, hourly: count, daily: count },
   ...{ weekly: count, monthly: count, yearly: count },
 });
 const now = start + 900 * dayMs;
 
-function left(backups: readonly KeptBackup[], keep: Keep): KeptBackup[] {
+function left(backups: readonly RetentionCandidate[], keep: RetentionCounts): RetentionCandidate[] {
   const gone = new Set(planRetention(backups, keep, now));
   return backups.filter(({ id }) => !gone.has(id));
 }
 
-const newestGood = (backups: readonly KeptBackup[]) =>
+const newestGood = (backups: readonly RetentionCandidate[]) =>
   backups.filter(({ outcome }) => outcome === 'good').sort((a, b) => b.begunAtMs - a.begunAtMs)[0];
 
 describe('retention', () => {
   it('keeps daily, weekly and monthly backups according to the policy', () => {
     const all = Array.from({ length: 200 }, (_, day) => backup(day));
-    const kept = left(all, parseKeep('daily=7,weekly=4,monthly=6')).map(({ id }) => id);
+    const kept = left(all, parseRetentionCounts('daily=7,weekly=4,monthly=6')).map(({ id }) => id);
     expect(kept).toEqual(
       [58, 89, 119, 150, 178, 180, 185, 192, 193, 194, 195, 196, 197, 198, 199].map((day) => `day-${day}`),
     );
@@ -62,8 +62,8 @@ describe('retention', () => {
         expect(newestGood(left(backups, keep))).toEqual(newestGood(backups));
       }),
     );
-    breakRule('latest-backup-retained');
-    expect(left([backup(1)], keepNothingMore)).toEqual([]);
+    disableRule('latest-backup-retained');
+    expect(left([backup(1)], emptyRetentionCounts)).toEqual([]);
   });
 
   it('counts only successful backups, so that partial ones displace none', () => {
@@ -73,8 +73,8 @@ describe('retention', () => {
         expect(left(backups, keep).filter(({ outcome }) => outcome === 'good')).toEqual(left(good, keep));
       }),
     );
-    breakRule('retention-counts-successful');
-    const pushedOut = left([backup(1), backup(2), backup(3, 'partial')], { ...keepNothingMore, last: 2 });
+    disableRule('retention-counts-successful');
+    const pushedOut = left([backup(1), backup(2), backup(3, 'partial')], { ...emptyRetentionCounts, last: 2 });
     expect(pushedOut.map(({ id }) => id)).not.toContain('day-1');
   });
 
@@ -88,21 +88,21 @@ describe('retention', () => {
   });
 
   it('keeps a partial backup until a newer successful one exists', () => {
-    const kept = left([backup(1, 'partial'), backup(2), backup(3, 'partial')], keepNothingMore);
+    const kept = left([backup(1, 'partial'), backup(2), backup(3, 'partial')], emptyRetentionCounts);
     expect(kept.map(({ id }) => id)).toEqual(['day-2', 'day-3']);
   });
 
   it('keeps backups dated in the future without letting them displace current ones', () => {
     const ahead = [backup(1_000), backup(1_001)];
-    const keep = { ...keepNothingMore, last: 1, daily: 1 };
+    const keep = { ...emptyRetentionCounts, last: 1, daily: 1 };
     expect(left([backup(1), backup(2), ...ahead], keep)).toEqual([backup(2), ...ahead]);
-    breakRule('retention-counts-past');
+    disableRule('retention-counts-past');
     expect(left([backup(1), backup(2), ...ahead], keep)).toEqual([backup(1_001)]);
   });
 
   it('keeps a backup until its explicit retention date', () => {
     const asked = backup(1, 'good', now + 1);
-    expect(left([asked, backup(2, 'good', now - 1), backup(3)], keepNothingMore)).toEqual([asked, backup(3)]);
+    expect(left([asked, backup(2, 'good', now - 1), backup(3)], emptyRetentionCounts)).toEqual([asked, backup(3)]);
   });
 
   it('keeps a base backup for the entire log retention period', () => {
@@ -113,8 +113,8 @@ describe('retention', () => {
           const logMs = days * dayMs;
           const gone = new Set(planRetention(backups, keep, now, logMs));
           const stay = backups.filter(({ id }) => !gone.has(id));
-          const fromMs = logNeededFromMs(stay, logMs, { endMs: now, ranges: [] });
-          const isBase = ({ outcome, begunAtMs }: KeptBackup) =>
+          const fromMs = logRetentionCutoffMs(stay, logMs, { endMs: now, ranges: [] });
+          const isBase = ({ outcome, begunAtMs }: RetentionCandidate) =>
             outcome === 'good' && begunAtMs <= now - logMs;
           // Every point in the window that was restorable before must still be restorable.
           if (!backups.some(isBase)) return;
@@ -122,27 +122,27 @@ describe('retention', () => {
         }),
       );
     checkAll();
-    breakRule('base-backup-retained');
+    disableRule('base-backup-retained');
     expect(checkAll).toThrow();
   });
 
   it('needs the log from the base of the recovery window', () => {
     const archive = { endMs: start + 10 * dayMs, ranges: [] };
-    expect(logNeededFromMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(start + 5 * dayMs);
+    expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(start + 5 * dayMs);
     // The first backup may still be in progress.
-    expect(logNeededFromMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
+    expect(logRetentionCutoffMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
   });
 
   it('keeps old log segments that a retained restore point can list', () => {
     const mark = (day: number) => {
       const changedAtMs = start + day * dayMs;
-      return { name: logMarkName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
+      return { name: restorePointFileName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
     };
     const segment = (day: number) => ({ name: `segment-${day}`, changedAtMs: start + day * dayMs });
     const files = [...[1, 2, 3, 4, 20].map(mark), ...[0.5, 1.5, 2.5, 3.5, 4.5].map(segment)];
     const marks = [1, 2, 3].map((day) => mark(day).name);
     expect(planLogDeletion(files, start + 19 * dayMs)).toEqual([...marks, 'segment-0.5', 'segment-1.5']);
-    expect(planLogDeletion(files, start + dayMs + filesStayMs)).toEqual([]);
+    expect(planLogDeletion(files, start + dayMs + deletionGracePeriodMs)).toEqual([]);
   });
 
   it('keeps the first base after a log gap', () => {
@@ -152,17 +152,17 @@ describe('retention', () => {
       { toMs: start + 2.5 * dayMs, baseIds: new Set(['day-1', 'day-2']) },
       { toMs: endMs, baseIds: new Set(['day-3', 'day-4']) },
     ];
-    expect(planRetention(all, keepNothingMore, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
+    expect(planRetention(all, emptyRetentionCounts, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
   });
 
   it('deletes files two days after their manifest expired, or after upload if there was none', () => {
     const facts = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
-    expect(areFilesOver(facts, 100 + filesStayMs - 1)).toBe(false);
-    expect(areFilesOver(facts, 100 + filesStayMs)).toBe(true);
-    expect(areFilesOver({ ...facts, expiredAtMs: null }, 50 + filesStayMs)).toBe(true);
-    expect(areFilesOver({ ...facts, hasManifest: true }, 100 + 9 * filesStayMs)).toBe(false);
-    breakRule('files-outlive-manifest');
-    expect(areFilesOver(facts, 101)).toBe(true);
+    expect(isDeletionDue(facts, 100 + deletionGracePeriodMs - 1)).toBe(false);
+    expect(isDeletionDue(facts, 100 + deletionGracePeriodMs)).toBe(true);
+    expect(isDeletionDue({ ...facts, expiredAtMs: null }, 50 + deletionGracePeriodMs)).toBe(true);
+    expect(isDeletionDue({ ...facts, hasManifest: true }, 100 + 9 * deletionGracePeriodMs)).toBe(false);
+    disableRule('files-outlive-manifest');
+    expect(isDeletionDue(facts, 101)).toBe(true);
   });
 });
 
@@ -171,11 +171,11 @@ it('aligns retention periods with the calendar', () => {
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       const date = new Date(time);
       const month = 12 * date.getUTCFullYear() + date.getUTCMonth();
-      expect(periodOf(time, 'monthly')).toBe(month);
-      expect(periodOf(time, 'yearly')).toBe(date.getUTCFullYear());
+      expect(retentionPeriodIndex(time, 'monthly')).toBe(month);
+      expect(retentionPeriodIndex(time, 'yearly')).toBe(date.getUTCFullYear());
       const monday = new Date(time - ((date.getUTCDay() + 6) % 7) * dayMs);
-      expect(periodOf(time, 'weekly')).toBe(periodOf(monday.getTime(), 'weekly'));
-      expect(periodOf(monday.getTime() - dayMs, 'weekly')).toBe(periodOf(time, 'weekly') - 1);
+      expect(retentionPeriodIndex(time, 'weekly')).toBe(retentionPeriodIndex(monday.getTime(), 'weekly'));
+      expect(retentionPeriodIndex(monday.getTime() - dayMs, 'weekly')).toBe(retentionPeriodIndex(time, 'weekly') - 1);
     }),
   );
 });

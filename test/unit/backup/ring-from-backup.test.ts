@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { RestoreRequest, RestoreState } from '../../../core/backup/restore-message.js';
-import { RingFromBackup } from '../../../core/control/ring/ring-from-backup.js';
+import { RestoredRingBuilder } from '../../../core/control/ring/ring-from-backup.js';
 import type { RestoreStep } from '../../../core/control/ring/ring-from-backup.js';
-import { clockValue } from '../../../core/ring/epoch-values.js';
+import { wallClockToEpoch } from '../../../core/ring/epoch-values.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { Scene } from '../control/planner-scene.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 const wall = 1_800_000_000_000;
 const found = {
@@ -26,8 +26,8 @@ class Beginning {
   private now = 0;
   readonly ring = this.newController();
 
-  newController(): RingFromBackup {
-    return new RingFromBackup('{}', shape, this.scene.workers, (effect) => {
+  newController(): RestoredRingBuilder {
+    return new RestoredRingBuilder('{}', shape, this.scene.workers, (effect) => {
       if (effect.type === 'send' && effect.request.type === 'restore')
         this.orders.set(effect.worker, effect.request);
     });
@@ -89,7 +89,7 @@ describe('restoring a cluster from a backup', () => {
     });
     for (const [partition, { voters, epoch }] of record.partitions.entries()) {
       expect(voters).toHaveLength(3);
-      expect(epoch).toBe(clockValue(wall) + 1_024);
+      expect(epoch).toBe(wallClockToEpoch(wall) + 1_024);
       for (const { id, storeId } of voters) {
         expect(storeId).toBe(`restored ${id}`);
         expect(beginning.orders.get(id)?.order?.partitions).toContain(partition);
@@ -114,10 +114,10 @@ describe('restoring a cluster from a backup', () => {
   it('restarts a restore that is days old, as the lost cluster may have used its epoch since', () => {
     const beginning = new Beginning();
     beginning.step();
-    const made = { epoch: clockValue(wall - 2 * 86_400_000), partitions: [0], loaded: 1, storeId: '' };
+    const made = { epoch: wallClockToEpoch(wall - 2 * 86_400_000), partitions: [0], loaded: 1, storeId: '' };
     beginning.answer(() => ({ made }));
     beginning.step();
-    expect(beginning.orders.get('a')?.order?.epoch).toBe(clockValue(wall) + 1_024);
+    expect(beginning.orders.get('a')?.order?.epoch).toBe(wallClockToEpoch(wall) + 1_024);
   });
 
   it('continues with the newer restore if two controllers started concurrently', () => {
@@ -138,7 +138,7 @@ describe('restoring a cluster from a backup', () => {
     beginning.answer((id) => (id === 'a' ? { made } : {}), ring);
     beginning.step(ring);
     expect(beginning.orders.get('b')?.order?.epoch).toBe(made.epoch);
-    expect(made.epoch).toBeGreaterThan(clockValue(wall) + 1_024);
+    expect(made.epoch).toBeGreaterThan(wallClockToEpoch(wall) + 1_024);
   });
 
   it('waits for every worker to report that it is empty', () => {
@@ -162,7 +162,7 @@ describe('restoring a cluster from a backup', () => {
   });
 
   it('creates a ring of empty local stores when restored-before-ring is disabled', () => {
-    breakRule('restored-before-ring');
+    disableRule('restored-before-ring');
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));

@@ -2,10 +2,10 @@
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-run.js';
-import { parseKeep } from '../../../core/backup/retention.js';
-import type { Keep } from '../../../core/backup/retention.js';
-import { ScheduledBackups } from '../../../operator/backup/scheduled-backups.js';
-import { BackupMeasurements } from '../../../operator/metrics/backup-measurements.js';
+import { parseRetentionCounts } from '../../../core/backup/retention.js';
+import type { RetentionCounts } from '../../../core/backup/retention.js';
+import { BackupScheduler } from '../../../operator/backup/scheduled-backups.js';
+import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 const startMs = Date.UTC(2026, 0, 1, 3, 0);
@@ -15,7 +15,7 @@ const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as Backup
 it('starts backups when due, prunes only after a success, and reports an overdue backup', () => {
   const timers = new ManualTimers(startMs);
   const begunAt: number[] = [];
-  const surveys: (Keep | null)[] = [];
+  const surveys: (RetentionCounts | null)[] = [];
   let phase: BackupPhase = 'Running';
   const backups = {
     isIdle: true,
@@ -25,16 +25,16 @@ it('starts backups when due, prunes only after a success, and reports an overdue
       return { id: String(begunAt.length) };
     },
     progress: () => ({ phase, endedAtMs: phase === 'Running' ? 0 : 1 }) as BackupProgress,
-    survey(_target: unknown, keep: Keep | null, done: (survey: never) => void) {
+    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
       surveys.push(keep);
       const before = [madeAt(startMs - 43 * minuteMs)];
       done({ type: 'surveyed', run: '', reason: '', backups: before, expired: [] } as never);
     },
   };
-  const measured = new BackupMeasurements();
-  const keep = parseKeep('last=2');
+  const measured = new BackupStats();
+  const keep = parseRetentionCounts('last=2');
   const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
-  new ScheduledBackups(schedule, backups, timers, measured).start();
+  new BackupScheduler(schedule, backups, timers, measured).start();
   timers.advance(16 * minuteMs);
   expect(begunAt).toEqual([]);
   expect(surveys).toEqual([null]);
@@ -64,11 +64,11 @@ it.each([
     isIdle: true,
     begin: () => ({ id: String((begun += 1)) }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    survey: (_target: unknown, _keep: Keep | null, done: (survey: never) => void) =>
+    survey: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
       done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
   };
-  const schedule = { target: { folder: '/x' }, times: '0 2 * * *', keep: parseKeep('last=2') };
-  new ScheduledBackups(schedule, made, timers, new BackupMeasurements()).start();
+  const schedule = { target: { folder: '/x' }, times: '0 2 * * *', keep: parseRetentionCounts('last=2') };
+  new BackupScheduler(schedule, made, timers, new BackupStats()).start();
   timers.advance(10 * minuteMs);
   expect(begun).toBe(expected);
 });
@@ -78,12 +78,12 @@ it.each([
   ['the first attempt fails', [0, 0, 0], ['', 'AccessDenied', ''], 2],
 ])('applies retention after a successful backup when %s', (_when, delaysMs, failures, attempts) => {
   const timers = new ManualTimers(startMs);
-  const surveys: (Keep | null)[] = [];
+  const surveys: (RetentionCounts | null)[] = [];
   const backups = {
     isIdle: true,
     begin: () => ({ id: '1' }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    survey(_target: unknown, keep: Keep | null, done: (survey: never) => void) {
+    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
       const index = surveys.push(keep) - 1;
       const survey = {
         reason: failures[index] ?? '',
@@ -92,9 +92,9 @@ it.each([
       timers.after(delaysMs[index] ?? 0, () => done(survey as never));
     },
   };
-  const keep = parseKeep('last=2');
+  const keep = parseRetentionCounts('last=2');
   const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
-  new ScheduledBackups(schedule, backups, timers, new BackupMeasurements()).start();
+  new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
   timers.advance(30 * minuteMs);
-  expect(surveys).toEqual([null, ...Array<Keep>(attempts).fill(keep)]);
+  expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
 });

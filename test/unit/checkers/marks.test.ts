@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import type { Mark } from '../../../core/backup/mark.js';
+import type { ConsistentCut } from '../../../core/backup/mark.js';
 import { checkMarks } from '../../simulation/checkers/marks.js';
 import { at, put } from './calls.js';
 
@@ -10,7 +10,7 @@ const history = [
   put(4, 5, 'c', at(2)),
 ];
 
-function mark(...seqs: number[]): Mark {
+function mark(...seqs: number[]): ConsistentCut {
   return { wallMs: 0, positions: seqs.map((seq, partition) => ({ partition, epoch: 1, seq })) };
 }
 

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import fc from 'fast-check';
 import { UsageError } from '../../../cli/exit-codes.js';
-import { KeptFolder } from '../../../cli/directory-mirror.js';
+import { DirectoryMirror } from '../../../cli/directory-mirror.js';
 
 const root = mkdtempSync(path.join(tmpdir(), 'kvorum-into-'));
 beforeAll(() => void jest.spyOn(process.stderr, 'write').mockReturnValue(true));
@@ -33,7 +33,7 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
   const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
     const directory = mkdtempSync(path.join(root, 'run-'));
     const store = new Map<string, string>();
-    let folder = await KeptFolder.open(directory, 'cfg/');
+    let folder = await DirectoryMirror.open(directory, 'cfg/');
     const put = (name: string) =>
       folder.take({
         type: 'put',
@@ -48,7 +48,7 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
       needsListing ||= delivery !== 'event';
       if (delivery === 'missed') continue;
       if (needsListing) {
-        if (delivery === 'restart') folder = await KeptFolder.open(directory, 'cfg/');
+        if (delivery === 'restart') folder = await DirectoryMirror.open(directory, 'cfg/');
         else await folder.take({ type: 'reset' });
         for (const listed of [...store.keys()].sort()) await put(listed);
         await folder.take({ type: 'synced' });
@@ -63,5 +63,5 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
 });
 
 it('rejects a prefix that does not end with a separator', async () => {
-  await expect(KeptFolder.open(path.join(root, 'unused'), 'cfg')).rejects.toThrow(UsageError);
+  await expect(DirectoryMirror.open(path.join(root, 'unused'), 'cfg')).rejects.toThrow(UsageError);
 });

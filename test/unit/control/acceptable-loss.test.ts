@@ -3,8 +3,8 @@
  * only when an administrator supplies the confirmation code for that specific loss.
  */
 import { describe, expect, it } from '@jest/globals';
-import { findAcceptableLoss } from '../../../core/control/planning/acceptable-loss.js';
-import type { WorkerFacts } from '../../../core/control/workers/worker-directory.js';
+import { findUnconfirmedDataLoss } from '../../../core/control/planning/acceptable-loss.js';
+import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { expectFull, expectIntact, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 import { report, Scene } from './planner-scene.js';
@@ -133,7 +133,7 @@ it('derives a different code for each combination of disks, log positions and ep
       changed.unserved = 'its primary has another store';
       change(changed);
     });
-    return findAcceptableLoss(scene.view())?.code;
+    return findUnconfirmedDataLoss(scene.view())?.code;
   });
   expect(codes).not.toContain(undefined);
   expect(new Set(codes).size).toBe(others.length);
@@ -141,7 +141,7 @@ it('derives a different code for each combination of disks, log positions and ep
 
 describe('the surviving data of a partition', () => {
   /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
-  function allWiped(change: Partial<WorkerFacts> = {}) {
+  function allWiped(change: Partial<WorkerRecord> = {}) {
     const scene = new Scene((changed) => {
       for (const id of ['a', 'b', 'c']) changed.wiped(id);
       changed.partition.learners.push({ id: 'd', storeId: 'sd' });
@@ -149,7 +149,7 @@ describe('the surviving data of a partition', () => {
       changed.unserved = 'its primary has another store';
       Object.assign(changed.facts('d'), change);
     });
-    return findAcceptableLoss(scene.view())?.partitions[0];
+    return findUnconfirmedDataLoss(scene.view())?.partitions[0];
   }
 
   it('can come from a learner, so the partition does not restart empty', () => {

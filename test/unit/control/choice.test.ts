@@ -1,10 +1,10 @@
 /** Tests leader selection from fence responses, including the cases in which no leader can be selected. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { chooseLeader } from '../../../core/control/reconfiguration/leader-choice.js';
-import type { ChoiceFacts, FenceAnswer } from '../../../core/control/reconfiguration/leader-choice.js';
+import { selectLeader } from '../../../core/control/reconfiguration/leader-choice.js';
+import type { LeaderSelectionInput, FenceResponse } from '../../../core/control/reconfiguration/leader-choice.js';
 import type { PartitionRecord } from '../../../core/ring/ring-record.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
-import type { RuleName } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
+import type { SafetyRuleName } from '../../../core/rules.js';
 
 const epoch = 9;
 
@@ -24,8 +24,8 @@ function answer(
   id: string,
   syncedEpoch: number,
   lastSeq: number,
-  more: Partial<FenceAnswer> = {},
-): FenceAnswer {
+  more: Partial<FenceResponse> = {},
+): FenceResponse {
   return {
     id,
     storeId: `s${id}`,
@@ -41,19 +41,19 @@ function answer(
   };
 }
 
-function facts(answers: FenceAnswer[], more: Partial<ChoiceFacts> = {}): ChoiceFacts {
+function facts(answers: FenceResponse[], more: Partial<LeaderSelectionInput> = {}): LeaderSelectionInput {
   return { epoch, record: record(['a', 'b', 'c']), answers, leftOut: new Set(), preferred: [], ...more };
 }
 
 /** Returns the ID of the selected leader, or the result type if none was selected. */
-function outcome(input: ChoiceFacts): string {
-  const choice = chooseLeader(input);
+function outcome(input: LeaderSelectionInput): string {
+  const choice = selectLeader(input);
   return choice.type === 'chosen' ? choice.answer.id : choice.type;
 }
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
-const table: { name: string; input: ChoiceFacts; expected: string; brokenRule?: [RuleName, string] }[] = [
+const table: { name: string; input: LeaderSelectionInput; expected: string; brokenRule?: [SafetyRuleName, string] }[] = [
   {
     name: 'selects the longer log within one epoch',
     input: facts([answer('a', 5, 10), answer('b', 5, 12)]),
@@ -197,7 +197,7 @@ describe('leader selection', () => {
   it.each(table.flatMap((row) => (row.brokenRule === undefined ? [] : [{ ...row, broken: row.brokenRule }])))(
     'gives a different outcome with the safety rule disabled: $name',
     ({ input, broken }) => {
-      breakRule(broken[0]);
+      disableRule(broken[0]);
       expect(outcome(input)).toBe(broken[1]);
     },
   );

@@ -1,7 +1,7 @@
 /** Tests the controller against a cluster of fake workers: bootstrap, failures and topology changes. */
 import { describe, expect, it } from '@jest/globals';
-import { permanentFailure } from '../../../core/backup/restore-message.js';
-import { noPartitions } from '../../../core/control/status/cluster-status.js';
+import { formatPermanentFailure } from '../../../core/backup/restore-message.js';
+import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
 import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
@@ -29,7 +29,7 @@ describe('the initial ring', () => {
 
   it.each([
     ['timeout', { message: 'timeout', permanent: false }],
-    [permanentFailure('p003 is missing'), { message: 'p003 is missing', permanent: true }],
+    [formatPermanentFailure('p003 is missing'), { message: 'p003 is missing', permanent: true }],
   ])('is not created from a backup that workers cannot read: %s', (error, expected) => {
     const cluster = new FakeCluster();
     cluster.restoreError = error;
@@ -229,7 +229,7 @@ describe('changing the replication factor', () => {
 
 describe('the count of under-replicated partitions', () => {
   const counts = (cluster: FakeCluster) => {
-    const { underReplicated, settling } = cluster.controllers.get('c1')?.status().partitions ?? noPartitions;
+    const { underReplicated, settling } = cluster.controllers.get('c1')?.status().partitions ?? emptyPartitionCounts;
     return { underReplicated, settling };
   };
 

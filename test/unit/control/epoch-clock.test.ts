@@ -2,10 +2,10 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import {
   EpochClock,
-  leadMax,
-  raisedCounter,
+  maxEpochsAheadOfClock,
+  initialEpochCounter,
   restoredEpoch,
-  unheardMax,
+  maxUnobservedEpochs,
 } from '../../../core/control/ring/epoch-clock.js';
 
 const start = Date.UTC(2026, 0, 1);
@@ -59,7 +59,7 @@ describe('an epoch counter that is ahead of the clock', () => {
     expect(epochs.isFree(rebuilt, false)).toBe(true);
     expect(epochs.isFree(rebuilt, true)).toBe(true);
     // In the higher wrap, too, a later rollback of the whole cluster gets higher epochs.
-    expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(epochs.next(rebuilt) + leadMax);
+    expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(epochs.next(rebuilt) + maxEpochsAheadOfClock);
   });
 
   it('stays in the same wrap for decades', () => {
@@ -98,7 +98,7 @@ it('never lowers the counter, and leaves headroom for snapshot transfer numbers'
   const counters = fc.double({ min: 0, max: 2 ** 42, noNaN: true }).map(Math.floor);
   fc.assert(
     fc.property(counters, fc.double({ min: 0, max: 1e15, noNaN: true }), (least, wall) => {
-      const raised = raisedCounter(least, wall, 0);
+      const raised = initialEpochCounter(least, wall, 0);
       expect(raised).toBeGreaterThanOrEqual(least);
       expect((raised + 2 ** 40) * 1_024).toBeLessThan(Number.MAX_SAFE_INTEGER);
     }),
@@ -111,11 +111,11 @@ describe('reconfigurations', () => {
     epochs.next(41);
     expect(epochs.isFree(clockToday + 15, true)).toBe(true);
     expect(epochs.isFree(clockToday + 16, true)).toBe(false);
-    expect(epochs.isFree(clockToday + leadMax - 1, false)).toBe(true);
-    expect(epochs.isFree(clockToday + leadMax, false)).toBe(false);
+    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock - 1, false)).toBe(true);
+    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock, false)).toBe(false);
     epochs.tell(1_000, today + 1_000);
     expect(epochs.isFree(clockToday + 16, true)).toBe(true);
-    expect(epochs.isFree(clockToday + leadMax, false)).toBe(true);
+    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock, false)).toBe(true);
   });
 
   it('are not throttled by a wall clock that is set back', () => {
@@ -147,8 +147,8 @@ describe('a created or recovered ring', () => {
     const made = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     expect(made).toEqual({ version: clockToday + 1, epochCounter: clockToday });
     const again = clockAt(today + 10_000).countersAbove(made);
-    expect(again.version).toBeGreaterThan(made.version + unheardMax);
-    expect(again.epochCounter).toBeGreaterThanOrEqual(made.epochCounter + unheardMax);
+    expect(again.version).toBeGreaterThan(made.version + maxUnobservedEpochs);
+    expect(again.epochCounter).toBeGreaterThanOrEqual(made.epochCounter + maxUnobservedEpochs);
   });
 
   it('is never so far ahead of the clock that an immediate restore would reuse epochs', () => {

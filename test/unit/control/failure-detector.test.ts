@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
 import { FailureDetector } from '../../../core/control/workers/failure-detector.js';
 import { WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerFacts } from '../../../core/control/workers/worker-directory.js';
+import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { defaultLimits } from '../../../core/limits.js';
 
 const { heartbeatTimeoutMs, tickIntervalMs } = defaultLimits;
@@ -16,7 +16,7 @@ class Watched {
     this.effects.push(effect),
   );
 
-  facts(id: string): WorkerFacts {
+  facts(id: string): WorkerRecord {
     const facts = this.workers.ensure(id, this.now);
     if (facts === undefined) throw new Error(`no ${id}`);
     return facts;

@@ -2,16 +2,16 @@
  * A cluster of fake workers, a ring store and controllers, driven by one event queue in virtual time. The
  * production controller runs unchanged, and its ports are implemented by deliberately simple fakes.
  */
-import { limitProblems, defaultLimits } from '../../../core/limits.js';
+import { validateLimits, defaultLimits } from '../../../core/limits.js';
 import type { Limits } from '../../../core/limits.js';
 import type { ControlRequest, WorkerReport } from '../../../core/protocol/control-message.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
-import type { RingNotes } from '../../../core/ring/ring-notes.js';
+import type { RingMetadata } from '../../../core/ring/ring-notes.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { commitQuorum, hasIdentity, isLossAccepted } from '../../../core/ring/ring-record.js';
+import { commitQuorum, hasIdentity, isDataLossConfirmed } from '../../../core/ring/ring-record.js';
 import { Controller } from '../../../operator/controller.js';
-import type { ControllerNote } from '../../../operator/controller.js';
-import type { WorkerExpectation, Links, RingStore, SwapOutcome } from '../../../operator/ports.js';
+import type { ControllerLogEvent } from '../../../operator/controller.js';
+import type { ExpectedWorker, WorkerConnections, RingStore, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { FakeClusterOptions } from './fake-cluster-options.js';
 import { FakeWorker } from './fake-worker.js';
 
@@ -43,8 +43,8 @@ export class FakeCluster {
   now = 0;
   readonly workers = new Map<string, FakeWorker>();
   readonly controllers = new Map<string, Controller>();
-  private ringNotes: RingNotes | null = null;
-  readonly notes: (ControllerNote & { at: number })[] = [];
+  private ringNotes: RingMetadata | null = null;
+  readonly notes: (ControllerLogEvent & { at: number })[] = [];
   readonly stops: string[] = [];
   readonly limits: Limits;
   readonly acknowledged = new Map<number, string[]>();
@@ -65,12 +65,12 @@ export class FakeCluster {
   private timers: Timer[] = [];
   private order = 0;
   private names = 0;
-  private expected: WorkerExpectation[] = [];
+  private expected: ExpectedWorker[] = [];
   private readonly open = new Set<string>();
 
   constructor(readonly options: FakeClusterOptions = {}) {
     this.limits = { ...defaultLimits, replacementDelayMs: 5_000, ...options.limits };
-    const problems = limitProblems(this.limits);
+    const problems = validateLimits(this.limits);
     if (problems.length > 0) throw new Error(problems.join('; '));
     const zones = options.zones ?? ['z'];
     for (let index = 0; index < (options.workers ?? 4); index += 1) {
@@ -96,7 +96,7 @@ export class FakeCluster {
     return worker;
   }
 
-  wish(id: string, wish: WorkerExpectation['wish'] | 'gone'): void {
+  wish(id: string, wish: ExpectedWorker['wish'] | 'gone'): void {
     this.expected = this.expected.flatMap((worker) => {
       if (worker.id !== id) return [worker];
       return wish === 'gone' ? [] : [{ ...worker, wish }];
@@ -238,7 +238,7 @@ export class FakeCluster {
     }
   }
 
-  private links(name: string): Links {
+  private links(name: string): WorkerConnections {
     return {
       connect: () => this.reconnect(name),
       send: (id, request) => {
@@ -285,7 +285,7 @@ export class FakeCluster {
     };
   }
 
-  private swap(expected: string | null, record: RingRecord): SwapOutcome {
+  private swap(expected: string | null, record: RingRecord): RingUpdateOutcome {
     this.swaps += 1;
     const fate = this.swapFate(this.swaps);
     if (fate === 'lost') return { status: 'unknown', reason: 'no answer' };
@@ -314,7 +314,7 @@ export class FakeCluster {
     next.partitions.forEach((record, partition) => {
       const before = this.document?.partitions[partition];
       if (record.epoch === (before?.epoch ?? 0)) return;
-      if (isLossAccepted(record)) return this.acceptLoss(record, partition);
+      if (isDataLossConfirmed(record)) return this.acceptLoss(record, partition);
       if (record.epoch < (before?.epoch ?? 0)) throw new Error(`epoch of ${partition} fell`);
       if (record.epoch > next.epochCounter) throw new Error('epoch above the counter');
       if (!hasIdentity(record.voters, record.primary)) throw new Error('the primary is no voter');

@@ -1,5 +1,5 @@
 /** Per-partition state of a `FakeWorker`. */
-import type { Identity } from '../../../core/ring/ring-record.js';
+import type { ReplicaIdentity } from '../../../core/ring/ring-record.js';
 
 /** A fake worker's replica of one partition. */
 export interface FakeReplica {
@@ -19,8 +19,8 @@ export function newFakeReplica(): FakeReplica {
 /** State of a `lead` command that the worker has accepted. */
 export interface Lead {
   epoch: number;
-  voters: Identity[];
-  synced: Identity[];
+  voters: ReplicaIdentity[];
+  synced: ReplicaIdentity[];
   progress: number;
   requestId: number;
 }

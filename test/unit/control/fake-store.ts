@@ -2,10 +2,10 @@
  * The local store of a fake worker: its boots, its vote eligibility, and the controller's commands for it.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
-import type { StoreRun } from '../../../core/protocol/log-command.js';
+import type { BootRecord } from '../../../core/protocol/log-command.js';
 
 export class FakeStore {
-  private readonly runs: StoreRun[] = [];
+  private readonly runs: BootRecord[] = [];
   private isConfirmed = false;
   private doubt = '';
   private hasReportedVote = false;

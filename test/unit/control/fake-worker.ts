@@ -9,9 +9,9 @@ import type {
   WorkerReport,
 } from '../../../core/protocol/control-message.js';
 import { decodeRing } from '../../../core/protocol/ring-payload.js';
-import { formatRunId, ownAbilities } from '../../../core/protocol/run-id.js';
-import { newestFormat, oldestFormat } from '../../../core/ring/data-format.js';
-import type { Identity, PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
+import { formatBootId, localCapabilities } from '../../../core/protocol/run-id.js';
+import { latestFormat, oldestFormat } from '../../../core/ring/data-format.js';
+import type { ReplicaIdentity, PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { commitQuorum, sameIdentity } from '../../../core/ring/ring-record.js';
 import type { WorkerDependencies } from './fake-cluster.js';
 import { newFakeReplica } from './fake-replica.js';
@@ -41,7 +41,7 @@ export class FakeWorker {
   constructor(
     readonly id: string,
     readonly cluster: WorkerDependencies,
-    private readsFormat = newestFormat(),
+    private readsFormat = latestFormat(),
   ) {
     this.storeId = cluster.freshId();
     this.beginRun();
@@ -49,7 +49,7 @@ export class FakeWorker {
 
   private beginRun(): void {
     const formats = this.readsFormat > oldestFormat ? [`format${this.readsFormat}` as const] : [];
-    this.runId = formatRunId(this.cluster.freshId(), '', [...ownAbilities, ...formats]);
+    this.runId = formatBootId(this.cluster.freshId(), '', [...localCapabilities, ...formats]);
     this.store.open();
   }
 
@@ -182,7 +182,7 @@ export class FakeWorker {
     this.heartbeat();
   }
 
-  private bringLevel(partition: number, identity: Identity): void {
+  private bringLevel(partition: number, identity: ReplicaIdentity): void {
     const peer = this.cluster.workers.get(identity.id);
     if (peer === undefined || peer === this || !this.cluster.joined(this.id, peer.id)) return;
     if (peer.storeId !== identity.storeId) return;
@@ -291,7 +291,7 @@ export class FakeWorker {
     if (partitions.length > 0) this.tellLeading(controller, requestId, epoch, partitions, '');
   }
 
-  private syncPeer(partition: number, lead: Lead, voter: Identity): void {
+  private syncPeer(partition: number, lead: Lead, voter: ReplicaIdentity): void {
     const peer = this.cluster.workers.get(voter.id);
     if (peer === undefined || peer === this || !this.cluster.joined(this.id, peer.id)) return;
     if (peer.storeId !== voter.storeId || lead.synced.some((identity) => sameIdentity(identity, voter)))
@@ -375,7 +375,7 @@ export class FakeWorker {
     }
   }
 
-  private caughtUpPeers(partition: number, voters: readonly Identity[]): FakeWorker[] {
+  private caughtUpPeers(partition: number, voters: readonly ReplicaIdentity[]): FakeWorker[] {
     const own = this.replica(partition);
     return voters.flatMap((voter) => {
       const peer = this.cluster.workers.get(voter.id);

@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {
   addTestFormat,
-  newestFormat,
-  releaseOfFormat,
+  latestFormat,
+  minReleaseForFormat,
   requireDataFormat,
 } from '../../../core/ring/data-format.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { expectFull, expectIntact, holders, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
 const dayMs = 60_000;
-const current = newestFormat();
+const current = latestFormat();
 const next = current + 1;
-const [currentRelease, nextRelease] = [releaseOfFormat(current), '99.0.0'];
+const [currentRelease, nextRelease] = [minReleaseForFormat(current), '99.0.0'];
 const limits = { rollbackWindowMs: dayMs };
 const small = { workers: 4, partitionCount: 8, replicationFactor: 3, limits, readsFormat: current };
 
@@ -39,7 +39,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   removeTestFormat();
-  mendRules();
+  enableAllRules();
 });
 
 describe('a new data format', () => {
@@ -83,7 +83,7 @@ describe('a new data format', () => {
   });
 
   it('makes partitions unavailable on older workers when format-gate-needs-all-workers is disabled', () => {
-    breakRule('format-gate-needs-all-workers');
+    disableRule('format-gate-needs-all-workers');
     expect(() => settledCluster(small)).toThrow('8 partitions without quorum');
   });
 
@@ -98,7 +98,7 @@ describe('a new data format', () => {
   });
 
   it('lets replicas be assigned to such a worker when placement-needs-format-support is disabled', () => {
-    breakRule('placement-needs-format-support');
+    disableRule('placement-needs-format-support');
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
     cluster.worker('w3').start({ readsFormat: current, wiped: true });

@@ -4,7 +4,7 @@
  * controllers run concurrently.
  */
 import { describe, expect, it } from '@jest/globals';
-import { unheardMax } from '../../../core/control/ring/epoch-clock.js';
+import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
 import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 import type { SwapFate } from './fake-cluster.js';
@@ -283,7 +283,7 @@ describe('the persisted ring', () => {
     cluster.startController('c2');
     cluster.run(10_000);
     expect(cluster.stops).toEqual([]);
-    expect(cluster.document?.epochCounter).toBeGreaterThanOrEqual(counter + unheardMax);
+    expect(cluster.document?.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
     cluster.run(10_000);
     expectFull(cluster);
     expectIntact(cluster);
@@ -329,7 +329,7 @@ describe('the persisted ring', () => {
     cluster.startController('c2');
     cluster.run(5_000);
     const adopted = cluster.document as unknown as { epochCounter: number };
-    expect(adopted.epochCounter).toBeGreaterThanOrEqual(counter + unheardMax);
+    expect(adopted.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
     cluster.run(15_000);
     expectFull(cluster);
     expectIntact(cluster);

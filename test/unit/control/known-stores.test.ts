@@ -4,13 +4,13 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
-import { StoreRegister } from '../../../core/control/workers/store-register.js';
-import { identify, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerFacts } from '../../../core/control/workers/worker-directory.js';
+import { LocalStoreRegistry } from '../../../core/control/workers/store-register.js';
+import { recordWorkerIdentity, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
+import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { assert } from '../../../core/assert.js';
 import type { WorkerReportOf } from '../../../core/protocol/control-message.js';
-import { ringNotesOf } from '../../../core/ring/ring-notes.js';
-import type { KnownStore, RingNotes } from '../../../core/ring/ring-notes.js';
+import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
+import type { KnownLocalStore, RingMetadata } from '../../../core/ring/ring-notes.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { Scene } from './planner-scene.js';
 
@@ -26,13 +26,13 @@ const runs = [1, 2, 3].map((bootCount) => ({
 
 let effects: ControlEffect[];
 let workers: WorkerDirectory;
-let register: StoreRegister;
+let register: LocalStoreRegistry;
 let record: RingRecord;
 
 beforeEach(() => {
   effects = [];
   workers = new WorkerDirectory();
-  register = new StoreRegister('controller', 'here', workers, (effect) => effects.push(effect));
+  register = new LocalStoreRegistry('controller', 'here', workers, (effect) => effects.push(effect));
   ({ record } = new Scene().view());
 });
 
@@ -44,15 +44,15 @@ function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreRe
   return { type: 'store', storeId, ...run, ...state, putAside: [], ...change };
 }
 
-function hear(report: StoreReport, at: number): WorkerFacts {
+function hear(report: StoreReport, at: number): WorkerRecord {
   const facts = workers.ensure('c', 0);
   assert(facts !== undefined, 'there is room for a worker');
-  identify(facts, report.storeId, report.bootCount);
+  recordWorkerIdentity(facts, report.storeId, report.bootCount);
   register.heard(facts, report, at);
   return facts;
 }
 
-function notesOf(...stores: Partial<KnownStore>[]): RingNotes {
+function notesOf(...stores: Partial<KnownLocalStore>[]): RingMetadata {
   const usual = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
   return {
     life: 'life',
@@ -171,10 +171,10 @@ describe('the recorded local store metadata', () => {
     const primary = { id: 'a', storeId: 'code', bootCount: 0 };
     register.notes(changed({ epoch: 0, attempt: 7, primary }));
     register.notes(changed({ epoch: 0, attempt: 8, primary }));
-    const notes = ringNotesOf(JSON.parse(JSON.stringify(register.notes(record))));
+    const notes = parseRingMetadata(JSON.parse(JSON.stringify(register.notes(record))));
     const losses = [{ partition: 0, code: 'code', epoch: 7 }];
     expect(notes?.losses).toEqual(losses);
-    const next = new StoreRegister('next', 'here', workers, (effect) => effects.push(effect));
+    const next = new LocalStoreRegistry('next', 'here', workers, (effect) => effects.push(effect));
     next.inherit(notes);
     expect([next.hasLoss, next.notes(record).losses]).toEqual([true, losses]);
     register = next;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
-import type { TaskOutcome } from '../../../core/control/task.js';
-import { rangesText, OutcomeEvents } from '../../../core/control/status/outcome-events.js';
+import type { ReconfigurationOutcome } from '../../../core/control/task.js';
+import { formatNumberRanges, ReconfigurationEventBatcher } from '../../../core/control/status/outcome-events.js';
 
-function outcome(partition: number, fields: Partial<TaskOutcome>): TaskOutcome {
-  const task = { partition, kind: 'failover' } as TaskOutcome['task'];
+function outcome(partition: number, fields: Partial<ReconfigurationOutcome>): ReconfigurationOutcome {
+  const task = { partition, kind: 'failover' } as ReconfigurationOutcome['task'];
   return {
     task: task,
     done: true,
@@ -19,7 +19,7 @@ function outcome(partition: number, fields: Partial<TaskOutcome>): TaskOutcome {
 
 describe('reconfiguration outcome events', () => {
   it('group partitions that have the same outcome', () => {
-    const notes = new OutcomeEvents();
+    const notes = new ReconfigurationEventBatcher();
     for (const partition of [9, 3, 4, 5]) notes.add(outcome(partition, { tookMs: 100.4 + partition }));
     notes.add(outcome(8, { done: false, reason: 'no quorum', epoch: 0 }));
     notes.add(outcome(6, { epoch: 8 }));
@@ -57,7 +57,7 @@ describe('reconfiguration outcome events', () => {
   });
 
   it('list partitions as ranges', () => {
-    expect(rangesText([])).toBe('');
-    expect(rangesText([5, 1, 2, 0, 9, 8])).toBe('0-2,5,8-9');
+    expect(formatNumberRanges([])).toBe('');
+    expect(formatNumberRanges([5, 1, 2, 0, 9, 8])).toBe('0-2,5,8-9');
   });
 });

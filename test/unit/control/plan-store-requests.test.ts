@@ -3,9 +3,9 @@
  * other replicas, and quarantined files may hold the only copy of some data.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { planStoreRequests } from '../../../core/control/planning/plan-store-requests.js';
+import { planStorageCleanup } from '../../../core/control/planning/plan-store-requests.js';
 import type { WorkerReportOf } from '../../../core/protocol/control-message.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { Scene } from './planner-scene.js';
 
 const oldest = { number: 3, bytes: 1_000, isKept: false };
@@ -27,7 +27,7 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
 function ordersFor(change: (scene: Scene) => void = () => undefined, report = storeReport({})) {
   const scene = new Scene(change);
   Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, heardAt: 0 } });
-  return planStoreRequests(scene.view());
+  return planStorageCleanup(scene.view());
 }
 
 const deletion = { type: 'deletePutAside', storeId: 'sc', runId: 'run-c', number: 3 };
@@ -70,7 +70,7 @@ describe('quarantined local stores', () => {
   it('are kept while there is enough free space', () => {
     const report = storeReport({ hasDiskPressure: false });
     expect(ordersFor(undefined, report)).toEqual([]);
-    breakRule('quarantine-retained');
+    disableRule('quarantine-retained');
     expect(ordersFor(undefined, report)).toHaveLength(1);
   });
 
@@ -121,7 +121,7 @@ describe('an untrusted local store', () => {
     const order = { type: 'giveUp', storeId: 'sc', runId: 'run-c', reason: 'an older image' };
     expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
-    breakRule('discard-needs-quorum');
+    disableRule('discard-needs-quorum');
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 
@@ -134,4 +134,4 @@ describe('an untrusted local store', () => {
   });
 });
 
-afterEach(mendRules);
+afterEach(enableAllRules);

@@ -1,10 +1,10 @@
 /**
  * Fixture for planner tests: the planner input for one partition and its workers, which each test modifies.
  */
-import type { FailoverMemory } from '../../../core/control/planning/plan-failover.js';
-import type { PlanView } from '../../../core/control/planning/plan-view.js';
-import { heard, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerFacts } from '../../../core/control/workers/worker-directory.js';
+import type { FailoverState } from '../../../core/control/planning/plan-failover.js';
+import type { PlannerInput } from '../../../core/control/planning/plan-view.js';
+import { recordContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
+import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReplicaReport } from '../../../core/protocol/control-message.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
@@ -51,14 +51,14 @@ export class Scene {
         compared: true,
       });
       facts.store = confirmedStore(facts);
-      heard(facts, null, now);
+      recordContact(facts, null, now);
       facts.peersAt = now;
       if (facts.id !== 'd') facts.replicas.set(0, report(facts.id === 'a'));
     }
     change(this);
   }
 
-  facts(id: string): WorkerFacts {
+  facts(id: string): WorkerRecord {
     const facts = this.workers.get(id);
     if (facts === undefined) throw new Error(`no ${id}`);
     return facts;
@@ -93,7 +93,7 @@ export class Scene {
     this.facts(id).peers.set(other, { connected: true });
   }
 
-  view(): PlanView {
+  view(): PlannerInput {
     const record: RingRecord = {
       formatVersion: 2,
       clusterId: 'cluster',
@@ -122,7 +122,7 @@ export class Scene {
     };
   }
 
-  memory(): FailoverMemory {
+  memory(): FailoverState {
     return {
       isOwnAttempt: (_partition, attempt) => attempt === this.ownAttempt,
       isResting: () => false,
@@ -133,7 +133,7 @@ export class Scene {
   }
 }
 
-function confirmedStore({ storeId, bootCount, runId }: WorkerFacts): WorkerFacts['store'] {
+function confirmedStore({ storeId, bootCount, runId }: WorkerRecord): WorkerRecord['store'] {
   const state = { home: '', position: 0, runs: [], votes: true, doubt: '', hasDiskPressure: false };
   return { report: { type: 'store', storeId, bootCount, runId, ...state, putAside: [] }, heardAt: now };
 }

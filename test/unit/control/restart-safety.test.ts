@@ -4,7 +4,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { restartSafety } from '../../../core/control/status/restart-safety.js';
 import type { RestartSafety } from '../../../core/control/status/restart-safety.js';
-import { restartText } from '../../../core/snapshot/restart-text.js';
+import { formatRestartSafety } from '../../../core/snapshot/restart-text.js';
 import { settledCluster } from './expectations.js';
 import { Scene } from './planner-scene.js';
 
@@ -33,7 +33,7 @@ describe('restart safety', () => {
     expect(found.map(({ safe, withoutQuorum, reason }) => [safe, withoutQuorum, reason])).toEqual(
       found.map(() => [true, 0, '']),
     );
-    expect(restartText(found)).toBe('Any one worker can be restarted now.');
+    expect(formatRestartSafety(found)).toBe('Any one worker can be restarted now.');
   });
 
   it('allows only the dead worker to restart while one is dead', () => {
@@ -41,7 +41,7 @@ describe('restart safety', () => {
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
     // The quorum needs two of `a`, `b` and `c`. Worker `d` has no replica.
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
-    expect(restartText(found)).toBe(
+    expect(formatRestartSafety(found)).toBe(
       'a, b and d should not be restarted now: ' +
         'wait for c, which is unreachable; 1 partition would be without a quorum.',
     );
@@ -52,7 +52,7 @@ describe('restart safety', () => {
     expect(idsOf(found, ({ safe }) => safe)).toEqual([]);
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
     expect(found[3]?.reason).toBe('wait for all partitions to be fully replicated');
-    expect(restartText(found)).toMatch(/^No worker should be restarted now: /);
+    expect(formatRestartSafety(found)).toMatch(/^No worker should be restarted now: /);
   });
 
   it('never allows a restart with a replication factor of two', () => {

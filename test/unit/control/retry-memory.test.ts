@@ -1,17 +1,17 @@
 import { describe, expect, it } from '@jest/globals';
-import { RetryMemory } from '../../../core/control/reconfiguration/retry-memory.js';
-import type { Task, TaskOutcome } from '../../../core/control/task.js';
+import { RetryBackoff } from '../../../core/control/reconfiguration/retry-memory.js';
+import type { ReconfigurationTask, ReconfigurationOutcome } from '../../../core/control/task.js';
 import { Scene } from './planner-scene.js';
 
-function memoryAfter(epoch: number, attempt: number): RetryMemory {
-  const memory = new RetryMemory('c1');
+function memoryAfter(epoch: number, attempt: number): RetryBackoff {
+  const memory = new RetryBackoff('c1');
   const { record } = new Scene((scene) => Object.assign(scene.partition, { epoch, attempt })).view();
   memory.inherit(record);
   return memory;
 }
 
-function settlement(done: boolean): TaskOutcome {
-  const order: Task = {
+function settlement(done: boolean): ReconfigurationOutcome {
+  const order: ReconfigurationTask = {
     ...{ partition: 0, kind: 'failover', reason: '', preferred: [], replacement: null, pauseFor: null },
     ...{ leftOut: new Set(), initialMembers: null },
   };

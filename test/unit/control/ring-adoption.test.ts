@@ -3,8 +3,8 @@
  * respond.
  */
 import { describe, expect, it } from '@jest/globals';
-import { planAdoption } from '../../../core/control/ring/ring-adoption.js';
-import type { AdoptionFacts, RingHolder } from '../../../core/control/ring/ring-adoption.js';
+import { planRingRecovery } from '../../../core/control/ring/ring-adoption.js';
+import type { RingRecoveryInput, RingRecoveryResponse } from '../../../core/control/ring/ring-adoption.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 const epoch = 7;
@@ -41,16 +41,16 @@ function ring(
 
 function holder(
   id: string,
-  change: Partial<RingHolder> & { promised?: number; synced?: number } = {},
-): RingHolder {
+  change: Partial<RingRecoveryResponse> & { promised?: number; synced?: number } = {},
+): RingRecoveryResponse {
   const { promised = 0, synced = 0, ...rest } = change;
   const replica = { promisedEpoch: promised, syncedEpoch: synced, lastSeq: 1, corrupt: false };
   const replicas = new Map([0, 1].map((partition) => [partition, replica]));
   return { id, storeId: `s${id}`, ring: ring(), home: 'here', isDoubted: false, replicas, ...rest };
 }
 
-function plan(holders: RingHolder[], change: Partial<AdoptionFacts> = {}) {
-  const { ring: found, missing } = planAdoption({
+function plan(holders: RingRecoveryResponse[], change: Partial<RingRecoveryInput> = {}) {
+  const { ring: found, missing } = planRingRecovery({
     holders,
     expected: workers,
     home: 'here',
@@ -122,7 +122,7 @@ describe('ring recovery', () => {
 
   it('takes the latest known configuration of each partition', () => {
     const older = ring({ version: 19 }, 's', [epoch - 1, 6]);
-    const found = planAdoption({
+    const found = planRingRecovery({
       holders: [holder('a'), holder('b', { ring: older }), holder('c'), holder('d')],
       expected: workers,
       home: 'here',
@@ -165,7 +165,7 @@ describe('local stores with another deployment ID', () => {
   it('are treated as a migrated cluster once all workers have responded', () => {
     const moved = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan(moved).missing).toEqual(['d']);
-    const { missing, homes } = planAdoption({
+    const { missing, homes } = planRingRecovery({
       holders: [...moved, holder('d', fresh)],
       expected: workers,
       home: 'here',

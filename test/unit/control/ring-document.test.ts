@@ -1,6 +1,6 @@
 /** Tests when a controller trusts the persisted ring that it has loaded. */
 import { expect, it } from '@jest/globals';
-import { RingDocument } from '../../../core/control/ring/ring-document.js';
+import { RingUpdater } from '../../../core/control/ring/ring-document.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { Scene } from './planner-scene.js';
 
@@ -17,7 +17,7 @@ function setUp() {
   };
   let token = 0;
   let stored = record;
-  const document = new RingDocument('cluster', defaultLimits, keeper, (effect) => {
+  const document = new RingUpdater('cluster', defaultLimits, keeper, (effect) => {
     if (effect.type === 'load' || effect.type === 'swap') ({ token } = effect);
     if (effect.type === 'swap') stored = effect.record;
   });

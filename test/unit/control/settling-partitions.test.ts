@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals';
-import { SettlingPartitions } from '../../../core/control/status/settling-partitions.js';
+import { SettlingPartitionTracker } from '../../../core/control/status/settling-partitions.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { report, Scene } from './planner-scene.js';
 
 it('gives a primary a few heartbeats after each change to report that it is serving', () => {
-  const settling = new SettlingPartitions();
+  const settling = new SettlingPartitionTracker();
   const scene = new Scene((begun) => begun.facts('a').replicas.set(0, report(false)));
   const view = scene.view();
   const { now } = view;

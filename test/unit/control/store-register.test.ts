@@ -4,7 +4,7 @@
  */
 import { expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
-import { StoreRegister } from '../../../core/control/workers/store-register.js';
+import { LocalStoreRegistry } from '../../../core/control/workers/store-register.js';
 import type { WorkerReportOf } from '../../../core/protocol/control-message.js';
 import { report, Scene } from './planner-scene.js';
 
@@ -21,7 +21,7 @@ function answerTo(
     change(made);
   });
   const told: ControlEffect[] = [];
-  const register = new StoreRegister('controller', 'here', scene.workers, (effect) => told.push(effect));
+  const register = new LocalStoreRegistry('controller', 'here', scene.workers, (effect) => told.push(effect));
   const identity = { storeId: 'new-c', bootCount: 1, runId: 'run-c', home: 'here', position: 1, runs: [] };
   const store: WorkerReportOf<'store'> = {
     type: 'store',

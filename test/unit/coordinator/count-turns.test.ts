@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals';
-import type { RangeAnswer, RangeOutcome } from '../../../core/protocol/range-read.js';
-import { PartitionsPage } from '../../../node/coordinator/ranges/partitions-page.js';
+import type { RangeResponse, RangeOutcome } from '../../../core/protocol/range-read.js';
+import { LocalPageReader } from '../../../node/coordinator/ranges/partitions-page.js';
 import type { LocalReplicas } from '../../../node/ports.js';
-import { TurnBudget } from '../../../node/turn-budget.js';
+import { EventLoopBudget } from '../../../node/turn-budget.js';
 
 it('spreads a count of many keys over several event loop iterations', () => {
   const turns: (() => void)[] = [];
@@ -29,9 +29,9 @@ it('spreads a count of many keys over several event loop iterations', () => {
     delimiter: nothing,
     ...form,
   };
-  const answers: RangeAnswer[] = [];
-  const budget = new TurnBudget(1_500, (run) => turns.push(run));
-  new PartitionsPage(local, budget, question, (answer) => answers.push(answer)).start();
+  const answers: RangeResponse[] = [];
+  const budget = new EventLoopBudget(1_500, (run) => turns.push(run));
+  new LocalPageReader(local, budget, question, (answer) => answers.push(answer)).start();
   expect(reads).toBe(1);
   while (turns.length > 0) turns.shift()?.();
   expect(answers.map(({ count }) => count)).toEqual([200_000]);

@@ -3,9 +3,9 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import { forwardWrite } from '../../../node/coordinator/forward-message.js';
-import { ForwardedRequests } from '../../../node/coordinator/forwarded-requests.js';
-import { LargeWrites } from '../../../node/coordinator/large-writes.js';
+import { toForwardWriteMessage } from '../../../node/coordinator/forward-message.js';
+import { InboundForwards } from '../../../node/coordinator/forwarded-requests.js';
+import { LargeWriteLimiter } from '../../../node/coordinator/large-writes.js';
 import { ringOf } from '../../support/ring-of.js';
 import { put, ScriptedReplicas } from './joined-workers.js';
 
@@ -17,19 +17,19 @@ class Receiver {
   readonly replicas = new ScriptedReplicas();
   readonly sent: PeerMessage[] = [];
   bulkBytes = 0;
-  private readonly requests: ForwardedRequests;
+  private readonly requests: InboundForwards;
 
   constructor() {
     this.replicas.record = ringOf(1, 1, 'b');
     const local = this.replicas;
-    this.requests = new ForwardedRequests({
+    this.requests = new InboundForwards({
       limits: defaultLimits,
       local,
       send: (_peer, message) => this.sent.push(message),
       bulkBytesTo: () => this.bulkBytes,
       requestsMax: 100,
       requestBytesMax: 1_000_000,
-      largeWrites: new LargeWrites({ limits: defaultLimits, clock: { now: () => 0, wall: () => 0 }, local }),
+      largeWrites: new LargeWriteLimiter({ limits: defaultLimits, clock: { now: () => 0, wall: () => 0 }, local }),
     });
   }
 
@@ -37,7 +37,7 @@ class Receiver {
   takes(id: number, operation = put()): boolean {
     const before = this.replicas.writes.length;
     const partition = partitionOf(operation.key, this.replicas.record?.partitionCount ?? 1);
-    this.requests.write('a', forwardWrite({ id, partition, epoch: 1, deadlineMs: 1_000 }, operation));
+    this.requests.write('a', toForwardWriteMessage({ id, partition, epoch: 1, deadlineMs: 1_000 }, operation));
     return this.replicas.writes.length > before;
   }
 

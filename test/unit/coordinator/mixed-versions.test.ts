@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
 import { encodeTransaction } from '../../../core/protocol/transaction.js';
 import { recordIdOf } from '../../../node/idempotency-lookup.js';
-import { noArguments, storeOperationOf } from '../../../node/service/store-operations.js';
+import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
 import { unconditional } from '../../../node/service/write.js';
 import type { Condition } from '../../../node/service/write.js';
 import { ringOf } from '../../support/ring-of.js';
@@ -14,7 +14,7 @@ const [key, value] = [Buffer.from('session'), Buffer.from('ada')];
 
 function putWithTtl(condition: Condition): WriteOperation {
   const expiry = { type: 'ttl', ttlMs: 5_000 } as const;
-  return storeOperationOf(
+  return toStoreOperation(
     { type: 'put', key, value, contentType: '', condition, expiry },
     'id',
     defaultLimits,
@@ -41,8 +41,8 @@ it.each([true, false])('requests a version-only read only from a current primary
 
 it('recognizes a retry of a put that a 0.2.0 worker has sent', () => {
   const operations = [
-    { ...noArguments, type: 'put', key, value } as const,
-    { ...noArguments, type: 'expire', key, by: 5_000 } as const,
+    { ...defaultOperationFields, type: 'put', key, value } as const,
+    { ...defaultOperationFields, type: 'expire', key, by: 5_000 } as const,
   ];
   const encoded = encodeTransaction({ conditions: [], operations, reads: [key] });
   const fields = { key, value: encoded, contentType: '', precondition: unconditional, idempotencyKey: 'id' };

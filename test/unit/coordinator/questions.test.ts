@@ -1,13 +1,13 @@
 import { expect, it } from '@jest/globals';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
 import { decode, u32 } from '../../../core/protocol/wire.js';
-import { Questions } from '../../../node/coordinator/questions.js';
+import { PeerRpc } from '../../../node/coordinator/questions.js';
 
 function asked() {
   const sent: PeerMessage[] = [];
   const send = (_peer: string, message: PeerMessage) => void sent.push(message);
   const clock = { now: () => 0, wall: () => 0 };
-  const questions = new Questions({ clock, send, isConnected: () => true });
+  const questions = new PeerRpc({ clock, send, isConnected: () => true });
   questions.answer('number', (body, answer) => {
     decode(u32, body);
     answer(body);

@@ -1,14 +1,14 @@
 /**
- * Checks that `TurnBudget` spreads expensive work over event loop iterations, so that it does not block other
+ * Checks that `EventLoopBudget` spreads expensive work over event loop iterations, so that it does not block other
  * work.
  */
 import { expect, it } from '@jest/globals';
-import { TurnBudget } from '../../../node/turn-budget.js';
+import { EventLoopBudget } from '../../../node/turn-budget.js';
 
 /** Runs `pieces` tasks of equal cost and returns their indexes, grouped by event loop iteration. */
 function turnsOf(cost: number, pieces: number): number[][] {
   const atEnd: (() => void)[] = [];
-  const budget = new TurnBudget(100, (run) => atEnd.push(run));
+  const budget = new EventLoopBudget(100, (run) => atEnd.push(run));
   const turns: number[][] = [[]];
   const work = (piece: number): void => {
     if (budget.isSpent) return budget.wait(() => work(piece));

@@ -1,9 +1,9 @@
 /** Tests cascading deletion of dependent keys, on a primary with scripted disk, table and followers. */
 import { describe, expect, it } from '@jest/globals';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
-import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
+import { decodeTransactionResult, encodeTransaction } from '../../../core/protocol/transaction.js';
 import type { Transaction, TransactionOperation } from '../../../core/protocol/transaction.js';
-import { ExpiryKeeper } from '../../../node/expiry/expiry-keeper.js';
+import { ExpirySweeper } from '../../../node/expiry/expiry-keeper.js';
 import { put, ScriptedWorker } from '../replication/harness.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -12,7 +12,7 @@ const session = bytes('{s}');
 
 class Primary {
   readonly a: ScriptedWorker;
-  private keeper: ExpiryKeeper;
+  private keeper: ExpirySweeper;
   private skippedMs = 0;
 
   /** @param applyDelayMs - How long the table still shows a key after its deletion is committed. */
@@ -22,9 +22,9 @@ class Primary {
     this.keeper = this.newKeeper();
   }
 
-  private newKeeper(): ExpiryKeeper {
+  private newKeeper(): ExpirySweeper {
     const clock = { now: () => this.a.now + this.skippedMs, wall: () => 0 };
-    const keeper = new ExpiryKeeper('a', clock, this.a.worker);
+    const keeper = new ExpirySweeper('a', clock, this.a.worker);
     keeper.ringChanged();
     return keeper;
   }
@@ -78,7 +78,7 @@ class Primary {
   transact(operations: TransactionOperation[], conditions: Transaction['conditions'] = []): string {
     const value = encodeTransaction({ conditions, operations, reads: [] });
     const outcome = this.write({ ...put('{s}'), type: 'transaction', value });
-    return outcome.type === 'unchanged' ? decodeResult(outcome.result).outcome : outcome.type;
+    return outcome.type === 'unchanged' ? decodeTransactionResult(outcome.result).outcome : outcome.type;
   }
 
   open(ttlMs: number): string {

@@ -3,13 +3,13 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { deadlineKey } from '../../../core/protocol/expiry.js';
-import type { HistoryQuery, HistoryResult, PastRead } from '../../../core/protocol/history.js';
+import { expiryRecordKey } from '../../../core/protocol/expiry.js';
+import type { HistoryQuery, HistoryResult, HistoryRead } from '../../../core/protocol/history.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { Questions } from '../../../node/coordinator/questions.js';
-import { KeyHistories } from '../../../node/history/key-histories.js';
+import { PeerRpc } from '../../../node/coordinator/questions.js';
+import { HistoryService } from '../../../node/history/key-histories.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
@@ -23,10 +23,10 @@ function entryOf(seq: number, key: string, value: string): Entry {
 /** Three voters that share one log, each compacted up to its own position. `a` is the primary. */
 class Voters {
   now = 0;
-  readonly reads: PastRead[] = [];
+  readonly reads: HistoryRead[] = [];
   readonly away = new Set<WorkerId>();
-  private readonly questions = new Map<WorkerId, Questions>();
-  private readonly histories = new Map<WorkerId, KeyHistories>();
+  private readonly questions = new Map<WorkerId, PeerRpc>();
+  private readonly histories = new Map<WorkerId, HistoryService>();
 
   constructor(
     private readonly entries: readonly Entry[],
@@ -36,10 +36,10 @@ class Voters {
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
       const send = (peer: WorkerId, message: PeerMessage) => this.questions.get(peer)?.message(id, message);
-      const questions = new Questions({ clock, isConnected, send });
+      const questions = new PeerRpc({ clock, isConnected, send });
       this.questions.set(id, questions);
       const options = { id, clock, isConnected, questions, local: this.replicaOf(id) };
-      this.histories.set(id, new KeyHistories(options, defaultLimits));
+      this.histories.set(id, new HistoryService(options, defaultLimits));
     }
   }
 
@@ -54,7 +54,7 @@ class Voters {
             ? { type: 'found', entries: [], through: { epoch: 1, seq: lastSeq } }
             : { type: 'notApplied', reason: 'moved', detail: 'not here' },
         ),
-      readPast: (_partition: number, read: PastRead, done: (outcome: object) => void) => {
+      readPast: (_partition: number, read: HistoryRead, done: (outcome: object) => void) => {
         this.reads.push(read);
         const baseSeq = this.baseSeqs[id] ?? 0;
         const first = Math.max(read.fromSeq, baseSeq + 1);
@@ -132,11 +132,11 @@ it('reads the expiry record of a key from the partition of that key', () => {
     readPast: (partition: number) => asked.push(partition),
   } as unknown as LocalReplicas;
   const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
-  const questions = new Questions({ ...options, send: () => undefined });
-  const histories = new KeyHistories({ ...options, id: 'a', questions, local }, defaultLimits);
+  const questions = new PeerRpc({ ...options, send: () => undefined });
+  const histories = new HistoryService({ ...options, id: 'a', questions, local }, defaultLimits);
   const key = bytes('session');
   const query = {
-    key: deadlineKey(key),
+    key: expiryRecordKey(key),
     version: { epoch: 1, seq: 1 },
     throughSeq: 0,
     limit: 1,

@@ -5,7 +5,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { ruleTexts } from '../../../core/rules.js';
+import { safetyRules } from '../../../core/rules.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const page = readFileSync(path.join(root, 'docs/what-is-deleted.md'), 'utf8');
@@ -32,5 +32,5 @@ it('mentions only existing files and safety rules', () => {
   const isThere = (name: string) => sources.some((source) => source === name || source.endsWith(`/${name}`));
   expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isThere(name))).toEqual([]);
   const rules = quoted(/`([a-z]+(?:-[a-z]+)+)`/g);
-  expect(rules.filter((name) => !(name in ruleTexts))).toEqual([]);
+  expect(rules.filter((name) => !(name in safetyRules))).toEqual([]);
 });

@@ -1,17 +1,17 @@
 /** Operators apply only a higher schema revision, so every change of a CRD must increase it. */
 import { createHash } from 'node:crypto';
 import { expect, it } from '@jest/globals';
-import { customResources, readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
-import { revisionAnnotation, revisionOf } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { customResources, readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { revisionAnnotation, crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { schemaOf } from '../../support/fake-api/fake-pruning.js';
 
-const definitions = readDefinitions();
+const definitions = readCrds();
 
 it.each(customResources)('the revision of %s is up to date (if not, run `npm run generate`)', (resource) => {
   const definition = definitions[resource];
   const { spec } = definition as { spec: unknown };
   expect(definition.metadata?.annotations).toEqual({
-    [revisionAnnotation]: String(revisionOf(definition)),
+    [revisionAnnotation]: String(crdRevision(definition)),
     'kvorum.dev/schema-digest': createHash('sha256').update(JSON.stringify(spec)).digest('hex').slice(0, 16),
   });
 });
@@ -19,6 +19,6 @@ it.each(customResources)('the revision of %s is up to date (if not, run `npm run
 it('the KvorumCluster CRD defines the marker of every revision, so that older operators keep working', () => {
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
-  const expected = Array.from({ length: revisionOf(kvorumclusters) }, (_, index) => `revision${index + 1}`);
+  const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);
   expect(Object.keys(markers)).toEqual(['pruned', ...expected]);
 });

@@ -3,11 +3,11 @@ import { describe, expect, it } from '@jest/globals';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import {
-  desiredBudget,
+  desiredPodDisruptionBudget,
   desiredServices,
   desiredStatefulSet,
 } from '../../../operator/kubernetes/objects/desired-objects.js';
-import { parseKvorumCluster, quantityOf } from '../../../operator/kubernetes/objects/cluster-spec.js';
+import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import { clusterOf } from '../../support/cluster-of.js';
@@ -51,7 +51,7 @@ describe('the generated objects of a cluster', () => {
     };
     const objects = [
       ...desiredServices(cluster),
-      desiredBudget(cluster, 1),
+      desiredPodDisruptionBudget(cluster, 1),
       desiredStatefulSet(cluster, facts),
     ];
     expect(objects.map(({ resource, name }) => `${resource}/${name}`)).toEqual([
@@ -209,7 +209,7 @@ describe('the KvorumCluster spec', () => {
     ['ten', null],
     ['-1Gi', null],
     ['', null],
-  ])('parses the quantity %s', (text, bytes) => expect(quantityOf(text)).toBe(bytes));
+  ])('parses the quantity %s', (text, bytes) => expect(parseQuantity(text)).toBe(bytes));
 
   it.each<[object, RegExp]>([
     [{ workers: 2, replicationFactor: 3 }, /at least replicationFactor/],

@@ -3,21 +3,21 @@
  * edit.
  */
 import { expect, it, jest } from '@jest/globals';
-import { ringDocument, RingJsonError } from '../../../core/ring/ring-json.js';
-import { ringNotesOf } from '../../../core/ring/ring-notes.js';
-import { accessStatus, accessStatusOf } from '../../../operator/kubernetes/access/access-status.js';
+import { toPersistedRing, RingJsonError } from '../../../core/ring/ring-json.js';
+import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
+import { buildAccessStatus, parseAccessStatus } from '../../../operator/kubernetes/access/access-status.js';
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { failedStatus } from '../../../operator/kubernetes/backups/plan-backups.js';
-import { reportIn } from '../../../operator/kubernetes/backups/test-restore-job.js';
+import { failedBackupStatus } from '../../../operator/kubernetes/backups/plan-backups.js';
+import { findTestRestoreReport } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { certificateRequest } from '../../../operator/kubernetes/objects/certificate-request.js';
-import { entryOf, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { effectiveSpec, emptyRecord, parseRecord } from '../../../operator/kubernetes/objects/spec-record.js';
-import { updateRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+import { clientSecurityModes, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
+import { effectiveSpec, emptySpecRecord, parseSpecRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+import { updateSpecRecord } from '../../../operator/kubernetes/objects/spec-record.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
-import { parseRestore, progressIn } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { refusedStatus, statusOf } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { rejectedRestoreStatus, buildRestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleOf } from '../../support/custom-resource-examples.js';
 import { failedMutations } from '../../support/json-mutations.js';
@@ -33,18 +33,18 @@ const base = observed({ workers: [{}, {}, {}] });
 it('plans for any KvorumCluster without weakening its auth and TLS modes', async () => {
   const example = exampleOf('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
-  const previous = updateRecord(emptyRecord, objectOf(JSON.stringify(example)), 1);
+  const previous = updateSpecRecord(emptySpecRecord, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
     const object = objectOf(text);
-    parseRecord(JSON.stringify(updateRecord(previous, object, 1)));
+    parseSpecRecord(JSON.stringify(updateSpecRecord(previous, object, 1)));
     const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
     const status = planStatus({ observation, ...plan, refusals: [] });
     sameStatus(status ?? {}, cluster.status);
     JSON.stringify([plan.statefulSet, plan.supportingObjects, certificateRequest(cluster)]);
-    JSON.stringify(accessStatusOf(cluster.status));
-    const { auth, tls } = entryOf(cluster);
+    JSON.stringify(parseAccessStatus(cluster.status));
+    const { auth, tls } = clientSecurityModes(cluster);
     if (auth !== 'enforce' || tls !== 'required') throw new Error(`weakened to ${auth}, ${tls}`);
   });
   expect(failures).toEqual([]);
@@ -54,15 +54,15 @@ it.each([
   [
     'kvorumaccesses',
     (object: ApiObject) =>
-      accessStatus(object, { mode: 'enforce', fault: '', enforced: { text: '', isWhole: true }, wallMs }),
+      buildAccessStatus(object, { mode: 'enforce', fault: '', enforced: { text: '', isWhole: true }, wallMs }),
   ],
-  ['kvorumbackups', (object: ApiObject) => failedStatus(parseBackup(object), '', wallMs)],
+  ['kvorumbackups', (object: ApiObject) => failedBackupStatus(parseBackup(object), '', wallMs)],
   ['kvorumbackupschedules', parseSchedule],
   [
     'kvorumrestores',
     (object: ApiObject) => {
       const restore = parseRestore(object);
-      return [statusOf(restore, progressIn(restore), wallMs), refusedStatus(restore, '', wallMs)];
+      return [buildRestoreStatus(restore, parseRestoreProgress(restore), wallMs), rejectedRestoreStatus(restore, '', wallMs)];
     },
   ],
 ] as const)('computes a status for any of the %s', async (resource, statusFor) => {
@@ -72,7 +72,7 @@ it.each([
 
 it('reads any spec record without weakening its auth mode', async () => {
   const record = {
-    ...emptyRecord,
+    ...emptySpecRecord,
     uid: 'uid-kv',
     generation: 1,
     revision: 1,
@@ -80,7 +80,7 @@ it('reads any spec record without weakening its auth mode', async () => {
   const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
   const failures = await failedMutations(document, (text) => {
     const object = objectOf('{}');
-    const updated = updateRecord(parseRecord(text), object, 1);
+    const updated = updateSpecRecord(parseSpecRecord(text), object, 1);
     const spec = effectiveSpec(updated, object);
     JSON.stringify([updated, spec]);
     expect(parseKvorumCluster({ ...object, spec } as ApiObject, null).spec.auth).toBe('enforce');
@@ -90,7 +90,7 @@ it('reads any spec record without weakening its auth mode', async () => {
 
 it('accepts a ring or rejects it with a reason', async () => {
   const ring = observed({ workers: [{}] }).controller?.ring;
-  const document = ring && ringDocument(ring);
+  const document = ring && toPersistedRing(ring);
   expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
   const failures = await failedMutations(document, (text) => {
     try {
@@ -112,15 +112,15 @@ it('returns ring metadata that can be written back, or none', async () => {
     losses: [{ partition: 0, code: 'a', epoch: 1 }],
   };
   const failures = await failedMutations(notes, (text) => {
-    const parsed = ringNotesOf(JSON.parse(text));
-    expect(ringNotesOf(JSON.parse(JSON.stringify(parsed)))).toEqual(parsed);
+    const parsed = parseRingMetadata(JSON.parse(text));
+    expect(parseRingMetadata(JSON.parse(JSON.stringify(parsed)))).toEqual(parsed);
   });
   expect(failures).toEqual([]);
 });
 
 it('reads any report of a test restore', async () => {
   const failures = await failedMutations({ backup: 'a', keys: 1, seconds: 1, reason: '' }, (message) => {
-    const report = reportIn([{ status: { containerStatuses: [{ state: { terminated: { message } } }] } }]);
+    const report = findTestRestoreReport([{ status: { containerStatuses: [{ state: { terminated: { message } } }] } }]);
     return Object.values(report ?? {}).join();
   });
   expect(failures).toEqual([]);

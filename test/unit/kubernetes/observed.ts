@@ -1,5 +1,5 @@
-/** Builds planner input (`Observation`) from a compact description. */
-import { noPartitions } from '../../../core/control/status/cluster-status.js';
+/** Builds planner input (`ObservedState`) from a compact description. */
+import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { ClusterStatus, WorkerStatus } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -9,8 +9,8 @@ import type {
   StatefulSet,
   VolumeClaim,
 } from '../../../operator/kubernetes/api/api-objects.js';
-import { withdrawnReason } from '../../../operator/kubernetes/objects/observation.js';
-import type { Observation } from '../../../operator/kubernetes/objects/observation.js';
+import { markedNotReadyReason } from '../../../operator/kubernetes/objects/observation.js';
+import type { ObservedState } from '../../../operator/kubernetes/objects/observation.js';
 import { clusterOf } from '../../support/cluster-of.js';
 
 export const wallMs = Date.parse('2026-01-01T01:00:00Z');
@@ -55,7 +55,7 @@ const noBackup: BackupSnapshot = {
   recoveryWindow: null,
 };
 
-export function observed(sketch: Sketch): Observation {
+export function observed(sketch: Sketch): ObservedState {
   const { workers, underReplicated = 0, settling = 0, settled = true, noRing = false } = sketch;
   const replicas = sketch.replicas === undefined ? workers.length : sketch.replicas;
   const total = 8;
@@ -87,9 +87,9 @@ export function observed(sketch: Sketch): Observation {
         waitingFor: 'something',
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
-          ? noPartitions
+          ? emptyPartitionCounts
           : {
-              ...noPartitions,
+              ...emptyPartitionCounts,
               total,
               fullyReplicated: total - underReplicated,
               lowReplicationFactor: sketch.copies === undefined ? 0 : total,
@@ -143,7 +143,7 @@ function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerSketch, ordi
 }
 
 function readiness(pod: WorkerSketch['pod']): Condition {
-  if (pod === 'withdrawn') return { type: 'Ready', status: 'False', reason: withdrawnReason };
+  if (pod === 'withdrawn') return { type: 'Ready', status: 'False', reason: markedNotReadyReason };
   return { type: 'Ready', status: pod === 'ready' ? 'True' : 'False' };
 }
 

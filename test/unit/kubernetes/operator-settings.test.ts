@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { kubernetesSettings, leaseProblems } from '../../../operator/kubernetes/settings.js';
+import { kubernetesSettings, validateLeaseTiming } from '../../../operator/kubernetes/settings.js';
 
 it('rejects a Lease duration that would expire before it can be renewed', () => {
   const { leaderElectLeaseDurationMs, leaderElectRetryPeriodMs } = kubernetesSettings;
@@ -7,11 +7,11 @@ it('rejects a Lease duration that would expire before it can be renewed', () => 
     leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.defaultValue,
     leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.defaultValue,
   };
-  expect(leaseProblems(usual)).toEqual([]);
+  expect(validateLeaseTiming(usual)).toEqual([]);
   expect(
-    leaseProblems({ ...usual, leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.parse('1s') }),
+    validateLeaseTiming({ ...usual, leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.parse('1s') }),
   ).toHaveLength(1);
   expect(
-    leaseProblems({ ...usual, leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.parse('10s') }),
+    validateLeaseTiming({ ...usual, leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.parse('10s') }),
   ).toHaveLength(1);
 });

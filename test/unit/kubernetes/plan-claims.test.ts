@@ -1,7 +1,7 @@
 /** Tests which pod serves a backup PVC, and for how long. */
 import { describe, expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { planClaims } from '../../../operator/kubernetes/plans/plan-claims.js';
+import { planBackupPvcServers } from '../../../operator/kubernetes/plans/plan-claims.js';
 import { observed } from './observed.js';
 import type { Sketch } from './observed.js';
 
@@ -10,7 +10,7 @@ const claimed = (name: string) => ({ target: { persistentVolumeClaim: { claimNam
 
 /** Returns the PVC name and replica count of each planned server StatefulSet, by StatefulSet name. */
 function served(sketch: Partial<Sketch>, change: object = {}): Record<string, string> {
-  const objects = planClaims({ ...observed({ workers, ...sketch }), ...change });
+  const objects = planBackupPvcServers({ ...observed({ workers, ...sketch }), ...change });
   const found: Record<string, string> = {};
   for (const { body, name } of objects.filter(({ resource }) => resource === 'statefulsets')) {
     const { spec } = body as StatefulSet;
@@ -48,7 +48,7 @@ describe('a backup PVC', () => {
   });
 
   it('is exposed by a Service of the same name that selects only its pod', () => {
-    const [service, set] = planClaims(observed({ workers, spec: { backup: claimed('nightly') } }));
+    const [service, set] = planBackupPvcServers(observed({ workers, spec: { backup: claimed('nightly') } }));
     expect(service).toMatchObject({ resource: 'services', name: 'kv-backups' });
     const { selector } = (service?.body as { spec: { selector: object } }).spec;
     expect(set?.body).toMatchObject({ spec: { template: { metadata: { labels: selector } } } });

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
-import { largerThanAsked } from '../../../operator/kubernetes/plans/plan-volumes.js';
+import { oversizedVolumeWarnings } from '../../../operator/kubernetes/plans/plan-volumes.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { observed } from './observed.js';
 import type { Sketch } from './observed.js';
@@ -120,7 +120,7 @@ describe('volumes', () => {
   it('are never shrunk, and are reported when they exceed the requested size', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
     const told = (size: string) =>
-      largerThanAsked(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
+      oversizedVolumeWarnings(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
     expect(told('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
     expect(told('20Gi')).toEqual([]);
     expect(planCluster(observed({ workers: [{}, {}], claims })).growth).toEqual([]);

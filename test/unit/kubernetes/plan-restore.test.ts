@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { parseWanted } from '../../../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planRestore } from '../../../operator/kubernetes/plans/plan-restore.js';
 import { clusterOf } from '../../support/cluster-of.js';
@@ -23,10 +23,10 @@ describe('the restore source of a KvorumCluster', () => {
   it('is passed to the workers in a format that they can parse', () => {
     const { restore } = clusterOf({ restore: fromBucket }).spec;
     const place = { s3: { ...s3, region: '', endpoint: '' } };
-    expect(parseWanted(restore?.wanted ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
+    expect(parseRestoreSpec(restore?.wanted ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
     const claim = clusterOf({ restore: fromClaim }).spec.restore;
     const handedOut = { name: 'backups', folder: '/nightly', host: 'kv-restored', port: 7_410 };
-    expect(parseWanted(claim?.wanted ?? '')?.target).toEqual({ claim: handedOut });
+    expect(parseRestoreSpec(claim?.wanted ?? '')?.target).toEqual({ claim: handedOut });
   });
 
   it.each([undefined, {}, { source: {} }, { source: { s3: {} } }, 'text'])('is null for %j', (restore) => {

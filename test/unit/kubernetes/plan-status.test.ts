@@ -3,7 +3,7 @@
  * on.
  */
 import { describe, expect, it } from '@jest/globals';
-import { parseRestoreFailure, permanentFailure } from '../../../core/backup/restore-message.js';
+import { parseRestoreFailure, formatPermanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import { observed } from './observed.js';
@@ -58,7 +58,7 @@ describe('the status', () => {
 
 describe('a restore', () => {
   it('is reported as failed and degraded after a permanent error', () => {
-    const restoreFailure = parseRestoreFailure(permanentFailure('p003 is missing.'));
+    const restoreFailure = parseRestoreFailure(formatPermanentFailure('p003 is missing.'));
     expect(told({ noRing: true, restoreFailure })).toMatchObject({
       phase: 'RestoreFailed',
       message: 'p003 is missing.',

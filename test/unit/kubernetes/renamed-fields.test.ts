@@ -2,15 +2,15 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { readDefinitions } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
 import type { CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
-  emptyRecord,
-  updateRecord,
+  emptySpecRecord,
+  updateSpecRecord,
 } from '../../../operator/kubernetes/objects/spec-record.js';
-import { parseRestore, progressIn } from '../../../operator/kubernetes/restores/restore-objects.js';
+import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { withCurrentNames, withPreviousNames } from '../../../operator/kubernetes/schemas/renamed-fields.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { pruned } from '../../support/fake-api/fake-pruning.js';
@@ -102,7 +102,7 @@ const cases: {
       spec: { prefix: '', store: 'shop/kv', backup: 'b', at: time, existing: 'replace' },
       status: { instant: time, endedAt: time, equal: 1, kept: 2, ownerless: 3, ended: 4 },
     },
-    parse: (object) => ({ ...parseRestore(object), progress: progressIn(parseRestore(object)) }),
+    parse: (object) => ({ ...parseRestore(object), progress: parseRestoreProgress(parseRestore(object)) }),
     parsed: {
       problem: '',
       store: 'shop/kv',
@@ -115,7 +115,7 @@ const cases: {
   },
 ];
 
-const definitions = readDefinitions();
+const definitions = readCrds();
 
 describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, object, parse, parsed }) => {
   const current = withCurrentNames(resource, object);
@@ -143,16 +143,16 @@ describe('the spec record', () => {
     clients: { allowUnauthenticatedLoopback: false },
     backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } },
   };
-  const record = updateRecord(emptyRecord, objectOf(spec, 1, { revision4: true }), 4);
+  const record = updateSpecRecord(emptySpecRecord, objectOf(spec, 1, { revision4: true }), 4);
 
   it('retains the renamed fields that the CRD of 0.2.0 prunes', () => {
     const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
-    expect(effectiveSpec(updateRecord(record, object, 4), object)).toEqual(spec);
+    expect(effectiveSpec(updateSpecRecord(record, object, 4), object)).toEqual(spec);
   });
 
   it('does not override a field that is set under its previous name', () => {
     const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
-    expect(updateRecord(record, object, 4).retained).toEqual({});
+    expect(updateSpecRecord(record, object, 4).retained).toEqual({});
   });
 });
 

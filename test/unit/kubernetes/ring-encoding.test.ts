@@ -1,12 +1,12 @@
 /** Tests the encoding of the ring in a ConfigMap: size, round-tripping, and rejection of corrupt data. */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { ringDocument } from '../../../core/ring/ring-json.js';
+import { toPersistedRing } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
   decodeRingContents,
   encodeRingContents,
-  plainBytesMax,
+  maxUncompressedBytes,
 } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 
 /** Maximum total size of a ConfigMap, in bytes. */
@@ -63,12 +63,12 @@ describe('ring in a ConfigMap', () => {
 
   it('is stored as plain JSON while it is small', () => {
     const { data } = encodeRingContents({ record: largeRing(256, 4), notes: null });
-    expect(data?.['ring.json']?.length).toBeLessThan(plainBytesMax);
+    expect(data?.['ring.json']?.length).toBeLessThan(maxUncompressedBytes);
     expect(data?.['ring.json']).toContain('"partitionCount":256');
     expect(encodeRingContents({ record: largeRing(1_024, 16), notes: null }).data).toEqual({});
   });
 
-  const good = JSON.stringify(ringDocument(largeRing(2, 3)));
+  const good = JSON.stringify(toPersistedRing(largeRing(2, 3)));
   it('is decoded from valid plain JSON', () => {
     expect(decodeRingContents({ data: { 'ring.json': good } }).record).toEqual(largeRing(2, 3));
   });

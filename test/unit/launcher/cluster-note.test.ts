@@ -3,25 +3,25 @@
  * count.
  */
 import { describe, expect, it } from '@jest/globals';
-import { agreeOn } from '../../../launcher/cluster-note.js';
-import type { ClusterNote, FolderFacts, WantedCluster } from '../../../launcher/cluster-note.js';
+import { resolveTopology } from '../../../launcher/cluster-note.js';
+import type { ClusterMetadata, DataDirectoryState, RequestedTopology } from '../../../launcher/cluster-note.js';
 
-function agreed(found: Partial<ClusterNote> | null, wanted: Partial<WantedCluster>, hasData = true) {
-  const known: ClusterNote = {
+function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<RequestedTopology>, hasData = true) {
+  const known: ClusterMetadata = {
     formatVersion: 1,
     clusterId: 'c',
     partitions: 256,
     replicationFactor: 3,
     replicationFactorChosen: false,
   };
-  const facts: FolderFacts = {
+  const facts: DataDirectoryState = {
     folder: 'here',
     found: found === null ? null : { ...known, ...found },
     hasData: found !== null && hasData,
     partitionsDefault: 256,
     newId: () => 'new',
   };
-  const agreement = agreeOn(facts, { partitions: null, replicationFactor: null, workers: 4, ...wanted });
+  const agreement = resolveTopology(facts, { partitions: null, replicationFactor: null, workers: 4, ...wanted });
   return agreement.type === 'agreed' ? agreement.note : agreement.reason;
 }
 
@@ -43,8 +43,8 @@ describe('the replication factor of a data directory', () => {
   it('keeps an explicit value until the user sets another', () => {
     const chosen = agreed(null, { replicationFactor: 2 });
     expect(chosen).toMatchObject({ replicationFactor: 2, replicationFactorChosen: true });
-    expect(agreed(chosen as ClusterNote, {})).toEqual(chosen);
-    expect(agreed(chosen as ClusterNote, { replicationFactor: 0 })).toMatchObject({
+    expect(agreed(chosen as ClusterMetadata, {})).toEqual(chosen);
+    expect(agreed(chosen as ClusterMetadata, { replicationFactor: 0 })).toMatchObject({
       ...{ replicationFactor: 3, replicationFactorChosen: false },
     });
   });

@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { checkRestore, DataFolder, noteRestore } from '../../../launcher/data-folder.js';
-import type { Wanted } from '../../../launcher/data-folder.js';
+import { checkRestore, DataDirectory, recordRestoreSource } from '../../../launcher/data-folder.js';
+import type { RequestedCluster } from '../../../launcher/data-folder.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 
-const nothingSaid: Wanted = { workers: null, partitions: null, replicationFactor: null };
+const nothingSaid: RequestedCluster = { workers: null, partitions: null, replicationFactor: null };
 let folder = '';
 
 beforeEach(() => {
@@ -17,8 +17,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-function opened(wanted: Partial<Wanted> = {}) {
-  const data = DataFolder.open(folder, { ...nothingSaid, ...wanted }, { partitions: 256, workers: 4 });
+function opened(wanted: Partial<RequestedCluster> = {}) {
+  const data = DataDirectory.open(folder, { ...nothingSaid, ...wanted }, { partitions: 256, workers: 4 });
   data.close();
   return { workers: data.workers, ...data.note };
 }
@@ -34,12 +34,12 @@ describe('the data directory of a restore', () => {
   };
 
   it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
-    noteRestore(folder, 'one');
+    recordRestoreSource(folder, 'one');
     makeWorkers(4);
     expect(() => checkRestore(folder, 'another')).toThrow('begun from another backup');
     makeRing();
     expect(() => checkRestore(folder, 'one')).not.toThrow();
-    const data = DataFolder.open(folder, nothingSaid, { partitions: 256, workers: 4 });
+    const data = DataDirectory.open(folder, nothingSaid, { partitions: 256, workers: 4 });
     data.restored();
     data.close();
     expect(() => checkRestore(folder, 'one')).toThrow('holds a store: choose a new folder');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { leftBehind } from '../../../launcher/fewer-workers.js';
+import { checkScaleDown } from '../../../launcher/fewer-workers.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ringOf } from '../../support/ring-of.js';
 
@@ -21,16 +21,16 @@ const firstThree = ['worker-1', 'worker-2', 'worker-3'];
 
 describe('a start with fewer workers', () => {
   it('is allowed while every partition keeps a majority of its voters', () => {
-    expect(leftBehind(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
+    expect(checkScaleDown(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
   });
 
   it('lists the workers without which partitions would be unavailable', () => {
-    const said = leftBehind(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
+    const said = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
     expect(said).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
   });
 
   it('never omits one of two replicas, or the only replica', () => {
-    expect(leftBehind(ringOn([3, 4]), firstThree)).toContain('leaves out worker-4');
-    expect(leftBehind(ringOn([4]), firstThree)).toContain('leaves out worker-4');
+    expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('leaves out worker-4');
+    expect(checkScaleDown(ringOn([4]), firstThree)).toContain('leaves out worker-4');
   });
 });

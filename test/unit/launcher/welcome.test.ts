@@ -1,11 +1,11 @@
 /** Checks that the launcher's startup message claims no more fault tolerance than the cluster has. */
 import { describe, expect, it } from '@jest/globals';
-import { safeText, welcomeText } from '../../../launcher/welcome.js';
-import type { Shown } from '../../../launcher/welcome.js';
+import { formatFullyReplicatedNotice, formatWelcome } from '../../../launcher/welcome.js';
+import type { WelcomeInput } from '../../../launcher/welcome.js';
 
-function processes(workers: number): Shown[] {
+function processes(workers: number): WelcomeInput[] {
   const url = 'http://h:1';
-  const started = Array.from({ length: workers }, (_, index): Shown => {
+  const started = Array.from({ length: workers }, (_, index): WelcomeInput => {
     return { pid: 101 + index, plan: { role: 'worker', url } };
   });
   return [{ pid: 100, plan: { role: 'controller', url } }, ...started];
@@ -14,7 +14,7 @@ function processes(workers: number): Shown[] {
 describe('the welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
     const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
-    const text = welcomeText(processes(4), view, 'here');
+    const text = formatWelcome(processes(4), view, 'here');
     expect(text).toContain('nothing is lost:\n\n  kill -9 101\n');
     expect(text).not.toContain('three copies');
   });
@@ -24,7 +24,7 @@ describe('the welcome message', () => {
     [4, 'only 2 copies of each partition', null, /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
   ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
-    const text = welcomeText(processes(workers), { message, waitingFor, isSafe: false }, 'here');
+    const text = formatWelcome(processes(workers), { message, waitingFor, isSafe: false }, 'here');
     expect(text).toMatch(expected);
     expect(text).not.toContain('nothing is lost');
   });
@@ -32,19 +32,19 @@ describe('the welcome message', () => {
   it('adds a bearer token to the examples when access control is enabled', () => {
     const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
     const requests = (hasRules: boolean) =>
-      welcomeText(processes(4), view, 'here', { hasRules }).match(/curl.* -H "Authorization: Bearer /g);
+      formatWelcome(processes(4), view, 'here', { hasRules }).match(/curl.* -H "Authorization: Bearer /g);
     expect([requests(true)?.length, requests(false)]).toEqual([3, null]);
   });
 
   it('shows commands for use from the host when running in a container', () => {
     const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
-    const text = welcomeText(processes(4), view, '/data', { container: '4f1c' });
+    const text = formatWelcome(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
     expect(text).toContain('-v kvorum:/data');
-    expect(safeText(processes(3), '4f1c')).toContain(`docker exec 4f1c sh -c 'kill -9 101'`);
+    expect(formatFullyReplicatedNotice(processes(3), '4f1c')).toContain(`docker exec 4f1c sh -c 'kill -9 101'`);
   });
 
   it('is followed by the suggestion to kill a worker once there are three replicas', () => {
-    expect(safeText(processes(3))).toContain('nothing is lost:\n\n  kill -9 101');
+    expect(formatFullyReplicatedNotice(processes(3))).toContain('nothing is lost:\n\n  kill -9 101');
   });
 });

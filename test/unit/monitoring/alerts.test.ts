@@ -10,8 +10,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { stringify } from 'yaml';
 import { alertGroups } from '../../../monitoring/alerts.js';
 import type { Alert, AlertGroup } from '../../../monitoring/alert.js';
-import { rulesOf, rulesText, runbookFolder } from '../../../monitoring/rules-file.js';
-import { secondsOf, shortened } from '../../../monitoring/shortened.js';
+import { buildRulesFile, formatRulesYaml, runbookDirectory } from '../../../monitoring/rules-file.js';
+import { parsePrometheusDuration, scaleRuleDurations } from '../../../monitoring/shortened.js';
 import { place } from './cases/alert-case.js';
 import type { AlertCases, Case } from './cases/alert-case.js';
 import { availabilityCases } from './cases/availability-cases.js';
@@ -70,7 +70,7 @@ function expectedOf({ name, severity }: Alert): object {
   const { nowhere, labels, summary, description } = casesOf(name).fires;
   return {
     exp_labels: { ...(nowhere === true ? {} : place), ...labels, severity },
-    exp_annotations: { summary, description, runbook_url: `${runbookFolder}/${name}.md` },
+    exp_annotations: { summary, description, runbook_url: `${runbookDirectory}/${name}.md` },
   };
 }
 
@@ -78,7 +78,7 @@ describe('alerts', () => {
   let folder = '';
   beforeAll(() => {
     folder = mkdtempSync(path.join(tmpdir(), 'kvorum-alerts-'));
-    writeFileSync(path.join(folder, 'alerts.yaml'), rulesText(rulesOf(alertGroups)));
+    writeFileSync(path.join(folder, 'alerts.yaml'), formatRulesYaml(buildRulesFile(alertGroups)));
   });
   afterAll(() => {
     rmSync(folder, { recursive: true });
@@ -86,7 +86,7 @@ describe('alerts', () => {
 
   /** Runs all tests of a group in one promtool process, because its startup dominates the run time. */
   function runTests(group: AlertGroup, tests: object[]): string {
-    writeFileSync(path.join(folder, 'group.yaml'), rulesText(rulesOf([group])));
+    writeFileSync(path.join(folder, 'group.yaml'), formatRulesYaml(buildRulesFile([group])));
     const file = path.join(folder, 'test.yaml');
     writeFileSync(file, stringify({ rule_files: ['group.yaml'], evaluation_interval: '1m', tests }));
     return promtool('test', 'rules', file);
@@ -156,8 +156,8 @@ describe('alerts', () => {
 });
 
 describe('alerting rules with shortened durations', () => {
-  const fast = shortened(rulesOf(alertGroups), 60, 5);
-  const slow = rulesOf(alertGroups);
+  const fast = scaleRuleDurations(buildRulesFile(alertGroups), 60, 5);
+  const slow = buildRulesFile(alertGroups);
 
   it('differ only in range, offset and for durations', () => {
     const withoutDurations = (text: string) => text.replace(/\[\w+\]|offset \w+/g, '');
@@ -173,7 +173,7 @@ describe('alerting rules with shortened durations', () => {
   });
 
   it('divide each duration, but keep rate windows long enough for several scrapes', () => {
-    const [rule] = shortened(
+    const [rule] = scaleRuleDurations(
       {
         groups: [
           {
@@ -198,7 +198,7 @@ describe('alerting rules with shortened durations', () => {
   });
 
   it('parse Prometheus duration strings', () => {
-    expect(['30s', '5m', '1h30m', '14d'].map(secondsOf)).toEqual([30, 300, 5_400, 1_209_600]);
-    expect(() => secondsOf('5 minutes')).toThrow('not a duration');
+    expect(['30s', '5m', '1h30m', '14d'].map(parsePrometheusDuration)).toEqual([30, 300, 5_400, 1_209_600]);
+    expect(() => parsePrometheusDuration('5 minutes')).toThrow('not a duration');
   });
 });

@@ -7,9 +7,9 @@ import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { alertGroups } from '../../../monitoring/alerts.js';
 import { dashboards } from '../../../monitoring/dashboards.js';
-import { jsonText } from '../../../monitoring/json-text.js';
-import { workerDeclarations } from '../../../node/metrics/worker-metrics.js';
-import { controllerDeclarations } from '../../../operator/metrics/controller-metrics.js';
+import { formatCompactJson } from '../../../monitoring/json-text.js';
+import { workerMetricDeclarations } from '../../../node/metrics/worker-metrics.js';
+import { controllerMetricDeclarations } from '../../../operator/metrics/controller-metrics.js';
 import { runtimeMetricNames } from '../../../platform/metrics/process-metrics.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
@@ -46,7 +46,7 @@ const expressions = [
 /** Label names of each series that the worker or the controller exports. */
 const known = new Map<string, string[]>([['up', []]]);
 for (const name of runtimeMetricNames) known.set(name, []);
-for (const { name, type, labels, perPartition } of [...workerDeclarations, ...controllerDeclarations]) {
+for (const { name, type, labels, perPartition } of [...workerMetricDeclarations, ...controllerMetricDeclarations]) {
   if (perPartition) continue;
   const names = type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
   for (const series of names) known.set(series, Object.keys(labels));
@@ -62,7 +62,7 @@ describe('the dashboards directory of the chart', () => {
   });
 
   it.each(dashboards)('formats $uid without changing its content', ({ json }) => {
-    expect(JSON.parse(jsonText(json))).toEqual(JSON.parse(JSON.stringify(json)));
+    expect(JSON.parse(formatCompactJson(json))).toEqual(JSON.parse(JSON.stringify(json)));
   });
 });
 

@@ -4,17 +4,17 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { addressOf, crumbsOf, folderOf, placeIn } from '../../../page/data/place.js';
-import { mayChange, mayDo, mayList, readableBelow } from '../../../page/data/rights.js';
+import { formatRoute, buildBreadcrumbs, folderOf, parseRoute } from '../../../page/data/place.js';
+import { canWrite, isPermitted, canList, readablePatternsUnder } from '../../../page/data/rights.js';
 import type { Rule } from '../../../page/data/rights.js';
 import {
-  formsOf,
-  hexText,
-  jsonText,
+  availableFormats,
+  formatHexDump,
+  prettyPrintJson,
   keyParts,
-  lineEndOf,
-  shortened,
-  textOf,
+  detectLineEnding,
+  elideMiddle,
+  decodeUtf8,
 } from '../../../page/data/value-text.js';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
@@ -24,23 +24,23 @@ describe('the URL fragment', () => {
     fc.assert(
       fc.property(text, text, fc.option(text), (prefix, after, chosen) => {
         const key = chosen === '' ? null : chosen;
-        expect(placeIn(addressOf({ prefix, after, key }))).toEqual({ prefix, after, key });
+        expect(parseRoute(formatRoute({ prefix, after, key }))).toEqual({ prefix, after, key });
       }),
     );
   });
 
   it('opens the parent prefix when it contains only a key', () => {
-    expect(placeIn('#key=users%2F42%2Fname')).toEqual({
+    expect(parseRoute('#key=users%2F42%2Fname')).toEqual({
       prefix: 'users/42/',
       after: '',
       key: 'users/42/name',
     });
-    expect(addressOf({ prefix: 'users/', key: 'users/42' })).toBe('#key=users%2F42');
-    expect(placeIn('')).toEqual({ prefix: '', after: '', key: null });
+    expect(formatRoute({ prefix: 'users/', key: 'users/42' })).toBe('#key=users%2F42');
+    expect(parseRoute('')).toEqual({ prefix: '', after: '', key: null });
   });
 
   it('yields a breadcrumb for every parent prefix', () => {
-    expect(crumbsOf('users//42/na')).toEqual([
+    expect(buildBreadcrumbs('users//42/na')).toEqual([
       { name: 'All keys', prefix: '' },
       { name: 'users/', prefix: 'users/' },
       { name: '/', prefix: 'users//' },
@@ -51,14 +51,14 @@ describe('the URL fragment', () => {
 });
 
 it('shortens a long name in the middle, without splitting characters', () => {
-  expect(shortened('short', 5)).toBe('short');
-  expect(shortened('🔑🔑🔑-customer-a', 6)).toBe('🔑🔑🔑 … r-a');
+  expect(elideMiddle('short', 5)).toBe('short');
+  expect(elideMiddle('🔑🔑🔑-customer-a', 6)).toBe('🔑🔑🔑 … r-a');
 });
 
 describe('a value', () => {
   it('in JSON is pretty-printed with only whitespace changed', () => {
     const document = '{"id":12345678901234567890,"b":[1.0,{"a":"x,\\"{ y"}],"a":{ },"c":[ ]}';
-    expect(jsonText(document)).toBe(
+    expect(prettyPrintJson(document)).toBe(
       [
         '{',
         '  "id": 12345678901234567890,',
@@ -73,10 +73,10 @@ describe('a value', () => {
         '}',
       ].join('\n'),
     );
-    expect([jsonText('{"a":'), jsonText('5'), jsonText('"text"')]).toEqual([null, null, null]);
+    expect([prettyPrintJson('{"a":'), prettyPrintJson('5'), prettyPrintJson('"text"')]).toEqual([null, null, null]);
     fc.assert(
       fc.property(fc.json({ maxDepth: 4 }), (json) => {
-        const broken = jsonText(json);
+        const broken = prettyPrintJson(json);
         if (broken !== null) expect(JSON.parse(broken)).toEqual(JSON.parse(json));
       }),
     );
@@ -84,18 +84,18 @@ describe('a value', () => {
 
   it('is shown in the most informative format first', () => {
     const bytesOf = (value: string) => new TextEncoder().encode(value);
-    expect(formsOf(textOf(bytesOf('hello')))).toEqual(['text', 'hex']);
-    expect(formsOf(textOf(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
-    expect(formsOf(textOf(bytesOf('a\0b')))).toEqual(['hex', 'text']);
-    expect(formsOf(textOf(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
-    expect(hexText(bytesOf('0123456789abcdef\n!'))).toBe(
+    expect(availableFormats(decodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
+    expect(availableFormats(decodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
+    expect(availableFormats(decodeUtf8(bytesOf('a\0b')))).toEqual(['hex', 'text']);
+    expect(availableFormats(decodeUtf8(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
+    expect(formatHexDump(bytesOf('0123456789abcdef\n!'))).toBe(
       '000000  30 31 32 33 34 35 36 37  38 39 61 62 63 64 65 66  0123456789abcdef\n' +
         `000010  0a 21${' '.repeat(45)}.!`,
     );
   });
 
   it('is editable as text only if its line endings can be preserved', () => {
-    expect(['a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'a\rb'].map(lineEndOf)).toEqual(['\n', '\r\n', null, null]);
+    expect(['a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'a\rb'].map(detectLineEnding)).toEqual(['\n', '\r\n', null, null]);
   });
 });
 
@@ -118,23 +118,23 @@ describe('permissions', () => {
   ];
 
   it('follow the access rules', () => {
-    expect([mayDo(rules, 'read', 'shop/1'), mayDo(rules, 'read', 'shopping')]).toEqual([true, false]);
-    expect([mayDo(rules, 'read', 'motd'), mayDo(rules, 'read', 'motd2')]).toEqual([true, false]);
-    expect([mayChange(rules, 'delete', 'shop/tmp/1'), mayChange(rules, 'delete', 'shop/1')]).toEqual([
+    expect([isPermitted(rules, 'read', 'shop/1'), isPermitted(rules, 'read', 'shopping')]).toEqual([true, false]);
+    expect([isPermitted(rules, 'read', 'motd'), isPermitted(rules, 'read', 'motd2')]).toEqual([true, false]);
+    expect([canWrite(rules, 'delete', 'shop/tmp/1'), canWrite(rules, 'delete', 'shop/1')]).toEqual([
       true,
       false,
     ]);
     // A conditional write reveals whether the version is still the latest, so it also needs read permission.
-    expect([mayDo(rules, 'write', 'log/1'), mayChange(rules, 'write', 'log/1')]).toEqual([true, false]);
+    expect([isPermitted(rules, 'write', 'log/1'), canWrite(rules, 'write', 'log/1')]).toEqual([true, false]);
   });
 
   it('determine which prefixes can be listed', () => {
-    expect([mayList(rules, ''), mayList(rules, 'shop/'), mayList(rules, 'shop/a')]).toEqual([
+    expect([canList(rules, ''), canList(rules, 'shop/'), canList(rules, 'shop/a')]).toEqual([
       false,
       true,
       true,
     ]);
-    expect(readableBelow(rules, '')).toEqual(['motd', 'shop/*']);
-    expect(mayList([{ keys: ['*'], verbs: ['read'] }], '')).toBe(true);
+    expect(readablePatternsUnder(rules, '')).toEqual(['motd', 'shop/*']);
+    expect(canList([{ keys: ['*'], verbs: ['read'] }], '')).toBe(true);
   });
 });

@@ -3,27 +3,27 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { PartitionSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import { placeOf } from '../../../page/live/key-place.js';
-import { heightOf, latencyScale, stretches, tickLabel } from '../../../page/live/latency-scale.js';
+import { locateKey } from '../../../page/live/key-place.js';
+import { latencyToY, latencyScale, contiguousRanges, tickLabel } from '../../../page/live/latency-scale.js';
 import {
   center,
   nextPartition,
   pointAt,
-  runsOf,
+  consecutiveRuns,
   segmentAt,
   segmentsMax,
-  segmentsOf,
-  turnOf,
+  groupIntoSegments,
+  segmentStartAngle,
 } from '../../../page/live/ring-geometry.js';
 import {
-  backupText,
+  formatBackupStatus,
   describePartition,
-  shareOf,
+  operationProgress,
   shortName,
-  textOf,
-  titleOf,
+  operationDescription,
+  operationTitle,
 } from '../../../page/live/state-words.js';
-import { bytes, duration, latency, listed, moment } from '../../../page/parts/words.js';
+import { formatBytes, formatDuration, formatLatency, formatList, formatTime } from '../../../page/parts/words.js';
 
 const powerOfTwo = fc.integer({ min: 0, max: 16 }).map((power) => 2 ** power);
 
@@ -32,12 +32,12 @@ describe('the ring diagram', () => {
     fc.assert(
       fc.property(powerOfTwo, fc.double({ min: 0, max: 0.999, noNaN: true }), (partitionCount, share) => {
         const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
-        const segments = segmentsOf(partitions);
+        const segments = groupIntoSegments(partitions);
         const count = segments.length;
         expect(count).toBeLessThanOrEqual(segmentsMax);
         expect(segments.flat()).toEqual(partitions);
         const index = Math.floor(share * count);
-        const [x, y] = pointAt(turnOf(index + 0.5, count), 150);
+        const [x, y] = pointAt(segmentStartAngle(index + 0.5, count), 150);
         expect(segmentAt(x, y, count)).toBe(index);
       }),
     );
@@ -47,11 +47,11 @@ describe('the ring diagram', () => {
 
   it('merges adjacent segments', () => {
     const row = [true, true, false, true];
-    expect(runsOf(row.length, (index) => row[index] === true)).toEqual([
+    expect(consecutiveRuns(row.length, (index) => row[index] === true)).toEqual([
       { from: 0, to: 2 },
       { from: 3, to: 4 },
     ]);
-    expect(runsOf(0, () => true)).toEqual([]);
+    expect(consecutiveRuns(0, () => true)).toEqual([]);
   });
 
   it('supports keyboard navigation with wraparound', () => {
@@ -73,20 +73,20 @@ describe('the key lookup', () => {
         (key, partitionCount) => {
           fc.pre(!key.includes('\0'));
           const partition = partitionOf(new TextEncoder().encode(key), partitionCount);
-          expect(placeOf(key, partitionCount)).toMatchObject({ type: 'found', partition });
+          expect(locateKey(key, partitionCount)).toMatchObject({ type: 'found', partition });
         },
       ),
     );
   });
 
   it('reports the hash tag, and rejects invalid keys', () => {
-    expect(placeOf('user-{42}/cart', 256)).toMatchObject({ tag: '42' });
-    expect(placeOf('user-{42}/cart', 256)).toMatchObject({ ...placeOf('{42}', 256) });
-    expect(placeOf('a{}b', 256)).toMatchObject({ tag: null });
-    expect(placeOf('', 256)).toEqual({ type: 'none' });
-    expect(placeOf('é'.repeat(513), 256)).toMatchObject({ type: 'refused' });
-    expect(placeOf('é'.repeat(512), 256)).toMatchObject({ type: 'found' });
-    expect(placeOf('key', 0)).toEqual({ type: 'refused', why: 'There is no ring yet.' });
+    expect(locateKey('user-{42}/cart', 256)).toMatchObject({ tag: '42' });
+    expect(locateKey('user-{42}/cart', 256)).toMatchObject({ ...locateKey('{42}', 256) });
+    expect(locateKey('a{}b', 256)).toMatchObject({ tag: null });
+    expect(locateKey('', 256)).toEqual({ type: 'none' });
+    expect(locateKey('é'.repeat(513), 256)).toMatchObject({ type: 'refused' });
+    expect(locateKey('é'.repeat(512), 256)).toMatchObject({ type: 'found' });
+    expect(locateKey('key', 0)).toEqual({ type: 'refused', why: 'There is no ring yet.' });
   });
 });
 
@@ -100,13 +100,13 @@ describe('the latency chart', () => {
     expect(latencyScale([slot(1, 2, 3)])).toEqual({ low: 0, high: 1 });
     expect(latencyScale([slot(1, 0.3, 1_400)])).toEqual({ low: -1, high: 4 });
     expect(latencyScale([slot(1, 1, 1)])).toEqual({ low: 0, high: 1 });
-    expect(heightOf(10, { low: 0, high: 2 })).toBeCloseTo(0.5);
-    expect([heightOf(0, { low: 0, high: 2 }), heightOf(1e9, { low: 0, high: 2 })]).toEqual([0, 1]);
+    expect(latencyToY(10, { low: 0, high: 2 })).toBeCloseTo(0.5);
+    expect([latencyToY(0, { low: 0, high: 2 }), latencyToY(1e9, { low: 0, high: 2 })]).toEqual([0, 1]);
     expect([tickLabel(-1), tickLabel(2), tickLabel(4)]).toEqual(['0.1 ms', '100 ms', '10 s']);
   });
 
   it('draws no line across a period without writes', () => {
-    const found = stretches([
+    const found = contiguousRanges([
       slot(1, 1, 1),
       slot(2, 1, 1),
       slot(4, 1, 1),
@@ -119,27 +119,27 @@ describe('the latency chart', () => {
 
 describe('text formatting', () => {
   it('abbreviates latencies, durations, sizes and names', () => {
-    expect([latency(null), latency(0.347), latency(4.26), latency(213.4), latency(1_234)]).toEqual([
+    expect([formatLatency(null), formatLatency(0.347), formatLatency(4.26), formatLatency(213.4), formatLatency(1_234)]).toEqual([
       ...['–', '0.35 ms', '4.3 ms', '213 ms', '1.2 s'],
     ]);
-    expect([duration(430), duration(61_000), duration(600_000), duration(3e7), duration(3e8)]).toEqual([
+    expect([formatDuration(430), formatDuration(61_000), formatDuration(600_000), formatDuration(3e7), formatDuration(3e8)]).toEqual([
       ...['0.4 s', '61 s', '10 min', '8 h', '3 d'],
     ]);
-    expect([bytes(0), bytes(999), bytes(999_600), bytes(7.34e8), bytes(1.25e12)]).toEqual([
+    expect([formatBytes(0), formatBytes(999), formatBytes(999_600), formatBytes(7.34e8), formatBytes(1.25e12)]).toEqual([
       ...['0 B', '999 B', '1.0 MB', '734 MB', '1.3 TB'],
     ]);
     expect([shortName('kv-worker-12'), shortName('alpha')]).toEqual(['12', 'alp']);
-    expect([listed([]), listed(['a']), listed(['a', 'b', 'c'])]).toEqual(['', 'a', 'a, b and c']);
+    expect([formatList([]), formatList(['a']), formatList(['a', 'b', 'c'])]).toEqual(['', 'a', 'a, b and c']);
   });
 
   it('describes work in progress', () => {
     const work = { kind: 'absence', worker: 'b', partitions: 64, done: 0, lagEntries: 0 } as const;
-    expect(titleOf({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is away');
-    expect(textOf({ ...work, elapsedMs: 12_000, remainingMs: 48_000 })).toBe(
+    expect(operationTitle({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is away');
+    expect(operationDescription({ ...work, elapsedMs: 12_000, remainingMs: 48_000 })).toBe(
       'for 12 s; 64 replicas are rebuilt elsewhere in 48 s',
     );
-    expect(textOf({ ...work, elapsedMs: 12_000, remainingMs: null })).toContain('no other worker could take');
-    expect(shareOf({ ...work, elapsedMs: 15_000, remainingMs: 45_000 })).toBe(0.25);
+    expect(operationDescription({ ...work, elapsedMs: 12_000, remainingMs: null })).toContain('no other worker could take');
+    expect(operationProgress({ ...work, elapsedMs: 15_000, remainingMs: 45_000 })).toBe(0.25);
     const copy = {
       ...work,
       kind: 'copy',
@@ -148,7 +148,7 @@ describe('text formatting', () => {
       remainingMs: null,
       done: 16,
     } as const;
-    expect([titleOf(copy), textOf(copy), shareOf(copy)]).toEqual([
+    expect([operationTitle(copy), operationDescription(copy), operationProgress(copy)]).toEqual([
       ...['Copying 64 partitions to d', '16 of 64 level', 0.25],
     ]);
   });
@@ -172,9 +172,9 @@ describe('text formatting', () => {
       lastSuccessBytes: 1,
       recoveryWindow: null,
     } as const;
-    expect(backupText({ ...backup, lastSuccessAtMs: now - 7_200_000 }, now)).toBe('2 h old. All is well.');
-    expect(backupText({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('All is well.');
-    expect(moment(now - 60_000, now)).toBe('02:59:40');
-    expect(moment(new Date(2026, 11, 3).getTime(), now)).toBe('Dec 3 00:00:00');
+    expect(formatBackupStatus({ ...backup, lastSuccessAtMs: now - 7_200_000 }, now)).toBe('2 h old. All is well.');
+    expect(formatBackupStatus({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('All is well.');
+    expect(formatTime(now - 60_000, now)).toBe('02:59:40');
+    expect(formatTime(new Date(2026, 11, 3).getTime(), now)).toBe('Dec 3 00:00:00');
   });
 });

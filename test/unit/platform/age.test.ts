@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from '@jest/globals';
-import { decrypted, encryptTo, identitiesIn, isRecipient, newPair } from '../../../platform/age.js';
+import { decryptStream, encryptTo, parseAgeIdentities, isRecipient, generateAgeKeyPair } from '../../../platform/age.js';
 import { itWith } from '../../support/needs.js';
 import { pair } from '../../support/age-key-pair.js';
 
@@ -25,7 +25,7 @@ async function* partsOf(file: Uint8Array, bytes: number): AsyncGenerator<Uint8Ar
 
 async function read(file: Uint8Array, keys = identities, bytes = 50_000): Promise<Buffer> {
   const parts: Buffer[] = [];
-  for await (const part of decrypted(keys, partsOf(file, bytes))) parts.push(part);
+  for await (const part of decryptStream(keys, partsOf(file, bytes))) parts.push(part);
   return Buffer.concat(parts);
 }
 
@@ -46,11 +46,11 @@ describe('an age file', () => {
   });
 
   it('can be decrypted by every recipient and by no other key', async () => {
-    const others = [await newPair(), await newPair()];
+    const others = [await generateAgeKeyPair(), await generateAgeKeyPair()];
     const everybody = [recipient, ...others.map((other) => other.recipient)];
     const file = await encryptTo(everybody, Buffer.from('text'));
     for (const { identity } of others) expect((await read(file, [identity])).toString()).toBe('text');
-    const stranger = [(await newPair()).identity];
+    const stranger = [(await generateAgeKeyPair()).identity];
     await expect(read(file, stranger)).rejects.toMatchObject({ kind: 'locked' });
     expect((await read(file, [...stranger, ...identities])).toString()).toBe('text');
   });
@@ -98,8 +98,8 @@ describe('an age file', () => {
 
 describe('an age key', () => {
   it('is read from a file with comments', async () => {
-    const generated = await newPair();
-    expect(identitiesIn(`# created: today\r\n\n  ${generated.identity}\r\n`)).toEqual([generated.identity]);
+    const generated = await generateAgeKeyPair();
+    expect(parseAgeIdentities(`# created: today\r\n\n  ${generated.identity}\r\n`)).toEqual([generated.identity]);
     expect(generated.identity).toMatch(/^AGE-SECRET-KEY-1[02-9AC-HJ-NP-Z]{58}$/);
     expect(generated.recipient).toMatch(/^age1[02-9ac-hj-np-z]{58}$/);
   });
@@ -117,9 +117,9 @@ describe('an age key', () => {
 
   it('is not echoed in the error when it is invalid, because it may be a secret', () => {
     const mistyped = pair.identity.replace(/.$/, (last) => (last === 'Q' ? 'P' : 'Q'));
-    expect(() => identitiesIn(mistyped)).toThrow(
+    expect(() => parseAgeIdentities(mistyped)).toThrow(
       /^a line of it is no private key such as AGE-SECRET-KEY-1…$/,
     );
-    expect(() => identitiesIn('# nothing\n')).toThrow('there is no private key in it');
+    expect(() => parseAgeIdentities('# nothing\n')).toThrow('there is no private key in it');
   });
 });

@@ -3,17 +3,17 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { parseCommandLine } from '../../../platform/configuration/command-line.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
-import { limitSettings, limitsOf } from '../../../platform/configuration/limit-settings.js';
-import { choice, flag, integer, listOf, text } from '../../../platform/configuration/setting.js';
+import { limitSettings, limitsFromSettings } from '../../../platform/configuration/limit-settings.js';
+import { enumSetting, booleanSetting, integerSetting, listSetting, stringSetting } from '../../../platform/configuration/setting.js';
 
 const settings = {
   ...limitSettings,
-  port: integer({ description: 'port', default: 7400, range: { min: 1, max: 65_535 } }),
-  restart: flag({ description: 'restart', default: true }),
-  verbose: flag({ description: 'more', default: false }),
-  format: choice({ description: 'format', default: 'json', choices: ['json', 'pretty'] }),
-  zone: text({ description: 'zone', default: null, placeholder: 'ZONE' }),
-  peers: listOf({ description: 'peers', placeholder: 'A,B', parseItem: (item) => item.toUpperCase() }),
+  port: integerSetting({ description: 'port', default: 7400, range: { min: 1, max: 65_535 } }),
+  restart: booleanSetting({ description: 'restart', default: true }),
+  verbose: booleanSetting({ description: 'more', default: false }),
+  format: enumSetting({ description: 'format', default: 'json', choices: ['json', 'pretty'] }),
+  zone: stringSetting({ description: 'zone', default: null, placeholder: 'ZONE' }),
+  peers: listSetting({ description: 'peers', placeholder: 'A,B', parseItem: (item) => item.toUpperCase() }),
 };
 const program = { name: 'tried', description: 'A program.' };
 
@@ -57,7 +57,7 @@ describe('readConfiguration', () => {
   });
 
   it('accepts each limit by its long and short name', () => {
-    expect(limitsOf(valuesOf([])).limits).toEqual(defaultLimits);
+    expect(limitsFromSettings(valuesOf([])).limits).toEqual(defaultLimits);
     for (const name of ['--replacement-delay', '--replacement-delay-ms']) {
       expect(valuesOf([name, '7s']).replacementDelayMs).toBe(7_000);
     }
@@ -68,11 +68,11 @@ describe('readConfiguration', () => {
 
   it('keeps buffer limits large enough for values written under a higher size limit', () => {
     const lowered = ['--max-peer-queue-bytes', '200KiB', '--max-value-bytes', '64KiB'];
-    expect(limitsOf(valuesOf(lowered))).toMatchObject({
+    expect(limitsFromSettings(valuesOf(lowered))).toMatchObject({
       limits: { maxPeerQueueBytes: 32 * 1024 * 1024, maxValueBytes: 64 * 1024 },
       problems: [],
     });
-    expect(limitsOf(valuesOf(['--max-apply-lag-bytes', '1MiB'])).limits.maxApplyLagBytes).toBe(
+    expect(limitsFromSettings(valuesOf(['--max-apply-lag-bytes', '1MiB'])).limits.maxApplyLagBytes).toBe(
       32 * 1024 * 1024,
     );
   });
@@ -90,7 +90,7 @@ describe('readConfiguration', () => {
       ['--tick-interval', '1s'],
       ['--idempotency-min-ttl', '1s'],
       ['--request-deadline', '2m'],
-    ].map((given) => limitsOf(valuesOf(given)).problems);
+    ].map((given) => limitsFromSettings(valuesOf(given)).problems);
     expect(togetherWrong).toEqual([
       [expect.stringContaining('readLeaseMarginMs must be at least a hundredth of readLeaseDurationMs')],
       ['tickIntervalMs must be at most readLeaseRenewIntervalMs'],
@@ -108,7 +108,7 @@ describe('readConfiguration', () => {
   });
 
   it('reports limits that are inconsistent with each other', () => {
-    const { problems } = limitsOf(valuesOf(['--heartbeat-interval', '2s', '--read-lease-duration', '100ms']));
+    const { problems } = limitsFromSettings(valuesOf(['--heartbeat-interval', '2s', '--read-lease-duration', '100ms']));
     expect(problems).toContain('heartbeatTimeoutMs must be at least twice heartbeatIntervalMs');
     expect(problems).toContain('readLeaseRenewIntervalMs must be at most half of readLeaseDurationMs');
   });

@@ -10,7 +10,7 @@ import {
   deprecatedSettings,
   withDeprecatedVariables,
 } from '../../../platform/configuration/deprecated-settings.js';
-import { environmentName, fileNames, flagName } from '../../../platform/configuration/setting-name.js';
+import { environmentName, configFileKeys, flagName } from '../../../platform/configuration/setting-name.js';
 import type { Settings } from '../../../platform/configuration/setting.js';
 
 const settings: Settings = {
@@ -43,12 +43,12 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
   const setting = settings[key];
   const sample = samples[setting?.placeholder ?? ''] ?? 'sample';
   const [oldText, text] = Object.entries(deprecated.values ?? {})[0] ?? [sample, sample];
-  const [name = ''] = fileNames(key);
+  const [name = ''] = configFileKeys(key);
   const values = { [key]: setting?.parse(text) };
 
   it('is accepted under its deprecated flag, variable and file key, with a warning', () => {
     expect(values[key]).not.toEqual(setting?.defaultValue);
-    for (const old of fileNames(deprecated.key)) {
+    for (const old of configFileKeys(deprecated.key)) {
       expect(read(setting?.placeholder === '' ? [flagName(old)] : [flagName(old), oldText])).toMatchObject({
         values,
         deprecations: [`${flagName(old)} is deprecated; use ${flagName(name)}`],
@@ -67,7 +67,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
 
   it('is passed to pods under both names, which causes no warning', () => {
     const variables = withDeprecatedVariables({ [environmentName(name)]: text });
-    expect(variables[environmentName(fileNames(deprecated.key)[0] ?? '')]).toBe(oldText);
+    expect(variables[environmentName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });
   });
 });

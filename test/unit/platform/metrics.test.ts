@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals';
-import { Distribution } from '../../../core/distribution.js';
-import { workerDeclarations } from '../../../node/metrics/worker-metrics.js';
-import { controllerDeclarations } from '../../../operator/metrics/controller-metrics.js';
+import { BucketHistogram } from '../../../core/distribution.js';
+import { workerMetricDeclarations } from '../../../node/metrics/worker-metrics.js';
+import { controllerMetricDeclarations } from '../../../operator/metrics/controller-metrics.js';
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 
-describe('Distribution', () => {
+describe('BucketHistogram', () => {
   it('counts values in cumulative buckets with inclusive upper bounds', () => {
-    const distribution = new Distribution([1, 5]);
+    const distribution = new BucketHistogram([1, 5]);
     for (const value of [0.5, 1, 3, 5, 6]) distribution.record(value);
     distribution.record(2, 10);
     expect(distribution.cumulative()).toEqual([2, 14, 15]);
@@ -16,11 +16,11 @@ describe('Distribution', () => {
   });
 
   it('can be stored at an offset in shared memory', () => {
-    const bytes = Distribution.bytesFor([1]);
+    const bytes = BucketHistogram.bytesFor([1]);
     const memory = new SharedArrayBuffer(2 * bytes);
-    new Distribution([1], memory, bytes).record(0.5);
-    expect(new Distribution([1], memory, bytes).cumulative()).toEqual([1, 1]);
-    expect(new Distribution([1], memory, 0).count).toBe(0);
+    new BucketHistogram([1], memory, bytes).record(0.5);
+    expect(new BucketHistogram([1], memory, bytes).cumulative()).toEqual([1, 1]);
+    expect(new BucketHistogram([1], memory, 0).count).toBe(0);
   });
 });
 
@@ -40,7 +40,7 @@ describe('Metrics', () => {
 
   it('exports a histogram from its Distribution', async () => {
     const metrics = new Metrics();
-    const short = new Distribution([0.1, 1]);
+    const short = new BucketHistogram([0.1, 1]);
     const declaration = histogram('kvorum_wait_seconds', 'Waits.', [0.1, 1], { kind: ['short', 'long'] });
     metrics.histogram(declaration, () => [[{ kind: 'short' }, short]]);
     short.record(0.5);
@@ -85,8 +85,8 @@ describe('Metrics', () => {
 });
 
 describe.each([
-  ['worker', workerDeclarations],
-  ['controller', controllerDeclarations],
+  ['worker', workerMetricDeclarations],
+  ['controller', controllerMetricDeclarations],
 ])('the metric declarations of the %s', (_program, declarations) => {
   it('have unique names that follow the Prometheus conventions', () => {
     const names = declarations.map(({ name }) => name);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
-import { arrivals } from '../../../platform/socket-bytes.js';
+import { socketReadCount } from '../../../platform/socket-bytes.js';
 import { checksum } from '../../../platform/checksum.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';
@@ -79,7 +79,7 @@ describe('EndOfTick', () => {
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
     await looks(1);
-    arrivals.count += 1;
+    socketReadCount.count += 1;
     await looks(1);
     expect(ended).toEqual([]);
     await looks(1);
@@ -87,7 +87,7 @@ describe('EndOfTick', () => {
     endOfTick.flush(() => ended.push('second'));
     let count = 0;
     for (; ended.length < 2 && count < 100; count += 1) {
-      arrivals.count += 1;
+      socketReadCount.count += 1;
       await looks(1);
     }
     expect(count).toBeGreaterThan(2);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { readableJson } from '../../../platform/http/readable-json.js';
+import { formatReadableJson } from '../../../platform/http/readable-json.js';
 
 describe('JSON for a terminal', () => {
   it('puts each member, and each object in an array, on its own line', () => {
@@ -8,7 +8,7 @@ describe('JSON for a terminal', () => {
       { id: 'worker-1', url: 'http://127.0.0.1:7401' },
       { id: 'worker-2', replicas: [1, 2] },
     ];
-    expect(readableJson({ phase: 'fully replicated', awaited: 'nothing', workers, numbers: [1, 2] })).toBe(`{
+    expect(formatReadableJson({ phase: 'fully replicated', awaited: 'nothing', workers, numbers: [1, 2] })).toBe(`{
   "phase":"fully replicated",
   "awaited":"nothing",
   "workers":[
@@ -21,16 +21,16 @@ describe('JSON for a terminal', () => {
   });
 
   it('uses a single line for short values', () => {
-    expect(readableJson({ status: 'ok' })).toBe('{"status":"ok"}\n');
-    expect(readableJson({})).toBe('{}\n');
+    expect(formatReadableJson({ status: 'ok' })).toBe('{"status":"ok"}\n');
+    expect(formatReadableJson({})).toBe('{}\n');
   });
 
   it('is equivalent to the output of JSON.stringify', () => {
     const withoutNull = (_name: string, value: unknown) => value ?? undefined;
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {
-        expect(JSON.parse(readableJson(value))).toEqual(JSON.parse(JSON.stringify(value)));
-        expect(JSON.parse(readableJson(value, withoutNull))).toEqual(
+        expect(JSON.parse(formatReadableJson(value))).toEqual(JSON.parse(JSON.stringify(value)));
+        expect(JSON.parse(formatReadableJson(value, withoutNull))).toEqual(
           JSON.parse(JSON.stringify(value, withoutNull)),
         );
       }),

@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals';
-import { StreamChecks } from '../../../platform/stream/stream-checks.js';
+import { KeepaliveTimer } from '../../../platform/stream/stream-checks.js';
 
 it('checks connections as often as peers expect, even with a very long local timeout', async () => {
-  const checks = new StreamChecks(3_600_000, () => performance.now());
+  const checks = new KeepaliveTimer(3_600_000, () => performance.now());
   const checked = await new Promise<string>((resolve) => {
     const stream = { check: () => resolve('checked') };
     checks.add(stream);

@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { notAppliedReasons } from '../../../core/protocol/operation.js';
 import { peerMessageCodec } from '../../../core/protocol/peer-codec.js';
-import { describedMessageCodec } from '../../../core/protocol/peer-message.js';
+import { referenceMessageCodec } from '../../../core/protocol/peer-message.js';
 import type { PeerMessage } from '../../../core/protocol/peer-message.js';
 import { decode, encode, WireError } from '../../../core/protocol/wire.js';
 
@@ -97,9 +97,9 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
     fc.assert(
       fc.property(message, (sent) => {
         const written = encode(peerMessageCodec, sent);
-        expect(written).toEqual(encode(describedMessageCodec, sent));
+        expect(written).toEqual(encode(referenceMessageCodec, sent));
         expect(decode(peerMessageCodec, written)).toEqual(sent);
-        expect(decode(describedMessageCodec, written)).toEqual(sent);
+        expect(decode(referenceMessageCodec, written)).toEqual(sent);
       }),
     );
   });
@@ -111,9 +111,9 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
         // Leave the type byte intact: changing it would produce a different message type.
         const position = 1 + (at % (written.length - 1));
         written[position] = byte;
-        expect(reading(peerMessageCodec, written)).toEqual(reading(describedMessageCodec, written));
+        expect(reading(peerMessageCodec, written)).toEqual(reading(referenceMessageCodec, written));
         const cut = written.slice(0, position);
-        expect(reading(peerMessageCodec, cut)).toEqual(reading(describedMessageCodec, cut));
+        expect(reading(peerMessageCodec, cut)).toEqual(reading(referenceMessageCodec, cut));
       }),
     );
   });

@@ -5,7 +5,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { serialize } from 'node:v8';
-import { asWhole } from '../../../core/protocol/big-endian.js';
+import { toSmallInteger } from '../../../core/protocol/big-endian.js';
 import { encodeEntry, entryContent, parseEntry } from '../../../core/protocol/entry.js';
 import { unpackEntries, packEntries } from '../../../node/storage/entry-batch.js';
 
@@ -33,20 +33,20 @@ const entry = encodeEntry(
 );
 
 describe('small integer representation', () => {
-  it('is distinguishable from a float, and is produced by asWhole', () => {
+  it('is distinguishable from a float, and is produced by toSmallInteger', () => {
     const [float = 0] = Float64Array.of(7);
     expect(isSmall(7)).toBe(true);
     expect(isSmall(float)).toBe(false);
-    expect(isSmall(asWhole(float))).toBe(true);
+    expect(isSmall(toSmallInteger(float))).toBe(true);
   });
 
   it('preserves the numeric value', () => {
     const any = fc.oneof(fc.integer(), fc.maxSafeNat(), fc.double({ noNaN: true }));
-    fc.assert(fc.property(any, (value) => expect(asWhole(value) === value).toBe(true)));
+    fc.assert(fc.property(any, (value) => expect(toSmallInteger(value) === value).toBe(true)));
     for (const value of [2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 2 ** 53 - 1, 0.5, -0.5, Infinity])
-      expect(asWhole(value)).toBe(value);
-    expect(asWhole(-0)).toBe(0);
-    expect(asWhole(NaN)).toBeNaN();
+      expect(toSmallInteger(value)).toBe(value);
+    expect(toSmallInteger(-0)).toBe(0);
+    expect(toSmallInteger(NaN)).toBeNaN();
   });
 
   it('is used for the epoch and sequence number of parsed and unpacked entries', () => {

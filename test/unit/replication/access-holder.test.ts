@@ -3,20 +3,20 @@
  * effect, and which peers it forwards them to.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import type { AccessCopy } from '../../../core/protocol/access-copy.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
-import type { AccessKeeper } from '../../../node/ports.js';
+import type { SerializedPolicy } from '../../../core/protocol/access-copy.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
+import type { PolicyStore } from '../../../node/ports.js';
 import { ScriptedWorker } from './harness.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
-const copy = (version: number): AccessCopy => ({ version, hash: 'good', body: Uint8Array.of(version % 256) });
+const copy = (version: number): SerializedPolicy => ({ version, hash: 'good', body: Uint8Array.of(version % 256) });
 
 /** Starts a worker whose policy writes the test completes. `adopted` lists the versions that took effect. */
-function started(found: AccessCopy | null) {
+function started(found: SerializedPolicy | null) {
   const adopted: number[] = [];
   const disk: (() => void)[] = [];
-  const access: AccessKeeper = {
+  const access: PolicyStore = {
     found,
     keep: ({ hash }, done) => disk.push(() => done(hash === 'good')),
     adopt: ({ version }) => adopted.push(version),
@@ -47,7 +47,7 @@ describe('a worker that receives an access policy', () => {
 
   it('accepts an outdated policy when policy-version-monotonic is disabled', () => {
     const { adopted, fromController } = started(null);
-    breakRule('policy-version-monotonic');
+    disableRule('policy-version-monotonic');
     for (const version of [5, 4]) fromController(version);
     expect(adopted).toEqual([5, 4]);
   });

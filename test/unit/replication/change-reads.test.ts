@@ -1,11 +1,11 @@
 /** Tests which log positions a watcher can resume from, and which entries historical reads return. */
 import { afterEach, expect, it } from '@jest/globals';
-import { ChangeReads, reachesBackTo } from '../../../core/replication/primary/change-reads.js';
-import type { Reads } from '../../../core/replication/primary/reads.js';
-import type { Context } from '../../../core/replication/state/context.js';
+import { ChangeFeedReader, isLogRetainedFrom } from '../../../core/replication/primary/change-reads.js';
+import type { ReadHandler } from '../../../core/replication/primary/reads.js';
+import type { ReplicaContext } from '../../../core/replication/state/context.js';
 import { PartitionLog } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { entries } from '../../storage/entries.js';
 
 /** Epoch 1 wrote entries 1 and 2, and epoch 3 wrote entries 3 and 4. */
@@ -22,15 +22,15 @@ it.each([
   ['an entry overwritten in another epoch', { epoch: 2, seq: 3 }, false],
   ['a position beyond the end of the log', { epoch: 3, seq: 5 }, false],
 ])('decides whether a watcher can resume from %s', (_where, position, can) => {
-  expect(reachesBackTo(log, position)).toBe(can);
+  expect(isLogRetainedFrom(log, position)).toBe(can);
 });
 
 it('resumes from an overwritten entry when position-matches-epoch is disabled', () => {
-  breakRule('position-matches-epoch');
-  expect(reachesBackTo(log, { epoch: 2, seq: 3 })).toBe(true);
+  disableRule('position-matches-epoch');
+  expect(isLogRetainedFrom(log, { epoch: 2, seq: 3 })).toBe(true);
 });
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 it('returns only committed entries to historical reads, such as those of a backup', () => {
   const tail = entries(1, 1, 3);
@@ -40,13 +40,13 @@ it('returns only committed entries to historical reads, such as those of a backu
   const context = { answer: (run: () => void) => run() };
   const told = () => {
     let seqs: number[] = [];
-    const reads = new ChangeReads(context as unknown as Context, null as unknown as Reads);
+    const reads = new ChangeFeedReader(context as unknown as ReplicaContext, null as unknown as ReadHandler);
     reads.readPast(replica as unknown as Replica, { fromSeq: 1, throughSeq: 9, bytesMax: 1e6 }, (outcome) => {
       if (outcome.type === 'found') seqs = outcome.entries.map(({ seq }) => seq);
     });
     return seqs;
   };
   expect(told()).toEqual([1]);
-  breakRule('history-committed-only');
+  disableRule('history-committed-only');
   expect(told()).toEqual([1, 2, 3]);
 });

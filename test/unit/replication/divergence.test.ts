@@ -3,8 +3,8 @@
  * first.
  */
 import { afterEach, expect, it } from '@jest/globals';
-import { divergence } from '../../../core/replication/primary/divergence.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { findLastCommonPosition } from '../../../core/replication/primary/divergence.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 
 /** Builds a log summary from a map of each epoch to its first sequence number. */
 function log(epochs: Record<number, number>, lastSeq: number) {
@@ -21,12 +21,12 @@ it.each([
   ['the logs are identical', leader, 8],
   ['the logs have no common epoch', log({ 2: 1 }, 4), null],
 ])('finds the divergence point when %s', (_what, receiver, shared) => {
-  expect(divergence(leader, receiver)).toBe(shared);
+  expect(findLastCommonPosition(leader, receiver)).toBe(shared);
 });
 
 it('keeps entries that the leader never had when divergence-two-sided is disabled', () => {
-  breakRule('divergence-two-sided');
-  expect(divergence(leader, log({ 1: 1, 2: 3 }, 6))).toBe(4);
+  disableRule('divergence-two-sided');
+  expect(findLastCommonPosition(leader, log({ 1: 1, 2: 3 }, 6))).toBe(4);
 });
 
-afterEach(mendRules);
+afterEach(enableAllRules);

@@ -11,19 +11,19 @@ import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/co
 import { entryChanges } from '../../../core/protocol/entry-changes.js';
 import { entryContent } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { scopeOf } from '../../../core/protocol/idempotency.js';
+import { recordIdScope } from '../../../core/protocol/idempotency.js';
 import type { LogCommand, LogResult, RecoveredReplica } from '../../../core/protocol/log-command.js';
 import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/peer-message.js';
-import type { ReadRight } from '../../../core/replication/primary/read-lease.js';
+import type { ReadMode } from '../../../core/replication/primary/read-lease.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/ring-payload.js';
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
-import type { AccessKeeper, RememberedReply, Table } from '../../../node/ports.js';
+import type { PolicyStore, IdempotencyRecord, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/worker.js';
 import { emptyReplica } from './empty-replica.js';
@@ -48,8 +48,8 @@ export interface AppendOptions {
 export interface ScriptedOptions {
   /** Whether a controller has already validated the local store, making it eligible to vote. */
   isCompared?: boolean;
-  reads?: ReadRight;
-  access?: AccessKeeper;
+  reads?: ReadMode;
+  access?: PolicyStore;
 }
 
 /** Worker `a` with one replica of partition 0, connected to the scripted peers `b` and `c`. */
@@ -71,7 +71,7 @@ export class ScriptedWorker {
   /** Number of key lookups in the table. */
   lookups = 0;
   private readonly rows = new Map<string, Row>();
-  private readonly replies = new Map<string, RememberedReply>();
+  private readonly replies = new Map<string, IdempotencyRecord>();
   private tableSeq = 0;
   readonly stops: string[] = [];
   readonly deletedAside: number[] = [];
@@ -173,7 +173,7 @@ export class ScriptedWorker {
       has: (_partition, key) => this.lookUp(key) !== null,
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partition, read) => this.rangeOf(read),
-      getReply: (_partition, recordId) => this.replies.get(scopeOf(recordId)) ?? null,
+      getReply: (_partition, recordId) => this.replies.get(recordIdScope(recordId)) ?? null,
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
@@ -222,7 +222,7 @@ export class ScriptedWorker {
   private show(applied: Entry): void {
     this.tableSeq = applied.seq;
     const content = entryContent(applied);
-    this.replies.set(scopeOf(content.idempotencyKey), { ...content, kind: 'put' });
+    this.replies.set(recordIdScope(content.idempotencyKey), { ...content, kind: 'put' });
     for (const { kind, key, version, contentType, value } of entryChanges(applied)) {
       if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value });
       else this.rows.delete(textOf.decode(key));

@@ -1,7 +1,7 @@
 /** Checks that heartbeats keep a fixed schedule despite late ticks and unscheduled reports. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { formatRunId } from '../../../core/protocol/run-id.js';
+import { formatBootId } from '../../../core/protocol/run-id.js';
 import { ScriptedWorker } from './harness.js';
 
 const { heartbeatIntervalMs } = defaultLimits;
@@ -54,7 +54,7 @@ describe('heartbeats of an idle worker', () => {
 
   it('resend the local store report on reportAll, because the first may have been lost', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('controller', formatRunId('run', '', []));
+    a.worker.controllerConnected('controller', formatBootId('run', '', []));
     a.pass(4 * heartbeatIntervalMs);
     const told = () => a.storeReports.length;
     const before = told();

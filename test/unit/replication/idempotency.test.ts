@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
 import { entryContent, requestDigest } from '../../../core/protocol/entry.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
-import { formatRunId, ownAbilities } from '../../../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../../../core/protocol/run-id.js';
 import { encodeTransaction } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
@@ -33,9 +33,9 @@ class Primary extends ScriptedWorker {
   }
 
   connect(id: string, release: 'current' | 'previous'): void {
-    const abilities = release === 'current' ? ownAbilities : [];
+    const abilities = release === 'current' ? localCapabilities : [];
     const bootCount = (this.bootCount += 1);
-    const runId = formatRunId(`run${bootCount}`, '', abilities);
+    const runId = formatBootId(`run${bootCount}`, '', abilities);
     const storeId = `store-${id}`;
     this.worker.peerConnected({ id, storeId, bootCount, runId });
     this.settle();

@@ -1,18 +1,18 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
-import { valueInEpoch } from '../../../core/backup/new-epoch.js';
+import { rewriteValueEpoch } from '../../../core/backup/new-epoch.js';
 import { entryChanges } from '../../../core/protocol/entry-changes.js';
-import { parseDeadline, parseDueKey } from '../../../core/protocol/expiry.js';
+import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/expiry.js';
 import {
   attemptsKey,
-  attemptsName,
+  attemptsExpiryName,
   attemptsRetentionMs,
   parseJobRecord,
 } from '../../../core/protocol/job-records.js';
 import type { WriteOutcome } from '../../../core/protocol/operation.js';
 import { claimKey, originalJobKey } from '../../../core/protocol/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../../core/protocol/retry-policy.js';
-import { decodeResult } from '../../../core/protocol/transaction.js';
+import { decodeTransactionResult } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { name, plain, Queue, textOf } from './queue-primary.js';
 
@@ -28,7 +28,7 @@ function operation(
 
 function resultOf(outcome: WriteOutcome) {
   if (!('result' in outcome) || outcome.result === undefined) throw new Error(JSON.stringify(outcome));
-  return decodeResult(outcome.result);
+  return decodeTransactionResult(outcome.result);
 }
 
 function lastChanges({ a: { replica } }: Queue) {
@@ -117,8 +117,8 @@ describe('the attempt count', () => {
     queue.claim();
     queue.release(job);
     const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? flag;
-    const { at, key } = parseDueKey(due);
-    expect(key).toEqual(attemptsName(Buffer.from(job)));
+    const { at, key } = parseExpiryIndexKey(due);
+    expect(key).toEqual(attemptsExpiryName(Buffer.from(job)));
     queue.remove(job);
     queue.a.replica.logTimeAtZero += attemptsRetentionMs;
     queue.do({ type: 'end', key, by: at });
@@ -129,9 +129,9 @@ describe('the attempt count', () => {
     const queue = new Queue();
     const job = Buffer.from(queue.append());
     queue.claim(1_000, { maxAttempts: 7 });
-    const claimed = valueInEpoch(claimKey(job), written(queue, claimKey(job)), 80);
+    const claimed = rewriteValueEpoch(claimKey(job), written(queue, claimKey(job)), 80);
     queue.release(job.toString());
-    const available = valueInEpoch(attemptsKey(job), written(queue, attemptsKey(job)), 80);
+    const available = rewriteValueEpoch(attemptsKey(job), written(queue, attemptsKey(job)), 80);
     const restored = { attempts: 1, version: { epoch: 80 } };
     expect(parseJobRecord(claimed)).toMatchObject({ ...restored, delivery: { policy: { maxAttempts: 7 } } });
     expect(parseJobRecord(available)).toMatchObject(restored);
@@ -145,7 +145,7 @@ describe('backoff', () => {
     const delays = [1, 2, 3, 4].map(() => {
       queue.claim(30_000, { retryAfterMs: 300, maxRetryAfterMs: 1_500 });
       queue.do(operation('defer', job, { by: 1_000, value: flag }));
-      const { ttlMs } = parseDeadline(written(queue, claimKey(Buffer.from(job))));
+      const { ttlMs } = parseExpiryRecord(written(queue, claimKey(Buffer.from(job))));
       expect(queue.claim()).toBeUndefined();
       expire(queue, job);
       return ttlMs;
@@ -265,7 +265,7 @@ describe('the dead-letter queue', () => {
     queue.put('{jobs}:owner');
     queue.transact([operation('put', job), operation('tie', job, { value: Buffer.from('{jobs}:owner') })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
-    expect(parseDeadline(written(queue, claimKey(Buffer.from(job)))).ttlMs).toBe(900_000);
+    expect(parseExpiryRecord(written(queue, claimKey(Buffer.from(job)))).ttlMs).toBe(900_000);
     expect(storedKeys(queue)).toContain(job);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
-import { acksOf } from '../../../core/replication/table/applier.js';
-import { PeerMemory, rememberedStoresMax } from '../../../core/replication/state/peer-memory.js';
+import { acknowledgedPositions } from '../../../core/replication/table/applier.js';
+import { PeerBootHistory, maxTrackedLocalStores } from '../../../core/replication/state/peer-memory.js';
 import { ScriptedWorker, voters } from './harness.js';
 
 function run(storeId: string, bootCount: number) {
@@ -52,7 +52,7 @@ describe('acknowledged positions', () => {
     });
     a.settle();
     a.from('b', a.ackMessage(3, 1, 5));
-    const ofB = acksOf(a.replica).filter(({ id }) => id === 'b');
+    const ofB = acknowledgedPositions(a.replica).filter(({ id }) => id === 'b');
     expect(ofB).toEqual([
       { id: 'b', storeId: 'store-b', epoch: 2, seq: 1 },
       { id: 'b', storeId: 'fresh', epoch: 3, seq: 1 },
@@ -60,10 +60,10 @@ describe('acknowledged positions', () => {
   });
 });
 
-describe('PeerMemory', () => {
+describe('PeerBootHistory', () => {
   it('keeps only the most recently seen local stores of each worker', () => {
-    const memory = new PeerMemory();
-    for (let index = 0; index < rememberedStoresMax + 2; index += 1) memory.remember(run(`s${index}`, 1));
+    const memory = new PeerBootHistory();
+    for (let index = 0; index < maxTrackedLocalStores + 2; index += 1) memory.remember(run(`s${index}`, 1));
     memory.remember(run('s2', 2));
     expect(memory.all().map(({ storeId }) => storeId)).toEqual(['s3', 's4', 's5', 's2']);
     expect(memory.of('b', 's2')?.bootCount).toBe(2);

@@ -1,12 +1,12 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
-import { parseDueKey } from '../../../core/protocol/expiry.js';
+import { parseExpiryIndexKey } from '../../../core/protocol/expiry.js';
 import { entryChanges } from '../../../core/protocol/entry-changes.js';
 import type { WriteOutcome } from '../../../core/protocol/operation.js';
 import { jobOfClaim } from '../../../core/protocol/queue.js';
 import { defaultRetryPolicy, encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
 import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
-import { decodeResult, encodeTransaction } from '../../../core/protocol/transaction.js';
+import { decodeTransactionResult, encodeTransaction } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
 
@@ -76,7 +76,7 @@ export class Queue {
     const entry = log.entryAt(log.lastSeq);
     const changes = entry === undefined ? [] : entryChanges(entry);
     const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
-    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) => parseDueKey(change.key));
+    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) => parseExpiryIndexKey(change.key));
     expect(textOf(jobOfClaim(key) ?? key)).toContain(name);
     return at;
   }
@@ -106,7 +106,7 @@ export class Queue {
   /** Returns the key in an operation's result. */
   jobIn(outcome: WriteOutcome): string | undefined {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
-    const { rows, numbers } = decodeResult(outcome.result ?? new Uint8Array(0));
+    const { rows, numbers } = decodeTransactionResult(outcome.result ?? new Uint8Array(0));
     const [job] = rows;
     [this.attempt] = numbers;
     return job === undefined ? undefined : textOf(job.key);

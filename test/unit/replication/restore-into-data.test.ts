@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from '@jest/globals';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { entry, ScriptedWorker } from './harness.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 /**
  * Sends a restore command. Returns the failure that the worker reports and the number of calls to its
@@ -29,7 +29,7 @@ it('rejects a restore when the local store has data or a ring', () => {
 });
 
 it('restores over existing data when restore-needs-empty-store is disabled', () => {
-  breakRule('restore-needs-empty-store');
+  disableRule('restore-needs-empty-store');
   expect(ask(new ScriptedWorker({ syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] }))).toMatchObject({
     asked: 1,
   });

@@ -1,7 +1,7 @@
 /** The ring members that replication unit tests use. */
-import type { Identity, Member } from '../../../core/ring/ring-record.js';
+import type { ReplicaIdentity, Member } from '../../../core/ring/ring-record.js';
 
-export const voters: Identity[] = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
+export const voters: ReplicaIdentity[] = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
 
 export function memberAt(host: string): Member {
   return { host, peerPort: 1, clientPort: 2, zone: '', state: 'active' };

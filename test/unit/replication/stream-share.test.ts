@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { StreamShare } from '../../../core/replication/primary/stream-share.js';
-import { newReplica } from '../../../core/replication/state/replica.js';
+import { PeerFlowControl } from '../../../core/replication/primary/stream-share.js';
+import { createReplica } from '../../../core/replication/state/replica.js';
 import { ScriptedWorker } from './harness.js';
 
 const large = new Uint8Array(500_000);
@@ -51,8 +51,8 @@ describe('a peer with a long send queue', () => {
 describe('replicas that wait for send queue capacity', () => {
   it('are served in FIFO order, ahead of later arrivals', () => {
     let queuedBytes = muchBytes;
-    const share = new StreamShare(() => queuedBytes);
-    const [first, second, third] = [newReplica(1), newReplica(2), newReplica(3)];
+    const share = new PeerFlowControl(() => queuedBytes);
+    const [first, second, third] = [createReplica(1), createReplica(2), createReplica(3)];
     expect([first, second].map((replica) => share.take(replica, 1, 0))).toEqual([false, false]);
     expect(share.next(0)).toBeNull();
     queuedBytes = 0;
@@ -67,14 +67,14 @@ describe('replicas that wait for send queue capacity', () => {
   });
 
   it('account for bytes already submitted in the same step', () => {
-    const share = new StreamShare(() => 0);
-    expect(share.take(newReplica(1), muchBytes, 5)).toBe(true);
-    expect(share.take(newReplica(2), 1, 5)).toBe(false);
+    const share = new PeerFlowControl(() => 0);
+    expect(share.take(createReplica(1), muchBytes, 5)).toBe(true);
+    expect(share.take(createReplica(2), 1, 5)).toBe(false);
     expect(share.next(6)?.partition).toBe(2);
   });
 
   it('give priority to a log sync that has already started', () => {
-    const share = new StreamShare(() => 5 * 1024 * 1024);
+    const share = new PeerFlowControl(() => 5 * 1024 * 1024);
     expect([share.takeSync(1, true, 0), share.takeSync(1, false, 0)]).toEqual([false, true]);
   });
 });

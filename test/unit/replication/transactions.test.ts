@@ -1,15 +1,15 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { changeOf, entryChanges, packChanges } from '../../../core/protocol/entry-changes.js';
-import { encodeEntry, keyText } from '../../../core/protocol/entry.js';
+import { findKeyChange, entryChanges, packChanges } from '../../../core/protocol/entry-changes.js';
+import { encodeEntry, toKeyString } from '../../../core/protocol/entry.js';
 import type { Entry } from '../../../core/protocol/entry.js';
-import { deadlineKey, formatDeadline } from '../../../core/protocol/expiry.js';
+import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/operation.js';
 import { jobKey } from '../../../core/protocol/queue.js';
-import { decodeResult, encodeTransaction, transactionItemsMax } from '../../../core/protocol/transaction.js';
+import { decodeTransactionResult, encodeTransaction, transactionItemsMax } from '../../../core/protocol/transaction.js';
 import type { TransactionOperation } from '../../../core/protocol/transaction.js';
-import { evaluate, packed } from '../../../core/replication/primary/transactions.js';
-import type { Evaluated } from '../../../core/replication/primary/transactions.js';
+import { evaluateTransaction, encodeEvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
+import type { EvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { put, ScriptedWorker } from './harness.js';
@@ -23,10 +23,10 @@ function evaluateOn(
   stored: Map<string, Row>,
   operations: TransactionOperation[],
   reads: Buffer[],
-): Evaluated {
+): EvaluatedTransaction {
   const leader = { unapplied: new Map() } as unknown as Leader;
   const request = { conditions: [], operations, reads };
-  return evaluate({} as Replica, leader, request, stored, { logTime: 5, version: { epoch: 1, seq: 2 } });
+  return evaluateTransaction({} as Replica, leader, request, stored, { logTime: 5, version: { epoch: 1, seq: 2 } });
 }
 
 function entryOf(value: Uint8Array): Entry {
@@ -38,15 +38,15 @@ it('unpacks an entry only once for multiple key lookups', () => {
   const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('1') } as const;
   const changes = ['a', 'b'].map((key) => ({ ...change, key: Buffer.from(key) }));
   const entry = entryOf(packChanges(changes, new Uint8Array(0)));
-  expect(keyText(changeOf(entry, 'b').key)).toBe('b');
-  expect(changeOf(entry, 'b')).toBe(changeOf(entry, 'b'));
+  expect(toKeyString(findKeyChange(entry, 'b').key)).toBe('b');
+  expect(findKeyChange(entry, 'b')).toBe(findKeyChange(entry, 'b'));
 });
 
 it('fits the largest transaction in one entry, even if every key has a TTL', () => {
   const keys = Array.from({ length: transactionItemsMax }, (_, at) => Buffer.from(`key-${at}`));
   const stored = new Map<string, Row>();
-  const deadline = Buffer.from(formatDeadline({ at: 100, ttlMs: 95, version })).toString();
-  for (const key of keys) stored.set(keyText(key), row('1')).set(keyText(deadlineKey(key)), row(deadline));
+  const deadline = Buffer.from(formatExpiryRecord({ at: 100, ttlMs: 95, version })).toString();
+  for (const key of keys) stored.set(toKeyString(key), row('1')).set(toKeyString(expiryRecordKey(key)), row(deadline));
   for (const type of ['increment', 'expire', 'end'] as const) {
     const evaluated = evaluateOn(
       stored,
@@ -54,7 +54,7 @@ it('fits the largest transaction in one entry, even if every key has a TTL', () 
       [],
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
-    expect(entryChanges(entryOf(packed(evaluated)))).toHaveLength(evaluated.changes.length);
+    expect(entryChanges(entryOf(encodeEvaluatedTransaction(evaluated)))).toHaveLength(evaluated.changes.length);
   }
 });
 
@@ -63,7 +63,7 @@ it('rejects a transaction whose reads exceed the response limit by repeating a l
   const outcomeOf = (count: number) => {
     const reads = Array.from({ length: count }, () => Buffer.from('a'));
     const { changes, result } = evaluateOn(stored, [{ ...plain, type: 'put', key: Buffer.from('b') }], reads);
-    return [decodeResult(result).outcome, changes.length];
+    return [decodeTransactionResult(result).outcome, changes.length];
   };
   expect(outcomeOf(8)).toEqual(['done', 1]);
   expect(outcomeOf(transactionItemsMax)).toEqual(['tooLarge', 0]);
@@ -80,7 +80,7 @@ it('an append does not generate a key that its transaction also writes', () => {
     [append, ...puts],
   ]) {
     const { changes } = evaluateOn(new Map(), operations, []);
-    expect(new Set(changes.map(({ key }) => keyText(key))).size).toBe(3);
+    expect(new Set(changes.map(({ key }) => toKeyString(key))).size).toBe(3);
   }
 });
 

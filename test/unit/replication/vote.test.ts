@@ -5,7 +5,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessageOf } from '../../../core/protocol/peer-message.js';
-import { Context } from '../../../core/replication/state/context.js';
+import { ReplicaContext } from '../../../core/replication/state/context.js';
 import { checksum } from '../../../platform/checksum.js';
 import { ScriptedWorker, voters } from './harness.js';
 
@@ -127,7 +127,7 @@ describe('the local store of a peer', () => {
 
 it('persists the deployment ID when a local store becomes eligible, so that clones are detected', () => {
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
-  const context = new Context(self, 'c', defaultLimits, checksum);
+  const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;
   const answer = { type: 'compared', storeId, runId, isOfAnotherCluster: false, doubt: '' } as const;
   context.standing.comparedByController({ ...answer, losses: [] });

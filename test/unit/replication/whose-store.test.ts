@@ -4,13 +4,13 @@
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ControlRequestOf } from '../../../core/protocol/control-message.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { entry, ScriptedWorker, voters } from './harness.js';
 
 const primary = { id: 'b', storeId: 'store-b', bootCount: 1 };
 const log = [entry(1, 1), entry(1, 2), entry(1, 3)];
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 describe('a replica that is removed from the ring', () => {
   function leftOut(commitSeq = 3): ScriptedWorker {
@@ -84,7 +84,7 @@ describe('a replica that is removed from the ring', () => {
   });
 
   it('is deleted immediately when delete-needs-command is disabled', () => {
-    breakRule('delete-needs-command');
+    disableRule('delete-needs-command');
     expect(leftOut().dropped).toEqual([0]);
   });
 });
@@ -118,7 +118,7 @@ describe('entries that are known to be committed', () => {
   });
 
   it('are truncated when committed-never-truncated is disabled', () => {
-    breakRule('committed-never-truncated');
+    disableRule('committed-never-truncated');
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });
 });

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { markHoldMaxMs, markHoldMs, markVouchMs } from '../../../core/backup/mark.js';
+import { maxWritePauseMs, writePauseMs, cutConfirmTimeoutMs } from '../../../core/backup/mark.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import { ScriptedWorker } from './harness.js';
 
-afterEach(mendRules);
+afterEach(enableAllRules);
 
 const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
@@ -49,7 +49,7 @@ describe('a primary that takes part in a consistent cut', () => {
   it('resumes writes after a timeout, and then does not confirm the cut', () => {
     const a = holding();
     a.write('meanwhile');
-    a.pass(markHoldMs + defaultLimits.tickIntervalMs);
+    a.pass(writePauseMs + defaultLimits.tickIntervalMs);
     expect(a.replica.log.lastSeq).toBe(2);
     ask(a, 'letGo');
     a.settle();
@@ -61,10 +61,10 @@ describe('a primary that takes part in a consistent cut', () => {
     a.serve(2);
     a.worker.controllerRequest('controller', { type: 'longHold', requestId: 1, holdMs: 60_000 });
     a.write('meanwhile');
-    a.pass(markHoldMaxMs / 2);
+    a.pass(maxWritePauseMs / 2);
     expect(a.replica.log.lastSeq).toBe(0);
     a.from('b', a.ackMessage(2, 0));
-    a.pass(markHoldMaxMs / 2 + defaultLimits.tickIntervalMs);
+    a.pass(maxWritePauseMs / 2 + defaultLimits.tickIntervalMs);
     ask(a, 'letGo');
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
   });
@@ -76,7 +76,7 @@ describe('a primary that takes part in a consistent cut', () => {
     ask(a, 'letGo');
     a.settle();
     expect(a.marks).toHaveLength(1);
-    a.pass(markVouchMs + defaultLimits.tickIntervalMs);
+    a.pass(cutConfirmTimeoutMs + defaultLimits.tickIntervalMs);
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas answer' });
   });
@@ -104,7 +104,7 @@ describe('a primary that takes part in a consistent cut', () => {
   });
 
   it('confirms the cut without a read lease when cut-needs-lease is disabled', () => {
-    breakRule('cut-needs-lease');
+    disableRule('cut-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
     ask(a, 'hold');
@@ -115,9 +115,9 @@ describe('a primary that takes part in a consistent cut', () => {
   });
 
   it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
-    breakRule('cut-needs-write-pause');
+    disableRule('cut-needs-write-pause');
     const a = holding();
-    a.pass(markHoldMs + defaultLimits.tickIntervalMs);
+    a.pass(writePauseMs + defaultLimits.tickIntervalMs);
     ask(a, 'letGo');
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });

@@ -1,12 +1,12 @@
 /** Checks that lazily computed preference lists match those computed in full. */
 import { describe, expect, it } from '@jest/globals';
 import { HashRing } from '../../../core/ring/hash-ring.js';
-import type { Preference } from '../../../core/ring/hash-ring.js';
+import type { WorkerPreference } from '../../../core/ring/hash-ring.js';
 
 const partitionCount = 32;
 const idsOf = (workers: number) => Array.from({ length: workers }, (_, index) => `worker-${index}`);
 
-function wholeOrder(preference: Preference): number[] {
+function wholeOrder(preference: WorkerPreference): number[] {
   const order: number[] = [];
   for (let worker = preference.at(0); worker !== undefined; worker = preference.at(order.length)) {
     order.push(worker);

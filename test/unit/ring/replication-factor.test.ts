@@ -1,6 +1,6 @@
 /** Tests the default replication factor, which applies when none is configured. */
 import { describe, expect, it } from '@jest/globals';
-import { replicationFactorOf } from '../../../core/ring/replication-factor.js';
+import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 
 describe('the replication factor', () => {
   it.each([
@@ -15,11 +15,11 @@ describe('the replication factor', () => {
     [1, 3, 3],
     [6, 5, 3],
   ])('with %i workers changes from %i to %i', (workers, before, expected) => {
-    expect(replicationFactorOf({ chosen: null, workers, before })).toBe(expected);
+    expect(desiredReplicationFactor({ chosen: null, workers, before })).toBe(expected);
   });
 
   it('is the configured value if there is one', () => {
-    expect(replicationFactorOf({ chosen: 1, workers: 4, before: 3 })).toBe(1);
-    expect(replicationFactorOf({ chosen: 5, workers: 4, before: 3 })).toBe(5);
+    expect(desiredReplicationFactor({ chosen: 1, workers: 4, before: 3 })).toBe(1);
+    expect(desiredReplicationFactor({ chosen: 5, workers: 4, before: 3 })).toBe(5);
   });
 });

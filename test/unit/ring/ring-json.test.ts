@@ -2,12 +2,12 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/ring-payload.js';
-import { addTestFormat, newestFormat } from '../../../core/ring/data-format.js';
+import { addTestFormat, latestFormat } from '../../../core/ring/data-format.js';
 import {
   formatRing,
   ObsoleteRingError,
   parseRing,
-  ringDocument,
+  toPersistedRing,
   RingJsonError,
 } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -36,7 +36,7 @@ const record: RingRecord = {
 };
 
 function changed(change: (copy: Record<string, unknown> & RingRecord) => void): string {
-  const copy = structuredClone(ringDocument(record)) as Record<string, unknown> & RingRecord;
+  const copy = structuredClone(toPersistedRing(record)) as Record<string, unknown> & RingRecord;
   change(copy);
   return JSON.stringify(copy);
 }
@@ -82,7 +82,7 @@ describe('the ring as JSON', () => {
 
   it('is rejected by a release that lacks its data format', () => {
     const removeTestFormat = addTestFormat('99.0.0');
-    const newer = { ...record, formatVersion: newestFormat() };
+    const newer = { ...record, formatVersion: latestFormat() };
     try {
       expect(parseRing(formatRing(newer))).toEqual(newer);
     } finally {
@@ -96,7 +96,7 @@ describe('the ring as JSON', () => {
       ['', 'the ring record is not JSON'],
       ['[]', 'ring is not an object'],
       [
-        changed((copy) => Object.assign(copy, { formatVersion: newestFormat() + 2, more: 1 })),
+        changed((copy) => Object.assign(copy, { formatVersion: latestFormat() + 2, more: 1 })),
         /newer release wrote it/,
       ],
       [
@@ -134,7 +134,7 @@ describe('the ring as JSON', () => {
     const paths = fc.constantFrom(...Object.keys(record), 'partitions.0', 'members.a', 'partitions.0.voters');
     fc.assert(
       fc.property(paths, fc.jsonValue(), (path, value) => {
-        const copy = structuredClone(ringDocument(record)) as unknown as Record<string, unknown>;
+        const copy = structuredClone(toPersistedRing(record)) as unknown as Record<string, unknown>;
         const names = path.split('.');
         const last = names.pop() ?? '';
         let place = copy;

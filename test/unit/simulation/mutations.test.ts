@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
-import { ruleTexts } from '../../../core/rules.js';
+import { safetyRules } from '../../../core/rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { placesIn } from '../../simulation/places.js';
 import { findMutations, nameOf } from '../../simulation/mutations.js';
@@ -20,7 +20,7 @@ class Any {
   }
 }`;
 
-const mutationNames = [...Object.keys(ruleTexts), ...clientMutations];
+const mutationNames = [...Object.keys(safetyRules), ...clientMutations];
 
 describe('mutations', () => {
   it('are located in compiled files, ignoring comments', () => {
@@ -39,7 +39,7 @@ describe('mutations', () => {
     expect(
       mutations.filter(
         ({ rule, place }) =>
-          rule in ruleTexts &&
+          rule in safetyRules &&
           place === null &&
           !mutations.some((mutation) => mutation.rule === rule && mutation.place !== null),
       ),

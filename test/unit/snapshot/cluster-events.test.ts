@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import { ClusterEvents } from '../../../operator/events/cluster-events.js';
-import { EventLog, pastEventsOf } from '../../../operator/events/event-log.js';
+import { EventLog, parseStoredEvents } from '../../../operator/events/event-log.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 function started() {
@@ -130,9 +130,9 @@ describe('EventLog', () => {
 
   it('loads only valid events from a file', () => {
     const event = { at: 5, severity: 'warning', reason: 'R', text: 'told' };
-    expect(pastEventsOf([event, { ...event, at: 'now' }, { ...event, severity: 'loud' }, {}])).toEqual([
+    expect(parseStoredEvents([event, { ...event, at: 'now' }, { ...event, severity: 'loud' }, {}])).toEqual([
       event,
     ]);
-    for (const wrong of [null, {}, 'text', 5]) expect(pastEventsOf(wrong)).toEqual([]);
+    for (const wrong of [null, {}, 'text', 5]) expect(parseStoredEvents(wrong)).toEqual([]);
   });
 });

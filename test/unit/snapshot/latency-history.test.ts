@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   bucketCount,
-  bucketOf,
+  latencyBucketIndex,
   LatencyHistory,
-  mergedSlot,
-  slotAt,
+  mergeLatencySlots,
+  timeSlotAt,
   slotMs,
   slotsMax,
 } from '../../../core/snapshot/latency-history.js';
@@ -18,25 +18,25 @@ describe('the latency history', () => {
     history.acknowledged(start, 1);
     history.acknowledged(start + 1, 1);
     history.failed(start + 2);
-    const slot = slotAt(start);
-    expect(history.from(0, start)).toEqual([{ slot, failed: 1, counts: [[bucketOf(1), 2]] }]);
+    const slot = timeSlotAt(start);
+    expect(history.from(0, start)).toEqual([{ slot, failed: 1, counts: [[latencyBucketIndex(1), 2]] }]);
     expect(history.from(slot + 1, start + slotMs)).toEqual([]);
     const later = start + slotsMax * slotMs;
     expect(history.from(0, later - 1)).toHaveLength(1);
     expect(history.from(0, later)).toEqual([]);
     history.acknowledged(later, 5);
     expect(history.from(0, later)).toEqual([
-      { slot: slot + slotsMax, failed: 0, counts: [[bucketOf(5), 1]] },
+      { slot: slot + slotsMax, failed: 0, counts: [[latencyBucketIndex(5), 1]] },
     ]);
   });
 
   it('maps any latency to a valid bucket', () => {
     for (const latency of [0, 0.01, 0.0625, 0.07, 1, 19_999, 1e9]) {
-      const bucket = bucketOf(latency);
+      const bucket = latencyBucketIndex(latency);
       expect(bucket).toBeGreaterThanOrEqual(0);
       expect(bucket).toBeLessThan(bucketCount);
     }
-    expect(bucketOf(2)).toBeGreaterThan(bucketOf(1));
+    expect(latencyBucketIndex(2)).toBeGreaterThan(latencyBucketIndex(1));
   });
 
   it('computes quantiles across workers to within 10 percent', () => {
@@ -44,14 +44,14 @@ describe('the latency history', () => {
     for (let count = 1; count <= 1_000; count += 1) {
       (count % 2 === 0 ? a : b).acknowledged(start, count / 10);
     }
-    const slot = slotAt(start);
-    const { p50, p99, writes } = mergedSlot(slot, [...a.from(slot, start), ...b.from(slot, start)]);
+    const slot = timeSlotAt(start);
+    const { p50, p99, writes } = mergeLatencySlots(slot, [...a.from(slot, start), ...b.from(slot, start)]);
     expect(writes).toBe(1_000);
     expect(p50 ?? 0).toBeGreaterThan(45);
     expect(p50 ?? 0).toBeLessThan(55);
     expect(p99 ?? 0).toBeGreaterThan(89);
     expect(p99 ?? 0).toBeLessThan(109);
-    expect(mergedSlot(slot, [{ slot, failed: 2, counts: [] }])).toEqual({
+    expect(mergeLatencySlots(slot, [{ slot, failed: 2, counts: [] }])).toEqual({
       ...{ slot, writes: 0, failed: 2, p50: null, p99: null },
     });
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { ClusterSnapshot, EventSnapshot, LatencySlot } from '../../../core/snapshot/cluster-snapshot.js';
-import { applied, changeBetween } from '../../../core/snapshot/snapshot-delta.js';
+import { applySnapshotDelta, diffSnapshots } from '../../../core/snapshot/snapshot-delta.js';
 import { formatPartition, parsePartition } from '../../../core/snapshot/partition-text.js';
 import { emptySnapshot } from './snapshots.js';
 
@@ -59,17 +59,17 @@ describe('a snapshot delta', () => {
   it('transforms the first snapshot into the second', () => {
     fc.assert(
       fc.property(snapshots, ([before, after]) => {
-        const change = changeBetween(before, after);
+        const change = diffSnapshots(before, after);
         if (change === null) expect({ ...before, at: 1 }).toEqual(after);
-        else expect(applied(before, structuredClone(change))).toEqual(after);
+        else expect(applySnapshotDelta(before, structuredClone(change))).toEqual(after);
       }),
     );
   });
 
   it('omits unchanged fields', () => {
     const before = { ...emptySnapshot(), partitions: ['f1:0:0:', 'f1:1:1:'] };
-    expect(changeBetween(before, { ...structuredClone(before), at: 99 })).toBeNull();
-    const change = changeBetween(before, { ...before, at: 5, partitions: ['f1:0:0:', 'l1:1:1:'] });
+    expect(diffSnapshots(before, { ...structuredClone(before), at: 99 })).toBeNull();
+    const change = diffSnapshots(before, { ...before, at: 5, partitions: ['f1:0:0:', 'l1:1:1:'] });
     expect(change).toEqual({ at: 5, partitions: { count: 2, changed: { 1: 'l1:1:1:' } } });
   });
 });

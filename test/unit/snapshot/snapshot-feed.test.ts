@@ -1,13 +1,13 @@
 /** Tests `SnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
 import { describe, expect, it } from '@jest/globals';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
-import { bucketOf, slotAt, slotMs } from '../../../core/snapshot/latency-history.js';
+import { latencyBucketIndex, timeSlotAt, slotMs } from '../../../core/snapshot/latency-history.js';
 import type { ClusterSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
-import { applied } from '../../../core/snapshot/snapshot-delta.js';
+import { applySnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
 import type { SnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
 import { SnapshotFeed } from '../../../operator/page/snapshot-feed.js';
-import { parseActivity, WorkerActivities } from '../../../operator/page/worker-activities.js';
+import { parseActivity, ActivityPoller } from '../../../operator/page/worker-activities.js';
 import { Scene } from '../control/planner-scene.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
@@ -47,7 +47,7 @@ function setUp() {
     active: () => looks.active,
     events: () => log.all(),
   };
-  const activities = new WorkerActivities(() => Promise.reject(new Error('nobody')), timers);
+  const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
   const feed: SnapshotFeed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
   const snapshot = () => JSON.parse(feed.state()) as ClusterSnapshot;
   return { timers, scene, log, looks, feed, snapshot };
@@ -85,7 +85,7 @@ describe('SnapshotFeed', () => {
     const changes = feed.changesAfter(first) ?? [];
     expect(changes.length).toBeGreaterThan(1);
     const rebuilt = changes.reduce(
-      (known, { text }) => applied(known, JSON.parse(text) as SnapshotDelta),
+      (known, { text }) => applySnapshotDelta(known, JSON.parse(text) as SnapshotDelta),
       before,
     );
     expect(rebuilt).toEqual({ ...snapshot(), at: rebuilt.at });
@@ -142,19 +142,19 @@ describe('recent worker activity', () => {
     worker: 'a',
     bootId: run,
     slotMs,
-    slots: [{ slot, failed: 1, counts: [[bucketOf(2), writes]] }],
+    slots: [{ slot, failed: 1, counts: [[latencyBucketIndex(2), writes]] }],
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
   it('is summed over workers and boots, and retained when a worker disappears', async () => {
     const timers = new ManualTimers();
-    const slot = slotAt(timers.wall());
+    const slot = timeSlotAt(timers.wall());
     const answers = new Map<string, unknown>([
       ['http://a', answer('run-1', slot, 40)],
       ['http://b', answer('run-2', slot, 60)],
     ]);
     const asked: string[] = [];
-    const activities = new WorkerActivities((url, since) => {
+    const activities = new ActivityPoller((url, since) => {
       asked.push(`${url} ${since}`);
       const told = answers.get(url);
       return told === undefined ? Promise.reject(new Error('gone')) : Promise.resolve(told);

@@ -1,6 +1,6 @@
 /** Tests the status snapshot of one partition in each state that an administrator needs to distinguish. */
 import { describe, expect, it } from '@jest/globals';
-import { snapshotOf } from '../../../core/control/status/snapshot-of.js';
+import { buildStatusSnapshot } from '../../../core/control/status/snapshot-of.js';
 import type { ControlSnapshot } from '../../../core/control/status/snapshot-of.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -30,7 +30,7 @@ function sightOf(scene: Scene, change: Partial<ControllerView> = {}): Controller
 }
 
 function seen(change?: (scene: Scene) => void): ControlSnapshot {
-  return snapshotOf(sightOf(new Scene(change)));
+  return buildStatusSnapshot(sightOf(new Scene(change)));
 }
 
 function stateOf(snapshot: ControlSnapshot): string {
@@ -157,11 +157,11 @@ describe('the snapshot without a ring', () => {
   it('reports what the controller is waiting for, or why it has halted', () => {
     const scene = new Scene();
     const bare = { record: null, view: null };
-    const waiting = snapshotOf(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));
+    const waiting = buildStatusSnapshot(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));
     expect(waiting.head).toMatchObject({ condition: 'starting', waitingFor: 'a majority of the workers' });
     expect(waiting.partitions).toEqual([]);
     expect(waiting.workers).toHaveLength(4);
-    const stopped = snapshotOf(sightOf(scene, { ...bare, halted: 'the document is older than the workers' }));
+    const stopped = buildStatusSnapshot(sightOf(scene, { ...bare, halted: 'the document is older than the workers' }));
     expect(stopped.head).toMatchObject({ condition: 'stopped', message: 'halted' });
     expect(stopped.head.waitingFor).toBe('the document is older than the workers');
   });

@@ -1,11 +1,11 @@
 import { expect, it } from '@jest/globals';
-import { HandshakeTurns } from '../../../platform/tls/handshake-turns.js';
+import { HandshakeLimiter } from '../../../platform/tls/handshake-turns.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 function turns() {
   const timers = new ManualTimers();
   const begun: number[] = [];
-  const taking = new HandshakeTurns((run, delayMs) => timers.after(delayMs, run));
+  const taking = new HandshakeLimiter((run, delayMs) => timers.after(delayMs, run));
   const take = (count: number) => {
     for (let at = 0; at < count; at += 1) taking.take(() => begun.push(timers.now()));
   };

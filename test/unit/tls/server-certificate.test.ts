@@ -4,14 +4,14 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeEach, expect, it } from '@jest/globals';
-import { issue } from '../../../platform/tls/own-authority.js';
-import type { KeyedCertificate } from '../../../platform/tls/own-authority.js';
+import { issueCertificate } from '../../../platform/tls/own-authority.js';
+import type { CertificateWithKey } from '../../../platform/tls/own-authority.js';
 import { CertificateError, ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateFolder, localNames } from '../../support/certificates.js';
 
 const dayMs = 86_400_000;
 const folder = new CertificateFolder();
-const issued = (days: number) => issue(folder.authority, localNames, Date.now() + days * dayMs);
+const issued = (days: number) => issueCertificate(folder.authority, localNames, Date.now() + days * dayMs);
 const good = issued(0);
 const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 })
   .privateKey.export({ type: 'pkcs8', format: 'pem' })
@@ -19,7 +19,7 @@ const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 })
 let now: number;
 let certificate: ServerCertificate;
 
-function install({ cert, key }: KeyedCertificate): void {
+function install({ cert, key }: CertificateWithKey): void {
   folder.write('tls.crt', cert);
   folder.write('tls.key', key);
 }

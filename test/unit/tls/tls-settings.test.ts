@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
-import { tlsModeOf, tlsProblems, tlsSettings } from '../../../platform/configuration/tls-settings.js';
+import { effectiveTlsMode, validateTlsSettings, tlsSettings } from '../../../platform/configuration/tls-settings.js';
 
 const files = ['--tls-cert', 'a.crt', '--tls-key', 'a.key'];
 
@@ -13,7 +13,7 @@ function read(...commandArguments: string[]): string {
     readFile: () => '',
   });
   if (read.type !== 'values') return read.type === 'wrong' ? read.problems.join() : read.text;
-  return tlsProblems(read.values).join() || tlsModeOf(read.values);
+  return validateTlsSettings(read.values).join() || effectiveTlsMode(read.values);
 }
 
 it.each([

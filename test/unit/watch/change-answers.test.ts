@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals';
-import { changesAnswerCodec } from '../../../core/protocol/changes.js';
-import type { ChangesOutcome, ChangesPart, ChangesRead } from '../../../core/protocol/changes.js';
+import { changesResponseCodec } from '../../../core/protocol/changes.js';
+import type { ChangesOutcome, PartitionChanges, ChangesRead } from '../../../core/protocol/changes.js';
 import { messageBytesMax } from '../../../core/protocol/message-fields.js';
 import { encode } from '../../../core/protocol/wire.js';
 import type { LocalReplicas } from '../../../node/ports.js';
-import { ChangeAnswers } from '../../../node/watch/change-answers.js';
+import { ChangeFeedServer } from '../../../node/watch/change-answers.js';
 
 it('keeps each response within the message size limit, and eventually returns all changes', () => {
   const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
@@ -15,7 +15,7 @@ it('keeps each response within the message size limit, and eventually returns al
       through: { epoch: 1, seq: 1 },
     });
   const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
-  const answers = new ChangeAnswers(local, { now: () => 0, wall: () => 0 }, () => undefined);
+  const answers = new ChangeFeedServer(local, { now: () => 0, wall: () => 0 }, () => undefined);
   const seqs = new Map(Array.from({ length: 128 }, (_, partition) => [partition, 0]));
   for (let asked = 0; asked < 128 && [...seqs.values()].includes(0); asked += 1) {
     const partitions = [...seqs].map(([partition, seq]) => ({
@@ -23,9 +23,9 @@ it('keeps each response within the message size limit, and eventually returns al
       epoch: 1,
       after: { epoch: 1, seq },
     }));
-    const told: ChangesPart[] = [];
+    const told: PartitionChanges[] = [];
     answers.answer({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => told.push(...parts));
-    expect(encode(changesAnswerCodec, { parts: told, ringVersion: 1 }).length).toBeLessThan(messageBytesMax);
+    expect(encode(changesResponseCodec, { parts: told, ringVersion: 1 }).length).toBeLessThan(messageBytesMax);
     for (const { partition, through } of told) seqs.set(partition, through.seq);
   }
   expect([...seqs.values()]).not.toContain(0);
@@ -38,9 +38,9 @@ it('does not withhold the positions of healthy partitions while another partitio
   };
   const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
   let now = 0;
-  const answers = new ChangeAnswers(local, { now: () => now, wall: () => 0 }, () => undefined);
+  const answers = new ChangeFeedServer(local, { now: () => now, wall: () => 0 }, () => undefined);
   const partitions = [0, 1].map((partition) => ({ partition, epoch: 1, after: null }));
-  const received: ChangesPart[] = [];
+  const received: PartitionChanges[] = [];
   answers.answer({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
   now = 1_000;
   answers.tick();

@@ -1,6 +1,6 @@
 /** Tests the change feed of one partition, whose requests the test completes in any order. */
 import { expect, it } from '@jest/globals';
-import type { ChangesPart, ChangesQuestion } from '../../../core/protocol/changes.js';
+import type { PartitionChanges, ChangesRequest } from '../../../core/protocol/changes.js';
 import type { Version } from '../../../core/protocol/operation.js';
 import { ChangeFeed } from '../../../node/watch/change-feed.js';
 import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
@@ -15,7 +15,7 @@ class AskedFeed {
 
   constructor() {
     const ring = { partitions: [{ epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] }] };
-    const answer = ({ partitions }: ChangesQuestion, done: (parts: ChangesPart[]) => void) => {
+    const answer = ({ partitions }: ChangesRequest, done: (parts: PartitionChanges[]) => void) => {
       const part = { partition: 0, state: 'found' as const, entries: [], detail: '' };
       const after = partitions[0]?.after ?? null;
       this.asked.push({ after, answer: (seq) => done([{ ...part, through: at(seq) }]) });

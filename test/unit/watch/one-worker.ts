@@ -4,7 +4,7 @@ import type { Entry } from '../../../core/protocol/entry.js';
 import type { Version } from '../../../core/protocol/operation.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { checksum } from '../../../platform/checksum.js';
-import { ChangeAnswers } from '../../../node/watch/change-answers.js';
+import { ChangeFeedServer } from '../../../node/watch/change-answers.js';
 import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
 import { WatchHub } from '../../../node/watch/watch-hub.js';
 import { entry } from '../../storage/entries.js';
@@ -34,7 +34,7 @@ export class OneWorker {
     } as unknown as LocalReplicas;
     const clock = { now: () => this.now, wall: () => 0 };
     const defer = (run: () => void) => void this.deferred.push(run);
-    const answers = new ChangeAnswers(local, clock, defer);
+    const answers = new ChangeFeedServer(local, clock, defer);
     const options = { id: 'a', clock, checksum, local, isConnected: () => false, answers, defer };
     this.hub = new WatchHub(options as unknown as ChangeFeedOptions);
   }

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { keyText } from '../../../core/protocol/entry.js';
-import { breakRule, mendRules } from '../../../core/rules.js';
+import { toKeyString } from '../../../core/protocol/entry.js';
+import { disableRule, enableAllRules } from '../../../core/rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
 import type { Change } from '../../../node/watch/change.js';
 import { OneWorker } from './one-worker.js';
@@ -47,7 +47,7 @@ class Watcher implements WatchSink {
   }
 
   changes(changes: readonly Change[]): boolean {
-    this.keys.push(...changes.map(({ key }) => keyText(key)));
+    this.keys.push(...changes.map(({ key }) => toKeyString(key)));
     if (this.style === 'long poll' && this.isLive) this.disconnect();
     return this.style !== 'slow stream';
   }
@@ -111,7 +111,7 @@ function countWrongWatchers(steps: readonly Step[]): number {
 }
 
 describe('watch fan-out across event loop iterations', () => {
-  afterEach(mendRules);
+  afterEach(enableAllRules);
 
   const disconnectAfter = (iterations: number): Step[] => [
     { type: 'write', partition: 0, bytes: 10 },
@@ -125,7 +125,7 @@ describe('watch fan-out across event loop iterations', () => {
   });
 
   it('loses that change when cursor-after-delivery is disabled', () => {
-    breakRule('cursor-after-delivery');
+    disableRule('cursor-after-delivery');
     expect(Math.max(...wrongByIteration())).toBeGreaterThan(0);
   });
 
