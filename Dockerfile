@@ -17,31 +17,30 @@ COPY package.json package-lock.json .npmrc ./
 COPY cli/package.json cli/
 COPY client/package.json client/
 RUN npm ci --ignore-scripts
-COPY scripts/release/sqlite-binding.sh scripts/release/
+COPY tools/scripts/release/sqlite-binding.sh tools/scripts/release/
 ARG TARGETARCH
-RUN scripts/release/sqlite-binding.sh $TARGETARCH
+RUN tools/scripts/release/sqlite-binding.sh $TARGETARCH
 COPY tsconfig.json tsconfig.base.json LICENSE ./
 COPY core core
 COPY platform platform
 COPY backup backup
 COPY node node
 COPY operator operator
-COPY page page
+COPY ui ui
 COPY client client
-COPY launcher launcher
 COPY cli cli
-COPY scripts/bootstrap scripts/bootstrap
-RUN node --input-type=module --eval "import { buildIfStale } from './scripts/bootstrap/build.mjs'; \
+COPY tools/scripts/bootstrap tools/scripts/bootstrap
+RUN node --input-type=module --eval "import { buildIfStale } from './tools/scripts/bootstrap/build.mjs'; \
     await buildIfStale('/app')" \
  && rm -r dist/client/dist
-COPY scripts/bundle-packages.mjs scripts/package-bundle.mjs scripts/
-RUN node scripts/bundle-packages.mjs
+COPY tools/scripts/bundle-packages.mjs tools/scripts/package-bundle.mjs tools/scripts/
+RUN node tools/scripts/bundle-packages.mjs
 
 RUN mkdir /image \
  && cp -r --parents dist package.json node_modules/bindings node_modules/file-uri-to-path \
     node_modules/better-sqlite3/lib node_modules/better-sqlite3/package.json node_modules/better-sqlite3/LICENSE \
     node_modules/better-sqlite3/build/Release/better_sqlite3.node /image \
- && cp -r --parents page/static node_modules/preact/LICENSE node_modules/preact/dist/preact.mjs \
+ && cp -r --parents ui/static node_modules/preact/LICENSE node_modules/preact/dist/preact.mjs \
     node_modules/preact/hooks/dist/hooks.mjs node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs \
     node_modules/@preact/signals/LICENSE node_modules/@preact/signals/dist/signals.mjs \
     node_modules/@preact/signals-core/LICENSE node_modules/@preact/signals-core/dist/signals-core.mjs /image
@@ -53,8 +52,9 @@ RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/backup/index.js \
  && node dist/cli/main.js --help >/dev/null \
  && node dist/cli/main.js start --help >/dev/null \
- && node --input-type=module --eval "import { loadStaticAssets } from './dist/platform/http/page-files.js'; \
-    import { dataBrowser } from './dist/node/api/data-browser.js'; loadStaticAssets(dataBrowser)" \
+ && node --input-type=module --eval "import { loadStaticAssets } from './dist/platform/http/static-assets.js'; \
+    import { dataBrowser } from './dist/node/rest/routes/data-browser.js'; loadStaticAssets(dataBrowser)" \
+ && mkdir dist/launcher && ln -s ../cli/local/test-restore.js dist/launcher/test-restore.js \
  && chmod +x dist/cli/main.js \
  && mkdir /data /programs && ln -s /app/dist/cli/main.js /programs/kvorum
 
@@ -72,7 +72,7 @@ ENV NODE_ENV=production
 COPY --from=build /image ./
 COPY LICENSE ./
 COPY --from=build /programs /usr/local/bin
-COPY launcher/image-entrypoint.sh /usr/local/bin/
+COPY cli/local/image-entrypoint.sh /usr/local/bin/
 # Kubernetes lays a worker's volume over it.
 COPY --from=build --chown=1000:1000 /data /data
 # The operator keeps the definition current, since Helm installs one but never upgrades it.

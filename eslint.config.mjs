@@ -3,7 +3,7 @@ import eslint from '@eslint/js';
 import { defineConfig } from 'eslint/config';
 import { createNodeResolver, importX } from 'eslint-plugin-import-x';
 import typescriptEslint from 'typescript-eslint';
-import { layeringPlugin } from './scripts/lint/layering.mjs';
+import { layeringPlugin } from './tools/scripts/lint/layering.mjs';
 
 const lineLimits = {
   'max-lines': ['error', { max: 400, skipComments: true, skipBlankLines: true }],
@@ -28,7 +28,9 @@ export default defineConfig(
       'import-x/no-cycle': ['error', { ignoreExternal: true }],
       eqeqeq: 'error',
       'no-console': 'error',
-      '@typescript-eslint/consistent-type-imports': 'error',
+      'import-x/no-duplicates': ['error', { 'prefer-inline': true }],
+      '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
+      '@typescript-eslint/no-import-type-side-effects': 'error',
       '@typescript-eslint/switch-exhaustiveness-check': [
         'error',
         { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: true },
@@ -68,8 +70,8 @@ export default defineConfig(
         {
           patterns: [
             {
-              regex: '(^|/)(api|http)/|^(express|node:(https?|http2|net|tls))$',
-              message: 'HTTP belongs in node/api, which parses requests and formats results.',
+              regex: '(^|/)(rest|http)/|^(express|node:(https?|http2|net|tls))$',
+              message: 'HTTP belongs in node/rest, which parses requests and formats results.',
             },
           ],
         },
@@ -97,14 +99,18 @@ export default defineConfig(
   },
   {
     // Command-line tools print to the console.
-    files: ['scripts/**/*.mjs', '*.mjs', '{launcher,bench,examples,test/simulation}/**/*.ts'],
+    files: [
+      'tools/scripts/**/*.mjs',
+      '*.mjs',
+      '{cli/local,tools/bench,client/examples,test/simulation}/**/*.ts',
+    ],
     rules: { 'no-console': 'off' },
   },
   // Examples must be short enough to read at a glance and copy.
-  { files: ['examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
+  { files: ['client/examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
   {
     // Job failures are logged to the console unless the application provides an error handler.
-    files: ['client/consume.ts'],
+    files: ['client/src/recipes/consume.ts'],
     rules: { 'no-console': 'off' },
   },
   {

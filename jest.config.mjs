@@ -4,18 +4,18 @@ import { availableParallelism } from 'node:os';
 
 // The patterns are regular expressions that match the beginning of a path under test/.
 const slow = ['.*\\.slow\\.test'];
-const smoke = ['process/smoke\\.test'];
+const smoke = ['system/process/smoke\\.test'];
 
 /** Tests that start processes, need other programs, or take too long for `npm test`. */
 const system = [
-  '(browser|cli|client|process)/',
+  'system/',
   'integration/(bench|chart|launcher)/',
   'integration/api/(connections|watch)\\.test',
   'integration/kubernetes/(crd-downgrade|operator-faults)\\.test',
-  'scenario/ttl-clock\\.test',
-  'storage/(damage|full-disk|locked-files|log-adapter|open-store|power-cut|process|put-aside)\\.test',
-  'storage/(real-s3|table-room)\\.test',
-  'unit/(bench|house|monitoring|simulation)/',
+  'simulation/scenarios/ttl-clock\\.test',
+  'integration/storage/(damage|full-disk|locked-files|log-adapter|open-store|power-cut|process|quarantine)\\.test',
+  'integration/storage/(real-s3|table-vacuum)\\.test',
+  'unit/(bench|repository|monitoring|simulation)/',
   'unit/backup/retention-promises\\.test',
 ];
 
@@ -55,13 +55,13 @@ function project(displayName, included, excluded = []) {
       (pattern) => `<rootDir>/test/${pattern}`,
     ),
     modulePathIgnorePatterns: ['<rootDir>/(client/|cli/)?dist/', '<rootDir>/kvorum-data/'],
-    transform: { '\\.(tsx?|m?js)$': '<rootDir>/scripts/test/jest-transform.cjs' },
+    transform: { '\\.(tsx?|m?js)$': '<rootDir>/tools/scripts/test/jest-transform.cjs' },
     transformIgnorePatterns: [`/node_modules/(?!(${esmPackages.join('|')})/)`],
     moduleNameMapper: {
-      '^@kvorum/client$': '<rootDir>/client/index.ts',
-      '^@kvorum/client/(.+)$': '<rootDir>/client/$1.ts',
+      '^@kvorum/client$': '<rootDir>/client/src/index.ts',
+      '^@kvorum/client/(.+)$': '<rootDir>/client/src/$1.ts',
     },
-    resolver: '<rootDir>/scripts/test/jest-resolver.cjs',
+    resolver: '<rootDir>/tools/scripts/test/jest-resolver.cjs',
     // Every access to a global variable crosses the sandbox boundary, which dominates CPU-bound tests.
     sandboxInjectedGlobals: hotGlobals,
     setupFiles: ['<rootDir>/test/support/property-seed.ts'],
@@ -70,13 +70,13 @@ function project(displayName, included, excluded = []) {
 
 export default {
   projects: [
-    project('unit', ['(unit|scenario|cluster)/'], [...system, ...slow]),
-    project('integration', ['(integration|storage)/'], [...system, ...slow]),
+    project('unit', ['(unit|simulation|cluster)/'], [...system, ...slow]),
+    project('integration', ['integration/'], [...system, ...slow]),
     project('smoke', smoke),
     project('system', system, [...smoke, ...slow]),
     project('slow', slow),
   ],
-  globalSetup: '<rootDir>/scripts/test/jest-setup.mjs',
+  globalSetup: '<rootDir>/tools/scripts/test/jest-setup.mjs',
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
   testTimeout: 60_000,
   coverageProvider: 'v8',

@@ -1,10 +1,16 @@
 /** Reads a key's version history from the log archive, for versions that the cluster has compacted. */
 import { tmpdir } from 'node:os';
-import { inspect, InvalidRequestError, UnavailableError } from '../client/index.js';
-import type { Collection, ExpiryOptions, UndoResult } from '../client/index.js';
+import {
+  inspect,
+  InvalidRequestError,
+  UnavailableError,
+  type Collection,
+  type ExpiryOptions,
+  type UndoResult,
+} from '../client/src/index.js';
 import { runningClusterId } from './commands/backup.js';
 import type { ConnectionOptions } from './connection/connection-options.js';
-import { createPrivateDirectory } from '../platform/private-folder.js';
+import { createPrivateDirectory } from '../platform/private-directory.js';
 
 export interface ArchivedVersion {
   version: string;

@@ -1,8 +1,7 @@
 /** Runs the CLI command and maps every outcome to an exit code. */
 import { CommanderError } from 'commander';
-import { KvorumError } from '../client/index.js';
-import { toCommandOutcome, exitCodes } from './exit-codes.js';
-import type { CommandOutcome } from './exit-codes.js';
+import { KvorumError } from '../client/src/index.js';
+import { toCommandOutcome, exitCodes, type CommandOutcome } from './exit-codes.js';
 import { printNotice } from './output.js';
 import { createProgram } from './root-command.js';
 import { isDefaultCluster } from './connection/connection-options.js';

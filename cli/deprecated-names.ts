@@ -1,6 +1,5 @@
 /** The command and option names of release 0.2.0. They work with a warning, and are hidden from help. */
-import { Help, Option } from 'commander';
-import type { Command } from 'commander';
+import { Help, Option, type Command } from 'commander';
 import { printNotice } from './output.js';
 
 interface DeprecatedName {

@@ -107,7 +107,10 @@ function rejectionFindings({ rejectedConfiguration: all = [] }: StatusResponse):
 }
 
 /** Reports overdue or failed backups. A cluster without backups is not reported as a problem. */
-export function diagnoseBackups({ backup }: Pick<RestartSafetyResponse, 'backup'>, { workers }: StatusResponse): Diagnostic[] {
+export function diagnoseBackups(
+  { backup }: Pick<RestartSafetyResponse, 'backup'>,
+  { workers }: StatusResponse,
+): Diagnostic[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
   const next = isLaunched(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
   return [{ fails: `backups: ${backup.message}`, awaits: 'another good backup', next }];

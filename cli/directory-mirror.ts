@@ -9,7 +9,7 @@
  */
 import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Change } from '../client/index.js';
+import type { Change } from '../client/src/index.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
 
@@ -91,7 +91,9 @@ export class DirectoryMirror {
 
   private shadow(name: string, value: Uint8Array): void {
     if (!this.shadowed.has(name))
-      printNotice(`key ${JSON.stringify(this.prefix + name)} has no file while a directory has the same name`);
+      printNotice(
+        `key ${JSON.stringify(this.prefix + name)} has no file while a directory has the same name`,
+      );
     this.shadowed.set(name, value);
   }
 

@@ -10,7 +10,7 @@ import {
   LockTimeoutError,
   OutOfBoundsError,
   UnavailableError,
-} from '../client/index.js';
+} from '../client/src/index.js';
 
 /** Exit codes by outcome. Each `meaning` must match the table in `docs/command_line.md` exactly. */
 export const exitCodes = {

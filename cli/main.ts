@@ -7,8 +7,8 @@
  * Commands handled by the launcher. They have their own options and exit codes, and no connection options.
  */
 const launchers: Record<string, () => Promise<unknown>> = {
-  start: () => import('../launcher/main.js'),
-  restore: () => import('../launcher/restore.js'),
+  start: () => import('./local/main.js'),
+  restore: () => import('./local/restore.js'),
 };
 const [, , first = '', second = ''] = process.argv;
 if (first === 'help' && second === 'start') process.argv.splice(2, 2, second, '--help');

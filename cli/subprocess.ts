@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import { checkIntervalMs, safetyMarginMs } from '../client/holding.js';
+import { checkIntervalMs, safetyMarginMs } from '../client/src/recipes/keepalive-timing.js';
 import { CommandProcesses } from './command-processes.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
@@ -121,7 +121,8 @@ class Supervisor {
   async finish(): Promise<void> {
     if (this.processes.isRunning()) this.stop(leftoverGraceMs);
     const survivors = (await this.stopping) ?? [];
-    if (survivors.length > 0) printNotice(`cannot stop these processes of the command: ${survivors.join(', ')}`);
+    if (survivors.length > 0)
+      printNotice(`cannot stop these processes of the command: ${survivors.join(', ')}`);
     clearTimeout(this.timer);
     this.lease?.signal.removeEventListener('abort', this.onLeaseLost);
     sendToWatchdog(null);

@@ -4,12 +4,11 @@
  * carry the privileges of the user who started it.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { OriginGuard, getRequestOrigin } from '../platform/http/browser-guard.js';
+import { OriginGuard, getRequestOrigin } from '../platform/http/origin-guard.js';
 import type { AgentFetch } from './connection/http-agent-fetch.js';
 
 export interface UiProxyOptions {

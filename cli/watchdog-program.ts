@@ -1,8 +1,7 @@
 /** The watchdog process (see `watchdog.ts`). It reads orders from stdin, which closes when the CLI exits. */
 import { createInterface } from 'node:readline';
 import { CommandProcesses } from './command-processes.js';
-import { maxGraceMs, monotonicMs } from './watchdog.js';
-import type { WatchdogCommand } from './watchdog.js';
+import { maxGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';
 
 let order: WatchdogCommand | null = null;
 let timer: NodeJS.Timeout | undefined;

@@ -2,16 +2,24 @@
 import { accessSettings } from '../platform/configuration/access-settings.js';
 import { backupIdentitySetting } from '../platform/configuration/backup-identity-setting.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
-import { originSettings } from '../platform/configuration/door-settings.js';
-import { deploymentIdSetting } from '../platform/configuration/home-setting.js';
-import { validateClusterKeySettings, clusterKeySettings } from '../platform/configuration/key-settings.js';
+import { originSettings } from '../platform/configuration/origin-settings.js';
+import { deploymentIdSetting } from '../platform/configuration/deployment-id-setting.js';
+import {
+  validateClusterKeySettings,
+  clusterKeySettings,
+} from '../platform/configuration/cluster-key-settings.js';
 import { validateTlsSettings, tlsSettings } from '../platform/configuration/tls-settings.js';
-import { readModeSetting } from '../platform/configuration/reads-setting.js';
-import { durationSetting, booleanSetting, integerSetting, stringSetting } from '../platform/configuration/setting.js';
+import { readModeSetting } from '../platform/configuration/read-mode-setting.js';
+import {
+  durationSetting,
+  booleanSetting,
+  integerSetting,
+  stringSetting,
+  type SettingValues,
+} from '../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
-import { readSettings } from '../platform/program.js';
+import { readSettings } from '../platform/process-lifecycle.js';
 import type { Limits } from '../core/limits.js';
-import type { SettingValues } from '../platform/configuration/setting.js';
 
 const port = { min: 0, max: 65_535 };
 const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
@@ -103,7 +111,11 @@ const program = {
 
 /** Validates the settings. Returns one message per problem. */
 export function validateWorkerSettings(values: WorkerSettingValues): string[] {
-  const problems = [...limitsFromSettings(values).problems, ...validateClusterKeySettings(values), ...validateTlsSettings(values)];
+  const problems = [
+    ...limitsFromSettings(values).problems,
+    ...validateClusterKeySettings(values),
+    ...validateTlsSettings(values),
+  ];
   const required = { '--id': values.id, '--cluster-id': values.clusterId, '--data-dir': values.dataDir };
   for (const [name, value] of Object.entries(required)) {
     if (value === null) problems.push(`${name} must be given`);

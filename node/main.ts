@@ -3,47 +3,49 @@
  * and the client API, and shuts down gracefully. This is the composition root: the only module that selects
  * the adapters for the ports.
  */
-import { readWorkerConfiguration } from './config.js';
-import { createAuthorizer } from './api/access/gate-of.js';
-import { createApi } from './api/api.js';
-import { createClientTls } from './api/http/tls-of.js';
-import { createOpsServer } from './api/ops-server.js';
-import { registerGatewayMetrics } from './api/api-metrics.js';
+import { readWorkerConfiguration, type WorkerConfiguration } from './config.js';
+import { createAuthorizer } from './rest/auth/create-authorizer.js';
+import { createApi, type Api } from './rest/api.js';
+import { createClientTls } from './rest/server/create-client-tls.js';
+import { createOpsServer } from './rest/ops-server.js';
+import { registerGatewayMetrics } from './rest/api-metrics.js';
 import { createBackupHandlers, createKeyRestoreSupervisor, createRestorer } from './backup/create-hosts.js';
-import { Gateway } from './coordinator/gateway.js';
-import { TcpControllers } from './peers/tcp-controllers.js';
-import { TcpListener } from './peers/tcp-listener.js';
-import { TcpPeers } from './peers/tcp-peers.js';
-import { createGatewayTransport } from './peers/ways-to-peers.js';
+import { Gateway } from './cluster/coordinator/gateway.js';
+import { TcpControllers } from './cluster/peers/tcp-controllers.js';
+import { TcpListener } from './cluster/peers/tcp-listener.js';
+import { TcpPeers } from './cluster/peers/tcp-peers.js';
+import { createGatewayTransport } from './cluster/peers/gateway-transport.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
-import { monitorFreeSpace } from './storage/watch-room.js';
-import { PolicyFile } from './storage/access-store.js';
-import { quarantineLocalStore, openLocalStore } from './storage/open-store.js';
-import { deleteQuarantinedStore } from './storage/put-aside.js';
-import type { QuarantineKind } from './storage/put-aside.js';
+import { monitorFreeSpace } from './storage/free-space-monitor.js';
+import { PolicyFile } from './storage/policy-file.js';
+import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage/open-local-store.js';
+import { deleteQuarantinedStore, type QuarantineKind } from './storage/quarantine.js';
 import { DataLossError, ForeignStoreError, DataDirectoryLockedError } from './storage/storage-error.js';
-import { runAndLogPendingUnquarantine } from './storage/take-back.js';
-import { SharedInbox } from './peers/peer-inbox.js';
+import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
+import { SharedInbox } from './cluster/peers/peer-inbox.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
 import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
-import { TracedReplicas } from './traces/traced-replicas.js';
-import { TracedBackend } from './traces/traced-store.js';
-import { registerStorageMetrics } from './metrics/expose-store.js';
-import { registerWorkerMetrics } from './metrics/expose-worker.js';
-import { PendingReconfigurations } from './status/open-attempts.js';
-import { RejectedConfiguration } from './status/rejected-configuration.js';
-import { createWorkerProbes, createStatusProviders } from './status/worker-views.js';
-import { Worker } from './worker.js';
-import { LatencyHistory } from '../core/snapshot/latency-history.js';
-import { credentialsVariable, exportDecryptionKey } from '../platform/configuration/backup-identity-setting.js';
-import { LoopbackBypass } from '../platform/http/pod-door.js';
+import { TracedReplicas } from './telemetry/traces/traced-replicas.js';
+import { TracedBackend } from './telemetry/traces/traced-requests.js';
+import { registerStorageMetrics } from './telemetry/metrics/storage-collector.js';
+import { registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
+import { PendingReconfigurations } from './telemetry/status/pending-reconfigurations.js';
+import { RejectedConfiguration } from './telemetry/status/rejected-configuration.js';
+import { createWorkerProbes, createStatusProviders } from './telemetry/status/status-providers.js';
+import { Worker } from './replica/worker.js';
+import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
+import {
+  credentialsVariable,
+  exportDecryptionKey,
+} from '../platform/configuration/backup-identity-setting.js';
+import { LoopbackBypass } from '../platform/http/loopback-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
-import { formatBootId, localCapabilities } from '../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { checksum } from '../platform/checksum.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
 import { listenOn } from '../platform/listen.js';
 import { createLogger, createLogCounts } from '../platform/logger.js';
-import { registerProcessMetrics } from '../platform/metrics/expose-process.js';
+import { registerProcessMetrics } from '../platform/metrics/process-collector.js';
 import { Metrics } from '../platform/metrics/metrics.js';
 import {
   errorLogFields,
@@ -51,23 +53,19 @@ import {
   failureExitCode,
   exitWithStartupError,
   stopOnSignals,
-} from '../platform/program.js';
-import { prepareDataDirectory } from '../platform/data-folder.js';
+} from '../platform/process-lifecycle.js';
+import { prepareDataDirectory } from '../platform/data-directory.js';
 import { randomId } from '../platform/random.js';
-import { StartupError } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
-import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
+import { ClusterKeyError, type ClusterKeys } from '../platform/stream/cluster-keys.js';
 import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
-import type { WorkerConfiguration } from './config.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
-import type { ClusterKeys } from '../platform/stream/cluster-keys.js';
-import type { Api } from './api/api.js';
-import type { LocalStore } from './storage/open-store.js';
 
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
@@ -99,8 +97,7 @@ exitOnUncaughtError(logger);
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
 exportDecryptionKey(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
-const keptAccess =
-  values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
+const keptAccess = values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
@@ -157,7 +154,13 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     controllers,
     ...{ access: keptAccess, rejectedConfiguration: rejected.kinds },
     restorer,
-    archives: createBackupHandlers({ id, logger, tablePath: store.paths.table, controllers, worker: () => worker }),
+    archives: createBackupHandlers({
+      id,
+      logger,
+      tablePath: store.paths.table,
+      controllers,
+      worker: () => worker,
+    }),
     keyRestores: createKeyRestoreSupervisor(configuration, controllers, () => gateway),
     checksum,
     defer: endOfTick.defer,
@@ -309,7 +312,8 @@ async function openOwnStore(
     });
   if (releaseDiskReserve(dataDir)) logger.warn('the disk is full: its reserve is used for this start');
   runAndLogPendingUnquarantine(dataDir, logger);
-  if (new RestoreStagingDirectory(dataDir).takeIfWanted(clusterId, id)) logger.info('store from a backup taken');
+  if (new RestoreStagingDirectory(dataDir).takeIfWanted(clusterId, id))
+    logger.info('store from a backup taken');
   try {
     return await open();
   } catch (error) {

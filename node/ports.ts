@@ -7,33 +7,43 @@
 import type { LogFields } from '../core/log-event.js';
 import type { RestoreCommand, RestoreState } from '../core/backup/restore-message.js';
 import type { BackupCommand } from '../core/backup/backup-message.js';
-import type { LogArchiveCommand } from '../core/backup/log-message.js';
+import type { LogArchiveCommand } from '../core/backup/log-archive-message.js';
 import type { KeyRestoreCommand } from '../core/backup/key-restore-message.js';
-import type { SerializedPolicy } from '../core/protocol/access-copy.js';
-import type { ConfigurationKind } from '../core/protocol/configuration-kind.js';
-import type { ControlRequest, WorkerReport } from '../core/protocol/control-message.js';
+import type { SerializedPolicy } from '../core/protocol/messages/access-policy-message.js';
+import type { ConfigurationKind } from '../core/protocol/model/configuration-kind.js';
+import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { Limits } from '../core/limits.js';
-import type { Checksum, Entry } from '../core/protocol/entry.js';
-import type { LogCommand, LogResult, PeerBoot, RecoveredLocalStore } from '../core/protocol/log-command.js';
+import type { Checksum, Entry } from '../core/protocol/wire/entry.js';
+import type {
+  LogCommand,
+  LogResult,
+  PeerBoot,
+  RecoveredLocalStore,
+} from '../core/protocol/messages/log-command.js';
 import type {
   ReadOperation,
   ReadOutcome,
   Row,
   WriteOperation,
   WriteOutcome,
-} from '../core/protocol/operation.js';
-import type { PeerMessage } from '../core/protocol/peer-message.js';
-import type { ChangesOutcome, ChangesRead } from '../core/protocol/changes.js';
-import type { HistoryQuery, HistoryResult, HistoryReadOutcome, HistoryRead } from '../core/protocol/history.js';
-import type { RangeQuery, RangeResult } from '../core/protocol/range-query.js';
-import type { RangeOutcome, RangeRead, TableRange } from '../core/protocol/range-read.js';
+} from '../core/protocol/model/operation.js';
+import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
+import type { ChangesOutcome, ChangesRead } from '../core/protocol/messages/change-feed-message.js';
+import type {
+  HistoryQuery,
+  HistoryResult,
+  HistoryReadOutcome,
+  HistoryRead,
+} from '../core/protocol/messages/history.js';
+import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
+import type { RangeOutcome, RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
-import type { Change } from './watch/change.js';
-import type { Positions } from './watch/cursor.js';
-import type { WatchTarget } from './watch/watch-index.js';
+import type { Change } from './cluster/watch/change.js';
+import type { Positions } from './cluster/watch/cursor.js';
+import type { WatchTarget } from './cluster/watch/watch-index.js';
 
 export type { Clock };
 

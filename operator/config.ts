@@ -2,19 +2,28 @@
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
 import { acceptDataLossSetting } from '../platform/configuration/accept-loss-setting.js';
-import { originSettings } from '../platform/configuration/door-settings.js';
-import { deploymentIdSetting } from '../platform/configuration/home-setting.js';
-import { validateClusterKeySettings, clusterKeySettings } from '../platform/configuration/key-settings.js';
-import { enumSetting, booleanSetting, integerSetting, listSetting, stringSetting } from '../platform/configuration/setting.js';
+import { originSettings } from '../platform/configuration/origin-settings.js';
+import { deploymentIdSetting } from '../platform/configuration/deployment-id-setting.js';
+import {
+  validateClusterKeySettings,
+  clusterKeySettings,
+} from '../platform/configuration/cluster-key-settings.js';
+import {
+  enumSetting,
+  booleanSetting,
+  integerSetting,
+  listSetting,
+  stringSetting,
+  type SettingValues,
+} from '../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { restoreSetting } from '../platform/configuration/restore-setting.js';
-import { readSettings } from '../platform/program.js';
-import { validateCronExpression } from './backup/backup-times.js';
+import { readSettings } from '../platform/process-lifecycle.js';
+import { validateCronExpression } from './backup/cron-schedule.js';
 import { parseWorker } from './worker-list.js';
-import { parseRestoreSpec } from '../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../core/backup/restore-spec.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import type { Limits } from '../core/limits.js';
-import type { SettingValues } from '../platform/configuration/setting.js';
 
 /** Deployment modes. The mode determines where workers run and how the controller discovers them. */
 export const deploymentModes = ['local', 'kubernetes'] as const;

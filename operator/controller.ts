@@ -3,21 +3,19 @@
  * `ControllerMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
  */
 import type { LogFields } from '../core/log-event.js';
-import { buildClusterStatus } from '../core/control/status/cluster-status.js';
-import type { ClusterStatus } from '../core/control/status/cluster-status.js';
-import type { ConsistentCut } from '../core/backup/mark.js';
+import { buildClusterStatus, type ClusterStatus } from '../core/control/status/cluster-status.js';
+import type { ConsistentCut } from '../core/backup/consistent-cut.js';
 import type { ControlEffect, ControlEvent } from '../core/control/control-event.js';
 import { ControllerMachine } from '../core/control/controller-machine.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
 import type { Limits } from '../core/limits.js';
-import type { SerializedPolicy } from '../core/protocol/access-copy.js';
-import { workerReportCodec } from '../core/protocol/control-message.js';
-import type { WorkerReport } from '../core/protocol/control-message.js';
-import { decode, WireError } from '../core/protocol/wire.js';
-import { LogArchiveRunner } from './backup/archived-log.js';
-import { BackupRunner } from './backup/backups.js';
-import { KeyRestoreRunner } from './backup/key-restores.js';
-import { OperatorStats } from './metrics/operator-measurements.js';
+import type { SerializedPolicy } from '../core/protocol/messages/access-policy-message.js';
+import { workerReportCodec, type WorkerReport } from '../core/protocol/messages/control-message.js';
+import { decode, WireError } from '../core/protocol/wire/wire.js';
+import { LogArchiveRunner } from './backup/log-archive-runner.js';
+import { BackupRunner } from './backup/backup-runner.js';
+import { KeyRestoreRunner } from './backup/key-restore-runner.js';
+import { OperatorStats } from './metrics/operator-stats.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock, ControllerInbox, ExpectedWorker, WorkerConnections, RingStore } from './ports.js';
 
@@ -44,7 +42,7 @@ export interface ControllerOptions {
    * time. Null selects the default: the number of workers, up to three.
    */
   replicationFactor: number | null;
-  /** Deployment ID of the ring store. See `core/protocol/run-id.ts`. */
+  /** Deployment ID of the ring store. See `core/protocol/model/boot-id.ts`. */
   home: string;
   /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
   acceptedLoss?: () => string;

@@ -4,36 +4,40 @@
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { getDeploymentMode, processSettings, readControllerConfiguration } from './config.js';
-import { registerControllerMetrics } from './metrics/expose-controller.js';
-import { OperatorStats } from './metrics/operator-measurements.js';
+import {
+  getDeploymentMode,
+  processSettings,
+  readControllerConfiguration,
+  type ControllerConfiguration,
+} from './config.js';
+import { registerControllerMetrics } from './metrics/controller-collector.js';
+import { OperatorStats } from './metrics/operator-stats.js';
 import { backupHealth } from './backup/backup-health.js';
 import { finalRestorePointTimeoutMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
 import { Controller, idleTickFactor } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
 import { readCrds } from './kubernetes/custom-resource-definition.js';
 import { clusterIdOf } from './kubernetes/objects/cluster-spec.js';
-import { InstrumentedTransport } from './kubernetes/api/measured-transport.js';
+import { InstrumentedTransport } from './kubernetes/api/instrumented-transport.js';
 import { KubernetesOperator } from './kubernetes/kubernetes-operator.js';
 import { kubernetesSettings, validateLeaseTiming } from './kubernetes/settings.js';
-import { watchProcessExit } from './links/process-watch.js';
-import { TcpWorkerConnections } from './links/tcp-links.js';
+import { watchProcessExit } from './network/process-exit-detector.js';
+import { TcpWorkerConnections } from './network/tcp-worker-connections.js';
 import { EventFile } from './local/event-file.js';
 import { startLocalBackups } from './local/local-backups.js';
 import { LocalRingStore } from './local/local-ring-store.js';
 import { LocalWorkers } from './local/local-workers.js';
-import { fetchPublicJson } from './links/public-json.js';
-import { createActivityFetcher } from './page/ask-worker.js';
-import { StatusPage } from './page/live-page.js';
-import type { StatusPageOptions } from './page/live-page.js';
-import { createStatusServer } from './status-server.js';
+import { fetchPublicJson } from './network/fetch-json.js';
+import { createActivityFetcher } from './status-page/fetch-worker-activity.js';
+import { StatusPage, type StatusPageOptions } from './status-page/status-page.js';
+import { createStatusServer, type StatusSource } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
-import { formatBootId, localCapabilities } from '../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { listenOn } from '../platform/listen.js';
-import { createLogger, createLogCounts } from '../platform/logger.js';
-import { registerProcessMetrics, packageVersion } from '../platform/metrics/expose-process.js';
+import { createLogger, createLogCounts, type Logger } from '../platform/logger.js';
+import { registerProcessMetrics, packageVersion } from '../platform/metrics/process-collector.js';
 import { Metrics } from '../platform/metrics/metrics.js';
 import { limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import {
@@ -43,10 +47,10 @@ import {
   readSettings,
   exitWithStartupError,
   stopOnSignals,
-} from '../platform/program.js';
-import { prepareDataDirectory } from '../platform/data-folder.js';
+} from '../platform/process-lifecycle.js';
+import { prepareDataDirectory } from '../platform/data-directory.js';
 import { randomId } from '../platform/random.js';
-import { StartupError } from '../platform/start-refusal.js';
+import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
@@ -54,17 +58,12 @@ import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
-import type { ControllerConfiguration } from './config.js';
 import type { ControllerHostOptions } from './kubernetes/controller-host.js';
-import type { StatusSource } from './status-server.js';
-import { emptyPartitionCounts } from '../core/control/status/cluster-status.js';
-import type { ClusterStatus } from '../core/control/status/cluster-status.js';
+import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
-import { restartSafety } from '../core/control/status/restart-safety.js';
-import type { RestartSafety } from '../core/control/status/restart-safety.js';
+import { restartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { SettingValues } from '../platform/configuration/setting.js';
-import type { Logger } from '../platform/logger.js';
 
 const ringFile = 'ring.json';
 const stepTimeoutMs = 2_000;
@@ -118,7 +117,10 @@ async function runLocally(
   const measurements = new OperatorStats();
   const self = { role: 'controller' as const, clusterId, id, storeId: '', bootCount: 0, runId };
   const connecting = connectingOf({ values, limits }, clock, logger, new StreamMetrics(metrics));
-  const links = new TcpWorkerConnections({ self: { ...self, pid: process.pid }, ...connecting }, () => controller);
+  const links = new TcpWorkerConnections(
+    { self: { ...self, pid: process.pid }, ...connecting },
+    () => controller,
+  );
   const controller: Controller = new Controller({
     ...{ id, clusterId, home: values.deploymentId },
     limits,
@@ -160,7 +162,10 @@ async function runLocally(
     measurements,
     now: () => clock.now(),
   });
-  const backups = { clusterId, ...startLocalBackups(controller, values, timers, measurements, connecting.keys) };
+  const backups = {
+    clusterId,
+    ...startLocalBackups(controller, values, timers, measurements, connecting.keys),
+  };
   const source = { ...sourceOf(controller, links), backup: seen.backup };
   const shown = { source, viewers: page.viewers, doors: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });
@@ -329,7 +334,9 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('give the Lease back', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () => operator.stop());
+  shutdown.addStep('give the Lease back', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () =>
+    operator.stop(),
+  );
   shutdown.addStep('stop answering', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();

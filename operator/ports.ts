@@ -9,8 +9,8 @@ import type {
   RingUpdateOutcome,
   ExpectedWorker,
 } from '../core/control/control-event.js';
-import type { ControlRequest, WorkerReport } from '../core/protocol/control-message.js';
-import type { RingMetadata } from '../core/ring/ring-notes.js';
+import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
+import type { RingMetadata } from '../core/ring/ring-metadata.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Address } from '../platform/stream/stream-dialer.js';
 import type { Clock } from '../platform/time/clock.js';

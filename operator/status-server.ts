@@ -2,15 +2,14 @@
  * The controller's HTTP server: cluster status, ring, probes, metrics and the status page. No endpoint
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import express from 'express';
-import type { Server } from 'node:http';
 import type { Express } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
-import type { BackupSnapshot } from '../core/snapshot/cluster-snapshot.js';
-import { formatRestartSafety } from '../core/snapshot/restart-text.js';
+import type { BackupSnapshot } from '../core/status-snapshot/cluster-snapshot.js';
+import { formatRestartSafety } from '../core/status-snapshot/restart-safety-message.js';
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Logger } from '../platform/logger.js';
 import type { Metrics } from '../platform/metrics/metrics.js';
@@ -23,14 +22,12 @@ import {
   rejectOtherMethods,
   sendResponse,
 } from '../platform/http/probe-routes.js';
-import { problemResponse } from '../platform/http/reply.js';
-import { RequestErrorBoundary } from '../platform/http/request-faults.js';
-import type { AllowedOrigins } from '../platform/http/browser-guard.js';
-import { OriginGuard } from '../platform/http/browser-guard.js';
-import { createStatusPageRouter } from './page/page-routes.js';
-import { addBackupRoutes } from './backup/backup-routes.js';
-import type { BackupRoutesOptions } from './backup/backup-routes.js';
-import type { SseClients } from './page/viewers.js';
+import { problemResponse } from '../platform/http/response.js';
+import { RequestErrorBoundary } from '../platform/http/request-error-boundary.js';
+import { OriginGuard, type AllowedOrigins } from '../platform/http/origin-guard.js';
+import { createStatusPageRouter } from './status-page/page-routes.js';
+import { addBackupRoutes, type BackupRoutesOptions } from './backup/backup-routes.js';
+import type { SseClients } from './status-page/sse-clients.js';
 
 export interface StatusSource {
   status: () => ClusterStatus;
@@ -100,7 +97,12 @@ function createApp(options: StatusServerOptions): Express {
   addGetRoute(app, '/v1/restart-safety', (_request, response) => {
     const workers = source.safety();
     if (workers === null) throw new KvorumError('unavailable', 'This controller does not see the workers.');
-    jsonResponse(response, { summary: formatRestartSafety(workers), workers, backup: source.backup?.(), reportedBy: id });
+    jsonResponse(response, {
+      summary: formatRestartSafety(workers),
+      workers,
+      backup: source.backup?.(),
+      reportedBy: id,
+    });
   });
   addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();
@@ -121,7 +123,10 @@ function createApp(options: StatusServerOptions): Express {
   addProbeRoutes(app, { probes, metrics });
   app.use(
     createStatusPageRouter(viewers, (response) =>
-      sendResponse(response, problemResponse('unavailable', 'There are too many viewers: one has to close the page.')),
+      sendResponse(
+        response,
+        problemResponse('unavailable', 'There are too many viewers: one has to close the page.'),
+      ),
     ),
   );
   rejectOtherMethods(app, '/');

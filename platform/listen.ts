@@ -1,6 +1,6 @@
 /** Binds a server to an address, and converts failures into actionable error messages. */
 import { hostAndPort } from '../core/address.js';
-import { StartupError } from './start-refusal.js';
+import { StartupError } from './startup-error.js';
 import type { AddressInfo, Server } from 'node:net';
 
 /** Error codes for binding `::` on a host without IPv6. */

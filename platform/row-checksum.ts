@@ -59,7 +59,10 @@ export function contiguousRowChecksum(
   return continueChecksum(keyAndValue, headChecksum(partition, head, keyBytes));
 }
 
-export function idempotencyRecordChecksum(partition: number, reply: Omit<StoredIdempotencyRecord, 'checksum'>): number {
+export function idempotencyRecordChecksum(
+  partition: number,
+  reply: Omit<StoredIdempotencyRecord, 'checksum'>,
+): number {
   const start = startChecksum(partition, reply.epoch, reply.seq, reply.created ? 1 : 0);
   const result = reply.result === undefined ? '' : ` ${reply.result}`;
   const text = `${reply.kind} ${reply.digest} ${reply.logTime} ${reply.idempotencyKey}${result}`;

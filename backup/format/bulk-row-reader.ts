@@ -3,8 +3,7 @@
  * concatenated buffer, which is much cheaper than returning each separately.
  */
 import type Database from 'better-sqlite3';
-import type { KeyRange } from '../../core/protocol/key-range.js';
-import { keyspaceEnd } from '../../core/protocol/key-range.js';
+import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
 import { contiguousRowChecksum } from '../../platform/row-checksum.js';
 
 export interface BulkRow {

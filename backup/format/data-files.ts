@@ -3,10 +3,9 @@
  * readable without a private key, such as manifests, bypasses this module.
  */
 import { Readable } from 'node:stream';
-import { AgeError, decryptStream, encryptTo } from '../../platform/age.js';
+import { AgeError, decryptStream, encryptTo } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { putAndVerify, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { putAndVerify, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
 export interface StoredFileInfo {
@@ -28,7 +27,11 @@ export function isEncrypted(name: string): boolean {
  *
  * @throws TargetError
  */
-export async function writeDataFile(target: BackupTarget, name: string, content: Uint8Array): Promise<StoredFileInfo> {
+export async function writeDataFile(
+  target: BackupTarget,
+  name: string,
+  content: Uint8Array,
+): Promise<StoredFileInfo> {
   const recipients = target.keys?.recipients ?? [];
   const isOpen = recipients.length === 0;
   const stored = isOpen ? content : await encryptTo(recipients, content);

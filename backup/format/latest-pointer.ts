@@ -6,9 +6,8 @@
  * the deletion.
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
-import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/names.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';
+import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 export type PointerKind = keyof typeof pointerFileNames;
 
@@ -33,7 +32,10 @@ export async function writePointer(
   name: string,
 ): Promise<void> {
   try {
-    await target.put(joinTargetPath(timeline, pointerFileNames[kind]), encodeMetadata({ format: schema.format, name }));
+    await target.put(
+      joinTargetPath(timeline, pointerFileNames[kind]),
+      encodeMetadata({ format: schema.format, name }),
+    );
   } catch (error) {
     if (!(error instanceof TargetError)) throw error;
   }

@@ -2,15 +2,18 @@
  * The last step of a backup: writes the manifest once all files that it lists are in the target with the
  * right size. Their content was already verified when they were uploaded.
  */
-import { manifestFileName } from '../../core/backup/names.js';
+import { manifestFileName } from '../../core/backup/target-layout.js';
 import { parseManifest } from '../../core/backup/manifest.js';
-import { parentTimelineDirectory } from '../../core/backup/restorable.js';
+import { parentTimelineDirectory } from '../../core/backup/recovery-window.js';
 import { writePointer } from './latest-pointer.js';
-import { putAndVerify } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { putAndVerify, type BackupTarget } from '../targets/target.js';
 
 /** Publishes the manifest. Returns an error message, or '' on success. */
-export async function publishManifest(target: BackupTarget, folder: string, content: Uint8Array): Promise<string> {
+export async function publishManifest(
+  target: BackupTarget,
+  folder: string,
+  content: Uint8Array,
+): Promise<string> {
   try {
     const { files, id, outcome } = parseManifest(Buffer.from(content).toString());
     const found = new Map<string, number>();

@@ -4,19 +4,32 @@
  * that is intact.
  */
 import * as choose from '../../core/backup/choose-backup.js';
-import type { SelectionError, TimelineScope, StoredBackup, RecoveryTarget } from '../../core/backup/choose-backup.js';
-import type { RestorePoint } from '../../core/backup/log-mark.js';
+import type {
+  SelectionError,
+  TimelineScope,
+  StoredBackup,
+  RecoveryTarget,
+} from '../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../core/backup/restore-point.js';
 import type { BackupFile } from '../../core/backup/manifest.js';
-import { logArchiveDirectory, joinTargetPath } from '../../core/backup/names.js';
-import { formatRecoveryPoint, parentTimelineDirectory } from '../../core/backup/restorable.js';
-import type { RecoveryPointRef, ContiguousLogRange, RestorePointFile } from '../../core/backup/restorable.js';
-import { groupByTimeline } from '../../core/backup/timelines.js';
-import type { Timeline } from '../../core/backup/timelines.js';
+import { logArchiveDirectory, joinTargetPath } from '../../core/backup/target-layout.js';
+import {
+  formatRecoveryPoint,
+  parentTimelineDirectory,
+  type RecoveryPointRef,
+  type ContiguousLogRange,
+  type RestorePointFile,
+} from '../../core/backup/recovery-window.js';
+import { groupByTimeline, type Timeline } from '../../core/backup/timelines.js';
 import { readDataFile, isEncrypted } from '../format/data-files.js';
 import { checkStoredFile, CorruptBackupError, readFailure } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
-import { restorePointsAfterBackup, requireRestorePoint, contiguousLogRanges } from './restore-points.js';
-import type { LoadedRestorePoint } from './restore-points.js';
+import {
+  restorePointsAfterBackup,
+  requireRestorePoint,
+  contiguousLogRanges,
+  type LoadedRestorePoint,
+} from './restore-points.js';
 import { scanTarget } from './scan-target.js';
 import type { BackupTarget } from '../targets/target.js';
 
@@ -113,14 +126,19 @@ export class BackupCatalog {
   private accepted<T extends object>(outcome: T | SelectionError): T {
     if (!('refused' in outcome)) return outcome;
     if (outcome.kind === 'damage') throw new CorruptBackupError(outcome.refused);
-    throw new BackupSelectionError(`${this.target.description}: ${outcome.refused}`, outcome.kind === 'empty');
+    throw new BackupSelectionError(
+      `${this.target.description}: ${outcome.refused}`,
+      outcome.kind === 'empty',
+    );
   }
 
   /** Returns the contiguous log ranges of these timelines. */
   async stretchesOf(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
     for (const { folder, marks } of timelines)
-      all.push(...(await cached(this.stretches, folder, () => contiguousLogRanges(this.target, folder, marks))));
+      all.push(
+        ...(await cached(this.stretches, folder, () => contiguousLogRanges(this.target, folder, marks))),
+      );
     return all;
   }
 
@@ -138,7 +156,9 @@ export class BackupCatalog {
 
   /** Returns the restore points of the backup's timeline, oldest first. */
   marksBeside(backup: StoredBackup): readonly RestorePointFile[] {
-    return this.timelines.find(({ folder }) => folder === parentTimelineDirectory(backup.folder))?.marks ?? [];
+    return (
+      this.timelines.find(({ folder }) => folder === parentTimelineDirectory(backup.folder))?.marks ?? []
+    );
   }
 
   /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
@@ -147,7 +167,10 @@ export class BackupCatalog {
     const logged = (await this.marksOf(point)).flatMap(({ content }) => content.files);
     return [
       ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(folder, file.name) })),
-      ...logged.map((file) => ({ ...file, name: `${logArchiveDirectory(parentTimelineDirectory(folder))}/${file.name}` })),
+      ...logged.map((file) => ({
+        ...file,
+        name: `${logArchiveDirectory(parentTimelineDirectory(folder))}/${file.name}`,
+      })),
     ];
   }
 
@@ -233,7 +256,9 @@ export class BackupCatalog {
 
   /** Returns the value of `--backup` that selects exactly this backup. */
   private nameOf({ folder, manifest: { id } }: StoredBackup): string {
-    const isUnique = !('refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp));
+    const isUnique = !(
+      'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
+    );
     return isUnique ? id : folder;
   }
 

@@ -2,15 +2,22 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
-import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
-import type { BackupFile, Manifest } from '../../core/backup/manifest.js';
-import type { CutPosition } from '../../core/backup/mark.js';
-import { expiredManifestFileName, manifestFileName, joinTargetPath } from '../../core/backup/names.js';
+import {
+  InvalidMetadataError,
+  parseManifest,
+  type BackupFile,
+  type Manifest,
+} from '../../core/backup/manifest.js';
+import type { CutPosition } from '../../core/backup/consistent-cut.js';
+import {
+  expiredManifestFileName,
+  manifestFileName,
+  joinTargetPath,
+} from '../../core/backup/target-layout.js';
 import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
 import { scanTarget } from './scan-target.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 export interface FoundBackup {
   /** The backup's directory, relative to the target. */

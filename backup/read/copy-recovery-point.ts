@@ -1,17 +1,19 @@
 /** Copies the files of one recovery point to another target. */
-import { backupRecoveryPoint } from '../../core/backup/choose-backup.js';
-import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
-import { manifestFileName, joinTargetPath } from '../../core/backup/names.js';
+import { backupRecoveryPoint, type RecoveryTarget } from '../../core/backup/choose-backup.js';
+import { manifestFileName, joinTargetPath } from '../../core/backup/target-layout.js';
 import type { BackupCatalog } from './backup-catalog.js';
-import { readEntireFile } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
  * Copies the selected point, which becomes the latest point of an empty destination.
  *
  * @throws BackupSelectionError, CorruptBackupError, TargetError
  */
-export async function copyRecoveryPoint(catalog: BackupCatalog, wanted: RecoveryTarget, to: BackupTarget): Promise<void> {
+export async function copyRecoveryPoint(
+  catalog: BackupCatalog,
+  wanted: RecoveryTarget,
+  to: BackupTarget,
+): Promise<void> {
   const instant = await catalog.selectIntact(wanted);
   const { backup, mark } = instant;
   const marks = (await catalog.marksOf(instant)).map(({ name }) => name);

@@ -10,12 +10,11 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import Database from 'better-sqlite3';
 import type { BackupFile } from '../../core/backup/manifest.js';
-import { joinTargetPath } from '../../core/backup/names.js';
-import { AgeError } from '../../platform/age.js';
+import { joinTargetPath } from '../../core/backup/target-layout.js';
+import { AgeError } from '../../platform/age-encryption.js';
 import { fileKinds, schemaVersion } from '../format/schema.js';
 import { readDataFile } from '../format/data-files.js';
-import { storedSha256, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** A file of a recovery point is missing or corrupt. Retrying does not help. */
 export class CorruptBackupError extends Error {

@@ -3,13 +3,12 @@
  * client cannot write is omitted: versions, idempotency records and job claims.
  */
 import { Buffer } from 'node:buffer';
-import { toKeyString } from '../../core/protocol/entry.js';
-import { expiryRecordKey, parseExpiryRecord } from '../../core/protocol/expiry.js';
-import type { ExpiryRecord } from '../../core/protocol/expiry.js';
-import { isDelay } from '../../core/protocol/job-records.js';
-import { rangeOfPrefix } from '../../core/protocol/key-range.js';
-import { claimKey } from '../../core/protocol/queue.js';
-import { isRuleEnabled } from '../../core/rules.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
+import { isDelay } from '../../core/protocol/model/job-records.js';
+import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
+import { claimKey } from '../../core/protocol/model/queue.js';
+import { isRuleEnabled } from '../../core/safety-rules.js';
 import type { RestoredRow } from '../restore-keys.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { StoredRow } from '../../platform/row-checksum.js';

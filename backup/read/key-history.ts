@@ -5,11 +5,10 @@
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
-import type { ArchivedLogFile, RestorePoint } from '../../core/backup/log-mark.js';
-import { logArchiveDirectory } from '../../core/backup/names.js';
-import { timelineTimeRange } from '../../core/backup/timelines.js';
-import type { Timeline } from '../../core/backup/timelines.js';
-import { expiryRecordKey } from '../../core/protocol/expiry.js';
+import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-point.js';
+import { logArchiveDirectory } from '../../core/backup/target-layout.js';
+import { timelineTimeRange, type Timeline } from '../../core/backup/timelines.js';
+import { expiryRecordKey } from '../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
 import { DownloadedFiles } from './downloaded-files.js';

@@ -2,13 +2,11 @@
 import { Buffer } from 'node:buffer';
 import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { formatRecoveryPoint } from '../../core/backup/restorable.js';
-import type { RecoveryPointRef } from '../../core/backup/restorable.js';
+import { formatRecoveryPoint, type RecoveryPointRef } from '../../core/backup/recovery-window.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { hasHashTag, partitionOf } from '../../core/ring/hash.js';
-import type { KeyPart, RestoredRow } from '../restore-keys.js';
 import { BackupCatalog } from './backup-catalog.js';
-import { KeyReaderFailure } from '../restore-keys.js';
+import { KeyReaderFailure, type KeyPart, type RestoredRow } from '../restore-keys.js';
 import { openTarget, openTargetAt } from '../targets/open-target.js';
 import { TargetError } from '../targets/target.js';
 import { PointInTimeReader } from './point-in-time.js';
@@ -99,7 +97,9 @@ export class KeySource {
       await catalog.checkFiles(point, needed(point));
     });
     const partitions = needed(instant);
-    const store = await PointInTimeReader.open(target, formatRecoveryPoint(instant), task.workFolder, { partitions });
+    const store = await PointInTimeReader.open(target, formatRecoveryPoint(instant), task.workFolder, {
+      partitions,
+    });
     return new KeySource(catalog, instant, store, task, partitions, wall);
   }
 

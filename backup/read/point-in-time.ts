@@ -4,9 +4,9 @@
  */
 import type Database from 'better-sqlite3';
 import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
-import type { RestorePoint } from '../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import * as restorable from '../../core/backup/restorable.js';
+import * as restorable from '../../core/backup/recovery-window.js';
 import { BackupCatalog } from './backup-catalog.js';
 import { BackupReader } from './backup-reader.js';
 import { closeCompactedLog, compactLog } from './compacted-log.js';
@@ -50,11 +50,17 @@ export class PointInTimeReader {
     const life = restorable.parentTimelineDirectory(folder);
     const read = (mark: { name: string }) => requireRestorePoint(target, mark);
     const chain =
-      name === null ? [] : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, life), read);
+      name === null
+        ? []
+        : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, life), read);
     const marks = chain.map(({ content }) => content);
     return new PointInTimeReader(reader, marks[0] ?? null, (to) => {
       const wanted = partitions === undefined ? null : new Set(partitions);
-      return compactLog(target, { folder: life, to, marks, backup, partitions: wanted, rememberMs }, workFolder);
+      return compactLog(
+        target,
+        { folder: life, to, marks, backup, partitions: wanted, rememberMs },
+        workFolder,
+      );
     });
   }
 

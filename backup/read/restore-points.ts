@@ -1,15 +1,18 @@
 /** Reads the restore points in the log archive of one timeline. */
-import { belongsToTimeline, isCoveredByBackup, parseRestorePoint, coversRestorePoint } from '../../core/backup/log-mark.js';
-import type { RestorePoint } from '../../core/backup/log-mark.js';
-import { InvalidMetadataError } from '../../core/backup/manifest.js';
-import type { Manifest } from '../../core/backup/manifest.js';
-import { logArchiveDirectory, parseRestorePointFileName } from '../../core/backup/names.js';
-import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/restorable.js';
+import {
+  belongsToTimeline,
+  isCoveredByBackup,
+  parseRestorePoint,
+  coversRestorePoint,
+  type RestorePoint,
+} from '../../core/backup/restore-point.js';
+import { InvalidMetadataError, type Manifest } from '../../core/backup/manifest.js';
+import { logArchiveDirectory, parseRestorePointFileName } from '../../core/backup/target-layout.js';
+import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/recovery-window.js';
 import { checkBackupFormat } from '../../core/ring/data-format.js';
 import { CorruptBackupError } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 export interface LoadedRestorePoint extends RestorePointFile {
   content: RestorePoint;
@@ -42,7 +45,10 @@ export async function listRestorePoints(target: BackupTarget, folder: string): P
 }
 
 /** Reads a restore point and checks that it matches its file name. @throws InvalidMetadataError, TargetError */
-export async function readRestorePoint(target: BackupTarget, { name }: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> {
+export async function readRestorePoint(
+  target: BackupTarget,
+  { name }: Pick<RestorePointFile, 'name'>,
+): Promise<RestorePoint> {
   const mark = parseRestorePoint((await readEntireFile(target, name)).toString());
   const named = parseRestorePointFile(name);
   if (named?.number === mark.number && named.wallMs === Math.trunc(mark.wallMs)) return mark;
@@ -54,11 +60,15 @@ export async function readRestorePoint(target: BackupTarget, { name }: Pick<Rest
  *
  * @throws CorruptBackupError, TargetError
  */
-export async function requireRestorePoint(target: BackupTarget, { name }: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> {
+export async function requireRestorePoint(
+  target: BackupTarget,
+  { name }: Pick<RestorePointFile, 'name'>,
+): Promise<RestorePoint> {
   try {
     return await readRestorePoint(target, { name });
   } catch (error) {
-    if (error instanceof InvalidMetadataError) throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
+    if (error instanceof InvalidMetadataError)
+      throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
     if (error instanceof TargetError && error.kind === 'missing')
       throw new CorruptBackupError(`The mark ${name} is missing.`, { cause: error });
     throw error;

@@ -4,11 +4,14 @@
  * row, a later put or a deletion.
  */
 import Database from 'better-sqlite3';
-import type { CutPosition } from '../../core/backup/mark.js';
-import { keyspaceEnd } from '../../core/protocol/key-range.js';
-import type { KeyRange } from '../../core/protocol/key-range.js';
-import type { StoredIdempotencyRecord, StoredRow } from '../../platform/row-checksum.js';
-import { idempotencyRecordChecksum, rowChecksum } from '../../platform/row-checksum.js';
+import type { CutPosition } from '../../core/backup/consistent-cut.js';
+import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
+import {
+  idempotencyRecordChecksum,
+  rowChecksum,
+  type StoredIdempotencyRecord,
+  type StoredRow,
+} from '../../platform/row-checksum.js';
 import { CorruptBackupError } from './downloaded-files.js';
 import { hasValidChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
 
@@ -64,7 +67,9 @@ export class RestoredPartition {
     const positions = parts.map((part) => this.about(part));
     const [first] = positions;
     if (first === undefined || positions.some((position) => position.seq > seq))
-      throw new CorruptBackupError(`The rows of partition ${partition} are missing, or newer than the backup.`);
+      throw new CorruptBackupError(
+        `The rows of partition ${partition} are missing, or newer than the backup.`,
+      );
     this.baseSeq = first.seq;
     this.proveWhole();
     // An unnamed SQLite database spills to disk when it grows, and is deleted when it is closed.

@@ -1,16 +1,13 @@
 /** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
-import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
-import type { Manifest } from '../../core/backup/manifest.js';
-import * as names from '../../core/backup/names.js';
-import { parentTimelineDirectory } from '../../core/backup/restorable.js';
-import type { RestorePointFile } from '../../core/backup/restorable.js';
+import { InvalidMetadataError, parseManifest, type Manifest } from '../../core/backup/manifest.js';
+import * as names from '../../core/backup/target-layout.js';
+import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
 import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
 import { readPointer } from '../format/latest-pointer.js';
 import { sortRestorePoints, parseRestorePointFile } from './restore-points.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 export interface ScannedTarget extends TargetContents {
   backups: StoredBackup[];
@@ -37,7 +34,8 @@ export async function scanTarget(target: BackupTarget, prefix = ''): Promise<Sca
   const marks = new Map<string, RestorePointFile[]>();
   for (const [folder, files] of listing) {
     const found = [...files].flatMap((name) => parseRestorePointFile(`${folder}/${name}`) ?? []);
-    const isLog = found.length > 0 && folder === `${names.logArchiveDirectory(parentTimelineDirectory(folder))}/marks`;
+    const isLog =
+      found.length > 0 && folder === `${names.logArchiveDirectory(parentTimelineDirectory(folder))}/marks`;
     const isBackup = files.has(names.manifestFileName) && looksLikeBackup(folder, files);
     if (!isBackup && !files.has(names.expiredManifestFileName) && [...files].some(names.isDataFileName))
       warnings.push(
@@ -64,7 +62,11 @@ function addFile(listing: Listing, name: string): void {
 }
 
 /** Adds the files that pointers reference to the listing, and returns their directories. */
-async function followPointers(target: BackupTarget, listing: Listing, warnings: string[]): Promise<Set<string>> {
+async function followPointers(
+  target: BackupTarget,
+  listing: Listing,
+  warnings: string[],
+): Promise<Set<string>> {
   const folders = new Set<string>();
   for (const [timeline, files] of [...listing]) {
     for (const kind of ['backup', 'mark'] as const) {
@@ -94,7 +96,8 @@ function isOutdated(listing: Listing, kind: 'backup' | 'mark', folder: string, n
     return [...(listing.get(folder) ?? [])].some((other) => other > name && other.endsWith('.json'));
   if (listing.get(folder)?.has(names.expiredManifestFileName) === true) return true;
   return [...listing].some(
-    ([other, files]) => dirname(other) === dirname(folder) && other > folder && files.has(names.manifestFileName),
+    ([other, files]) =>
+      dirname(other) === dirname(folder) && other > folder && files.has(names.manifestFileName),
   );
 }
 

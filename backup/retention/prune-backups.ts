@@ -2,16 +2,28 @@
  * Lists the backups of one cluster incarnation from their manifests, and deletes those that are no longer
  * retained. The retention rules are in `core/backup/retention.ts`.
  */
-import type { BackupCommandOf, BackupReportOf, BackupSummary } from '../../core/backup/backup-message.js';
-import { sanitizeReason } from '../../core/backup/backup-message.js';
-import { InvalidMetadataError, totalBackupBytes, parseManifest } from '../../core/backup/manifest.js';
-import type { Manifest } from '../../core/backup/manifest.js';
-import { expiredManifestFileName, isBackupId, manifestFileName } from '../../core/backup/names.js';
-import { isDeletionDue, deletionGracePeriodMs, noLogRetention, planRetention } from '../../core/backup/retention.js';
-import type { RetentionPolicy } from '../../core/backup/retention.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
+import {
+  sanitizeReason,
+  type BackupCommandOf,
+  type BackupReportOf,
+  type BackupSummary,
+} from '../../core/backup/backup-message.js';
+import {
+  InvalidMetadataError,
+  totalBackupBytes,
+  parseManifest,
+  type Manifest,
+} from '../../core/backup/manifest.js';
+import { expiredManifestFileName, isBackupId, manifestFileName } from '../../core/backup/target-layout.js';
+import {
+  isDeletionDue,
+  deletionGracePeriodMs,
+  noLogRetention,
+  planRetention,
+  type RetentionPolicy,
+} from '../../core/backup/retention.js';
+import { readEntireFile, TargetError, type StoredFile, type BackupTarget } from '../targets/target.js';
 import { listLog, pruneLogArchive } from './prune-log-archive.js';
-import type { StoredFile, BackupTarget } from '../targets/target.js';
 
 interface FoundFolder {
   id: string;
@@ -21,7 +33,10 @@ interface FoundFolder {
   manifest: Manifest | null;
 }
 
-interface SurveyOrder extends Pick<BackupCommandOf<'survey'>, 'run' | 'folder' | 'wallMs' | 'busy' | 'logMs'> {
+interface SurveyOrder extends Pick<
+  BackupCommandOf<'survey'>,
+  'run' | 'folder' | 'wallMs' | 'busy' | 'logMs'
+> {
   keep: RetentionPolicy | null;
 }
 
@@ -109,11 +124,17 @@ async function tidy(target: BackupTarget, folder: string, found: FoundFolder, wa
   const expiredAtMs = files.find(({ name }) => name === expiredManifestFileName)?.changedAtMs ?? null;
   const newestAtMs = Math.max(...files.map(({ changedAtMs }) => changedAtMs));
   const isOver = isDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
-  const named = new Set([manifestFileName, expiredManifestFileName, ...(manifest?.files ?? []).map(({ name }) => name)]);
+  const named = new Set([
+    manifestFileName,
+    expiredManifestFileName,
+    ...(manifest?.files ?? []).map(({ name }) => name),
+  ]);
   const isStray = ({ name, changedAtMs }: StoredFile) =>
     manifest !== null && !named.has(name) && wallMs - changedAtMs >= deletionGracePeriodMs;
   const gone = isOver ? files : files.filter(isStray);
   // Delete the `expired` file last, because it records when the grace period started.
-  const sorted = gone.sort((a, b) => Number(a.name === expiredManifestFileName) - Number(b.name === expiredManifestFileName));
+  const sorted = gone.sort(
+    (a, b) => Number(a.name === expiredManifestFileName) - Number(b.name === expiredManifestFileName),
+  );
   for (const { name } of sorted) await target.delete(`${folder}/${name}`);
 }

@@ -1,9 +1,13 @@
 /** Reads the state of the log archive for retention, and deletes the files that are no longer needed. */
-import { coversRestorePoint } from '../../core/backup/log-mark.js';
+import { coversRestorePoint } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { logArchiveDirectory } from '../../core/backup/names.js';
-import { logRetentionCutoffMs, planLogDeletion } from '../../core/backup/retention.js';
-import type { ArchivedRanges, RetentionCandidate } from '../../core/backup/retention.js';
+import { logArchiveDirectory } from '../../core/backup/target-layout.js';
+import {
+  logRetentionCutoffMs,
+  planLogDeletion,
+  type ArchivedRanges,
+  type RetentionCandidate,
+} from '../../core/backup/retention.js';
 import { findLogRanges } from '../read/restore-points.js';
 import type { StoredFile, BackupTarget } from '../targets/target.js';
 

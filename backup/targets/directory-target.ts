@@ -2,15 +2,13 @@
  * Backup target in a directory, either local or on a file system shared by all workers. A file is renamed to
  * its final name only once it is complete and durable, and is readable only by its owner.
  */
-import { createReadStream } from 'node:fs';
-import type { Stats } from 'node:fs';
+import { createReadStream, type Stats } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { isSafePath, mayContainBackups, joinTargetPath } from '../../core/backup/names.js';
+import { isSafePath, mayContainBackups, joinTargetPath } from '../../core/backup/target-layout.js';
 import { randomId } from '../../platform/random.js';
-import { TargetError } from './target.js';
-import type { StoredFile, BackupTarget } from './target.js';
+import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Name suffix of files that are still being written. */
 const unfinishedMark = '.unfinished-';

@@ -2,10 +2,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { parseAgeIdentities, isRecipient } from '../../platform/age.js';
+import { parseAgeIdentities, isRecipient } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetError } from './target.js';
-import type { BackupKeys, StoredFile, BackupTarget } from './target.js';
+import { TargetError, type BackupKeys, type StoredFile, type BackupTarget } from './target.js';
 
 export class EncryptedTarget implements BackupTarget {
   readonly description: string;

@@ -1,6 +1,5 @@
 /** Creates a backup target from its specification. The large S3 client is loaded only when needed. */
-import { parseTarget, validateTargetSpec } from '../../core/backup/target-spec.js';
-import type { TargetSpec } from '../../core/backup/target-spec.js';
+import { parseTarget, validateTargetSpec, type TargetSpec } from '../../core/backup/target-spec.js';
 import { PvcTarget, inheritedClusterKeys } from './pvc-target.js';
 import { DirectoryTarget } from './directory-target.js';
 import { EncryptedTarget, loadBackupKeys } from './encrypted-target.js';

@@ -6,16 +6,13 @@
  * Clients without the key fail the handshake. Uploads are streamed to disk, because many workers upload
  * concurrently.
  */
-import { createServer } from 'node:http';
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { createServer as createNetServer } from 'node:net';
-import type { Server } from 'node:net';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createNetServer, type Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
-import { accept } from '../../platform/stream/carrier.js';
+import { accept } from '../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { DirectoryTarget } from './directory-target.js';
-import { TargetError } from './target.js';
-import type { TargetErrorKind, StoredFile } from './target.js';
+import { TargetError, type TargetErrorKind, type StoredFile } from './target.js';
 
 const handshakeMs = 10_000;
 /** Maximum upload size. A backup file has at most 64 MiB, plus encryption overhead. */

@@ -3,19 +3,16 @@
  * volume access mode and needs no worker restart. Both sides authenticate with the cluster key.
  */
 import { once } from 'node:events';
-import { request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { request, type IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isSafePath } from '../../core/backup/names.js';
-import { describeTarget } from '../../core/backup/target-spec.js';
-import type { PvcLocation } from '../../core/backup/target-spec.js';
-import { dial } from '../../platform/stream/carrier.js';
+import { isSafePath } from '../../core/backup/target-layout.js';
+import { describeTarget, type PvcLocation } from '../../core/backup/target-spec.js';
+import { dial } from '../../platform/stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { KeyFile } from '../../platform/stream/key-file.js';
 import { failureKindForStatus } from './pvc-server.js';
-import { TargetError } from './target.js';
-import type { StoredFile, BackupTarget } from './target.js';
+import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */
 const silenceMs = 30_000;

@@ -11,13 +11,11 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
+  type S3ClientConfig,
 } from '@aws-sdk/client-s3';
-import type { S3ClientConfig } from '@aws-sdk/client-s3';
-import { describeTarget } from '../../core/backup/target-spec.js';
-import type { S3Location } from '../../core/backup/target-spec.js';
+import { describeTarget, type S3Location } from '../../core/backup/target-spec.js';
 import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetError } from './target.js';
-import type { TargetErrorKind, StoredFile, BackupTarget } from './target.js';
+import { TargetError, type TargetErrorKind, type StoredFile, type BackupTarget } from './target.js';
 
 const connectMs = 5_000;
 /** Socket idle timeout. */

@@ -1,10 +1,14 @@
 /** Checks that the files on which a new restore point depends still exist in the target. */
-import type { LogArchiveReportOf } from '../../core/backup/log-message.js';
+import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
-import { backupDirectory, logArchiveDirectory, restorePointFilePrefix, manifestFileName } from '../../core/backup/names.js';
+import {
+  backupDirectory,
+  logArchiveDirectory,
+  restorePointFilePrefix,
+  manifestFileName,
+} from '../../core/backup/target-layout.js';
 import { isEncrypted } from '../format/data-files.js';
-import { readEntireFile, TargetError } from '../targets/target.js';
-import type { BackupTarget } from '../targets/target.js';
+import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /**
  * Returns whether the restore point with this number exists.

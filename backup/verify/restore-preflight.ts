@@ -1,6 +1,6 @@
 /** Checks a backup before a local restore creates its data directory. */
 import { missingPartitionsWarning } from '../../core/backup/manifest.js';
-import { parseRestoreSpec } from '../../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../../core/backup/restore-spec.js';
 import { BackupCatalog, formatTimestamp } from '../read/backup-catalog.js';
 import { openTarget } from '../targets/open-target.js';
 

@@ -2,11 +2,20 @@
  * Verification of a backup target. It selects and reads recovery points with the code that a restore uses.
  * Without the private key of an encrypted backup, it compares the same files with their hashes.
  */
-import { listReadableBackups, listClusterIds, backupRecoveryPoint } from '../../core/backup/choose-backup.js';
-import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import {
+  listReadableBackups,
+  listClusterIds,
+  backupRecoveryPoint,
+  type RecoveryTarget,
+} from '../../core/backup/choose-backup.js';
 import { totalBackupBytes, missingPartitions } from '../../core/backup/manifest.js';
-import { formatRecoveryPoint, lastRecoveryPointBefore, listRecoveryWindows } from '../../core/backup/restorable.js';
-import type { RecoveryPointRef, RecoveryWindow } from '../../core/backup/restorable.js';
+import {
+  formatRecoveryPoint,
+  lastRecoveryPointBefore,
+  listRecoveryWindows,
+  type RecoveryPointRef,
+  type RecoveryWindow,
+} from '../../core/backup/recovery-window.js';
 import type { Timeline } from '../../core/backup/timelines.js';
 import { BackupCatalog, BackupSelectionError } from '../read/backup-catalog.js';
 import { isEncrypted } from '../format/data-files.js';
@@ -156,7 +165,8 @@ class Verification {
         });
       }
     }
-    if (this.report.problems.length === 0) return listRecoveryWindows(listReadableBackups(timelines), stretches);
+    if (this.report.problems.length === 0)
+      return listRecoveryWindows(listReadableBackups(timelines), stretches);
     return passed.map(rangeOf).sort((a, b) => a.toMs - b.toMs);
   }
 
@@ -191,7 +201,11 @@ function rangeOf({ backup, wallMs }: RecoveryPointRef): RecoveryWindow {
 }
 
 /** Reads or hashes all files of one recovery point. @throws CorruptBackupError, TargetError */
-async function verifyBackup(catalog: BackupCatalog, instant: RecoveryPointRef, workFolder: string): Promise<VerifiedBackup> {
+async function verifyBackup(
+  catalog: BackupCatalog,
+  instant: RecoveryPointRef,
+  workFolder: string,
+): Promise<VerifiedBackup> {
   const { target } = catalog;
   const { manifest } = instant.backup;
   const { id, clusterId, outcome, mark, partitions } = manifest;
@@ -213,7 +227,11 @@ async function verifyBackup(catalog: BackupCatalog, instant: RecoveryPointRef, w
 }
 
 /** Reads every row and idempotency record as a restore does, and returns the number of keys. */
-async function countKeys(target: BackupTarget, instant: RecoveryPointRef, workFolder: string): Promise<number> {
+async function countKeys(
+  target: BackupTarget,
+  instant: RecoveryPointRef,
+  workFolder: string,
+): Promise<number> {
   const { outcome, partitionCount, partitions } = instant.backup.manifest;
   const wanted =
     outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);

@@ -1,14 +1,12 @@
 /**
  * The `token new` and `whoami` commands: generate a token, and show the caller's identity and permissions.
  */
-import { Argument } from 'commander';
-import type { Command } from 'commander';
-import { whoami } from '../../client/index.js';
+import { Argument, type Command } from 'commander';
+import { whoami } from '../../client/src/index.js';
 import { hashToken, generateToken } from '../../platform/access/static-token.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { writeData, writeJson } from '../output.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import type { CommandRunner } from './definition.js';
 
 /** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */

@@ -7,7 +7,7 @@ import type { CommandRunner } from './definition.js';
 
 /** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
 async function makeBackupKey({ output }: ConnectionOptions): Promise<CommandOutcome> {
-  const { generateAgeKeyPair } = await import('../../platform/age.js');
+  const { generateAgeKeyPair } = await import('../../platform/age-encryption.js');
   const pair = await generateAgeKeyPair();
   if (output === 'json') {
     await writeJson(pair);

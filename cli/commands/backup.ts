@@ -5,22 +5,21 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { VerifiedBackup } from '../../backup/index.js';
-import { AccessError, InvalidRequestError, UnavailableError } from '../../client/index.js';
-import { createWriteAccessProof } from '../../platform/access/folder-proof.js';
-import { checkNoInlinePrivateKey, exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { AccessError, InvalidRequestError, UnavailableError } from '../../client/src/index.js';
+import { createWriteAccessProof } from '../../platform/access/write-access-challenge.js';
+import {
+  checkNoInlinePrivateKey,
+  exportDecryptionKey,
+} from '../../platform/configuration/backup-identity-setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
-import { withPrivateFolder } from '../../platform/private-folder.js';
+import { withPrivateFolder } from '../../platform/private-directory.js';
 import { runCommand } from '../subprocess.js';
-import { findController, isLoopback } from '../connection/controller-discovery.js';
-import type { ControllerOptions } from '../connection/controller-discovery.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { findController, isLoopback, type ControllerOptions } from '../connection/controller-discovery.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson } from '../output.js';
-import { endpointsOf, readToken } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { endpointsOf, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseResponse } from '../connection/legacy-responses.js';
-import { sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { sharedHelp, type CommandRunner } from './definition.js';
 
 interface BackupCommandOptions extends ControllerOptions {
   to?: string;
@@ -44,7 +43,7 @@ const askMs = 5_000;
  * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
  */
 const silenceMs = 30_000;
-const testProgram = path.resolve(import.meta.dirname, '../../launcher/test-restore.js');
+const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js');
 
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   if (options.place !== undefined)
@@ -64,7 +63,9 @@ async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
     if (options.to !== undefined) printNotice(`to see that it can be read: kvorum verify ${options.to}`);
     return 'done';
   }
-  printNotice(phase === 'Partial' ? `partial, restored only where it is named: ${reason}` : `failed: ${reason}`);
+  printNotice(
+    phase === 'Partial' ? `partial, restored only where it is named: ${reason}` : `failed: ${reason}`,
+  );
   return phase === 'Partial' ? 'no' : 'notApplied';
 }
 
@@ -181,7 +182,10 @@ export interface VerifyBackupOptions extends ConnectionOptions {
   backupIdentity?: string;
 }
 
-export async function verifyBackups(place: string, options: VerifyBackupOptions): Promise<CommandOutcome | number> {
+export async function verifyBackups(
+  place: string,
+  options: VerifyBackupOptions,
+): Promise<CommandOutcome | number> {
   const library = await import('../../backup/index.js');
   const exposed = checkNoInlinePrivateKey();
   if (exposed !== '') throw new UsageError(exposed);
@@ -192,7 +196,9 @@ export async function verifyBackups(place: string, options: VerifyBackupOptions)
   });
   const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
   const onVerified = (verified: VerifiedBackup) =>
-    process.stdout.write(output === 'json' ? formatReadableJson(verified) : `${describeVerified(verified)}\n`);
+    process.stdout.write(
+      output === 'json' ? formatReadableJson(verified) : `${describeVerified(verified)}\n`,
+    );
   const selection = { store, backup, all, ...(at === undefined ? {} : { at }) };
   const { problems, warnings, ranges, unchecked } = await withPrivateFolder(
     tmpdir(),

@@ -32,8 +32,8 @@ const notForKubectl = new Set([
  */
 async function completionScript(program: Command, shell: string): Promise<string> {
   // Imported lazily, because these modules have many dependencies.
-  const { launcherSettings } = await import('../../launcher/config.js');
-  const { restoreSettings } = await import('../../launcher/restore-settings.js');
+  const { launcherSettings } = await import('../local/config.js');
+  const { restoreSettings } = await import('../local/restore-settings.js');
   const optionsOf = (settings: object) => Object.keys(settings).flatMap((key) => flagNames(key).slice(0, 1));
   const launched = { start: optionsOf(launcherSettings), restore: optionsOf(restoreSettings) };
   const { commands, first } = choicesOf(program, launched);

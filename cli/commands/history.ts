@@ -1,18 +1,23 @@
 /** The `history` and `undo` commands. */
-import { Option } from 'commander';
-import type { Command } from 'commander';
-import { history as versionsOf, KvorumError, undo as takeBack } from '../../client/index.js';
-import type { UndoResult } from '../../client/index.js';
-import { archivedVersions, isOlderVersion, restoreArchivedVersion } from '../archived-versions.js';
-import type { ArchiveOptions } from '../archived-versions.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { Option, type Command } from 'commander';
+import {
+  history as versionsOf,
+  KvorumError,
+  undo as takeBack,
+  type UndoResult,
+} from '../../client/src/index.js';
+import {
+  archivedVersions,
+  isOlderVersion,
+  restoreArchivedVersion,
+  type ArchiveOptions,
+} from '../archived-versions.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { runWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
 
 interface HistoryCommandOptions extends ArchiveOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */

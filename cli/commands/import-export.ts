@@ -1,18 +1,21 @@
 /** The commands `export`, `import` and `verify`. The client library implements the file format. */
 import type { Command } from 'commander';
-import { exportKeys, importKeys, InvalidRequestError, verifyExport } from '../../client/index.js';
-import type { Difference, ImportResult } from '../../client/index.js';
+import {
+  exportKeys,
+  importKeys,
+  InvalidRequestError,
+  verifyExport,
+  type Difference,
+  type ImportResult,
+} from '../../client/src/index.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { readInput, Spool } from '../input-file.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { bulkRequestTimeoutMs } from '../connection/bulk-timeout.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { isBackupTarget, verifyBackups } from './backup.js';
-import type { VerifyBackupOptions } from './backup.js';
-import { parseTimestamp, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
+import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';
 
 interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;
@@ -41,7 +44,10 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
   try {
     await verifyExport(spool.record(readInput(name)), { partial });
     const timeoutMs = await bulkRequestTimeoutMs(options);
-    await reportImport(await importKeys(createClient(options), spool.replay(), { partial, timeoutMs }), options);
+    await reportImport(
+      await importKeys(createClient(options), spool.replay(), { partial, timeoutMs }),
+      options,
+    );
     return 'done';
   } catch (error) {
     if (!isInvalidExport(error)) throw error;
@@ -57,7 +63,8 @@ async function reportImport(result: ImportResult, options: ConnectionOptions): P
   if (options.output === 'json') return writeJson({ rows, expired, ownerMissing, conflicts });
   printNotice(`${rows} rows are stored`);
   if (expired > 0) printNotice(`${expired} rows were skipped because they have expired`);
-  if (ownerMissing > 0) printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
+  if (ownerMissing > 0)
+    printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
   if (conflicts > 0) printNotice(`${conflicts} rows were skipped because their condition did not hold`);
 }
 
@@ -69,7 +76,10 @@ const differenceTexts: Record<Difference, string> = {
 
 /** Validates a file. With `--live`, also compares it with the cluster. */
 async function runVerify(name: string, options: VerifyCommandOptions): Promise<CommandOutcome> {
-  const live = options.live && { against: createClient(options), timeoutMs: await bulkRequestTimeoutMs(options) };
+  const live = options.live && {
+    against: createClient(options),
+    timeoutMs: await bulkRequestTimeoutMs(options),
+  };
   try {
     const result = await verifyExport(readInput(name), {
       ...live,

@@ -1,16 +1,11 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
-import { Option } from 'commander';
-import type { Command } from 'commander';
-import { deleteKeys } from '../../client/index.js';
-import type { Entry } from '../../client/index.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { Option, type Command } from 'commander';
+import { deleteKeys, type Entry } from '../../client/src/index.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowNotice, printNotice, writeData, writeJson } from '../output.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
-import { parseDuration, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
 
 interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;
@@ -47,7 +42,11 @@ async function get(key: string, options: GetCommandOptions): Promise<CommandOutc
   return 'done';
 }
 
-async function put(key: string, source: string | undefined, options: PutCommandOptions): Promise<CommandOutcome> {
+async function put(
+  key: string,
+  source: string | undefined,
+  options: PutCommandOptions,
+): Promise<CommandOutcome> {
   const { ifAbsent, ifMatch, contentType: type } = options;
   checkContentType(type);
   const checked = validateArgumentText(key);

@@ -1,14 +1,11 @@
 /** The `lock` command: runs a command while holding a distributed lock. */
 import { hostname } from 'node:os';
-import { Option } from 'commander';
-import type { Command } from 'commander';
-import { withLock } from '../../client/index.js';
+import { Option, type Command } from 'commander';
+import { withLock } from '../../client/src/index.js';
 import { runCommand } from '../subprocess.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { parseDuration, type CommandRunner } from './definition.js';
 
 interface LockOptions extends ConnectionOptions {
   /** TTL of the lock, in milliseconds. */

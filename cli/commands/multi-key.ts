@@ -1,19 +1,15 @@
 /** The `ls`, `incr` and `txn` commands. */
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
-import { InvalidArgumentError } from 'commander';
-import type { Command } from 'commander';
-import { requestJson, unwrapCollection as partsOf } from '../../client/json-call.js';
-import { increment, listKeys } from '../../client/index.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { InvalidArgumentError, type Command } from 'commander';
+import { requestJson, unwrapCollection as partsOf } from '../../client/src/transport/json-request.js';
+import { increment, listKeys } from '../../client/src/index.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
 import { withSlowNotice, writeData, writeJson } from '../output.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
 
 interface LsOptions extends ConnectionOptions {
   recursive?: true;
@@ -32,7 +28,11 @@ interface IncrOptions extends ConnectionOptions {
 async function ls(prefix: string, options: LsOptions): Promise<CommandOutcome> {
   const { output, recursive = false, long = false, reverse } = options;
   const delimiter = recursive ? undefined : '/';
-  for await (const row of listKeys(createClient(options), { prefix: validateArgumentText(prefix), delimiter, reverse })) {
+  for await (const row of listKeys(createClient(options), {
+    prefix: validateArgumentText(prefix),
+    delimiter,
+    reverse,
+  })) {
     const { key, version } = row;
     if (output === 'json') await writeJson(version === undefined ? { prefix: key } : row);
     else await writeData(long ? `${(version ?? '').padEnd(20)}  ${key}\n` : `${key}\n`);

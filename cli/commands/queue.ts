@@ -1,16 +1,12 @@
 /** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
-import { Option } from 'commander';
-import type { Command } from 'commander';
-import * as client from '../../client/index.js';
+import { Option, type Command } from 'commander';
+import * as client from '../../client/src/index.js';
 import { runCommand } from '../subprocess.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { checkContentType, entryToJson, runWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
-import { integerUpTo, parseDuration, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { integerUpTo, parseDuration, sharedHelp, type CommandRunner } from './definition.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
 
 interface EnqueueOptions extends ConnectionOptions {
@@ -96,7 +92,11 @@ function seconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
 
-async function enqueue(queue: string, source: string | undefined, options: EnqueueOptions): Promise<CommandOutcome> {
+async function enqueue(
+  queue: string,
+  source: string | undefined,
+  options: EnqueueOptions,
+): Promise<CommandOutcome> {
   checkContentType(options.contentType);
   const checked = validateArgumentText(queue);
   const { bytes, contentType } = await readValue(source);
@@ -113,7 +113,11 @@ async function enqueue(queue: string, source: string | undefined, options: Enque
  * Runs until the CLI receives a signal, which is forwarded to the command. With `--until-empty`, it also
  * exits when the queue is empty or the cluster is unreachable.
  */
-async function consume(queue: string, command: readonly string[], options: ConsumeOptions): Promise<CommandOutcome> {
+async function consume(
+  queue: string,
+  command: readonly string[],
+  options: ConsumeOptions,
+): Promise<CommandOutcome> {
   const store = createClient(options);
   const stopping = new AbortController();
   let told: NodeJS.Signals | undefined;
@@ -188,7 +192,11 @@ async function listDeadLetters(queue: string, options: ConnectionOptions): Promi
   return 'done';
 }
 
-async function redrive(queue: string, key: string | undefined, options: ConnectionOptions): Promise<CommandOutcome> {
+async function redrive(
+  queue: string,
+  key: string | undefined,
+  options: ConnectionOptions,
+): Promise<CommandOutcome> {
   const only = key === undefined ? undefined : validateArgumentText(key);
   const result = await client.redrive(createClient(options), validateArgumentText(queue), { key: only });
   if (options.output === 'json') await writeJson(result);

@@ -3,25 +3,23 @@
  * Keys that are already restored are skipped, so rerunning the command resumes it.
  */
 import { tmpdir } from 'node:os';
-import { Option } from 'commander';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { BatchResult, KeyRestoreTotals } from '../../backup/index.js';
-import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/index.js';
-import type { ImportResult } from '../../client/index.js';
-import { checkNoInlinePrivateKey, exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
-import { createPrivateDirectory } from '../../platform/private-folder.js';
+import { importKeys, KvorumError, UnknownOutcomeError, type ImportResult } from '../../client/src/index.js';
+import {
+  checkNoInlinePrivateKey,
+  exportDecryptionKey,
+} from '../../platform/configuration/backup-identity-setting.js';
+import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
 import { runningClusterId, defaultBackupTarget } from './backup.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
 import { bulkRequestTimeoutMs } from '../connection/bulk-timeout.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';
 
 interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;
@@ -133,7 +131,8 @@ function printSummary(
   const changed = [...samples.created, ...samples.replaced];
   const texts = formatRestoreSummary(counts, { changed, kept: samples.kept }, dryRun);
   for (const text of texts) printNotice(text);
-  if (counts.kept > 0 && onConflict === 'skip') printNotice('--on-conflict overwrite gives them the old value');
+  if (counts.kept > 0 && onConflict === 'skip')
+    printNotice('--on-conflict overwrite gives them the old value');
   if (texts.length > 0) return 'done';
   printNotice(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
   return 'no';

@@ -6,7 +6,7 @@ import { UsageError } from '../exit-codes.js';
 import { runCommand } from '../subprocess.js';
 import type { CommandRunner } from './definition.js';
 
-const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/take-back.js');
+const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/unquarantine-main.js');
 
 /** Registers `start` and `unquarantine`. */
 export function addServerCommands(program: Command, run: CommandRunner): void {

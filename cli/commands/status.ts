@@ -1,9 +1,8 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
 import type { Command } from 'commander';
-import { KvorumError, UnavailableError, UnsupportedError } from '../../client/index.js';
+import { KvorumError, UnavailableError, UnsupportedError } from '../../client/src/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
-import { defaultControllerUrl } from '../connection/controller-discovery.js';
-import type { ControllerOptions } from '../connection/controller-discovery.js';
+import { defaultControllerUrl, type ControllerOptions } from '../connection/controller-discovery.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import {
   diagnoseBackups,
@@ -12,16 +11,23 @@ import {
   isClusterAvailable,
   isWritable,
   diagnoseStatus,
+  type ExplainResponse,
+  type Diagnostic,
+  type RestartSafetyResponse,
+  type StatusResponse,
 } from '../diagnostics.js';
-import type { ExplainResponse, Diagnostic, RestartSafetyResponse, StatusResponse } from '../diagnostics.js';
 import type { ClusterConnection } from '../connection/kubernetes/cluster-discovery.js';
 import { formatTable, writeData, writeJson } from '../output.js';
-import { endpointsOf, createFetch, isDefaultCluster, normalizeUrl } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import {
+  endpointsOf,
+  createFetch,
+  isDefaultCluster,
+  normalizeUrl,
+  type ConnectionOptions,
+} from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
-import { sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { sharedHelp, type CommandRunner } from './definition.js';
 
 const statusPath = '/v1/status';
 
@@ -75,7 +81,12 @@ async function readStatus(options: ControllerOptions): Promise<Seen> {
     }
   }
   const { place } = options;
-  const { view } = await fetchStatus<StatusResponse>(endpointsOf(options), statusPath, timeout, createFetch(options));
+  const { view } = await fetchStatus<StatusResponse>(
+    endpointsOf(options),
+    statusPath,
+    timeout,
+    createFetch(options),
+  );
   const restarts = place === undefined ? null : await readRestarts(place.controllers, timeout, place.fetch);
   return { view, findings: [...findings, ...diagnoseStatus(view).map(asTyped(place))], restarts };
 }
@@ -104,7 +115,12 @@ async function readRestarts(
 async function explain(key: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const target = `/v1/explain?key=${encodeURIComponent(validateArgumentText(key))}`;
   const { place, timeout } = options;
-  const { view } = await fetchStatus<ExplainResponse>(endpointsOf(options), target, timeout, createFetch(options));
+  const { view } = await fetchStatus<ExplainResponse>(
+    endpointsOf(options),
+    target,
+    timeout,
+    createFetch(options),
+  );
   const findings = diagnoseKey(view).map(asTyped(place));
   if (options.output === 'json') {
     await writeJson({ ...view, findings });

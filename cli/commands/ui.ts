@@ -3,17 +3,14 @@
  */
 import { spawn } from 'node:child_process';
 import type { Command } from 'commander';
-import { AccessError } from '../../client/index.js';
-import { findController } from '../connection/controller-discovery.js';
-import type { ControllerOptions } from '../connection/controller-discovery.js';
-import { UsageError } from '../exit-codes.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { AccessError } from '../../client/src/index.js';
+import { findController, type ControllerOptions } from '../connection/controller-discovery.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { endpointsOf, createFetch, readToken } from '../connection/connection-options.js';
 import { directFetch, fetchStatus } from '../connection/status-client.js';
-import { integerUpTo, sharedHelp } from './definition.js';
-import type { CommandRunner } from './definition.js';
+import { integerUpTo, sharedHelp, type CommandRunner } from './definition.js';
 
 interface UiOptions extends ControllerOptions {
   port?: number;

@@ -1,14 +1,12 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
 import type { Command } from 'commander';
-import { watch as changesOf } from '../../client/index.js';
-import type { Change } from '../../client/index.js';
+import { watch as changesOf, type Change } from '../../client/src/index.js';
 import { runCommand } from '../subprocess.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { DirectoryMirror } from '../directory-mirror.js';
 import { entryToJson } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
-import { createClient } from '../connection/connection-options.js';
-import type { ConnectionOptions } from '../connection/connection-options.js';
+import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import type { CommandRunner } from './definition.js';
 
@@ -29,7 +27,10 @@ async function watch(
 ): Promise<CommandOutcome> {
   const { syncDir, output } = options;
   const folder = syncDir === undefined ? undefined : await DirectoryMirror.open(syncDir, prefix);
-  const wanted = { prefix: validateArgumentText(prefix), initial: folder !== undefined || options.initial === true };
+  const wanted = {
+    prefix: validateArgumentText(prefix),
+    initial: folder !== undefined || options.initial === true,
+  };
   const timeoutMs = Math.max(patienceMs, options.timeout);
   let isLive = !wanted.initial;
   for await (const change of changesOf(createClient(options), { ...wanted, timeoutMs })) {

@@ -2,9 +2,8 @@
  * Timeout policy for long-running commands. The initial connectivity and authentication check uses
  * `--timeout`. Later requests tolerate longer outages, because aborting would waste the work already done.
  */
-import { whoami } from '../../client/index.js';
-import { createClient } from './connection-options.js';
-import type { ConnectionOptions } from './connection-options.js';
+import { whoami } from '../../client/src/index.js';
+import { createClient, type ConnectionOptions } from './connection-options.js';
 
 const patienceMs = 50_000;
 

@@ -1,6 +1,5 @@
 /** Connection options shared by all commands: the target cluster, credentials and timeout. */
-import { bytes, connect } from '../../client/index.js';
-import type { Codec, Collection } from '../../client/index.js';
+import { bytes, connect, type Codec, type Collection } from '../../client/src/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { fetchWithCa } from './custom-ca-fetch.js';
 import { UsageError } from '../exit-codes.js';
@@ -54,7 +53,10 @@ export function readToken(): string | undefined {
 }
 
 /** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
-export function createFetch({ place, ca = environmentText('KVORUM_CA') }: ConnectionOptions): AgentFetch | undefined {
+export function createFetch({
+  place,
+  ca = environmentText('KVORUM_CA'),
+}: ConnectionOptions): AgentFetch | undefined {
   if (place !== undefined) return place.fetch;
   return ca === undefined ? undefined : fetchWithCa(ca);
 }

@@ -5,8 +5,13 @@
  */
 import type { AgentFetch } from './http-agent-fetch.js';
 import type { StatusResponse } from '../diagnostics.js';
-import { endpointsOf, createFetch, isDefaultCluster, normalizeUrl } from './connection-options.js';
-import type { ConnectionOptions } from './connection-options.js';
+import {
+  endpointsOf,
+  createFetch,
+  isDefaultCluster,
+  normalizeUrl,
+  type ConnectionOptions,
+} from './connection-options.js';
 import { directFetch, fetchControllerStatus } from './status-client.js';
 
 export interface ControllerOptions extends ConnectionOptions {

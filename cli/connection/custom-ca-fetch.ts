@@ -5,8 +5,7 @@ import { readFileSync } from 'node:fs';
 import { request as requestPlain } from 'node:http';
 import { Agent, request } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { createAgentFetch } from './http-agent-fetch.js';
-import type { AgentFetch } from './http-agent-fetch.js';
+import { createAgentFetch, type AgentFetch } from './http-agent-fetch.js';
 import { UsageError } from '../exit-codes.js';
 
 export function fetchWithCa(file: string): AgentFetch {

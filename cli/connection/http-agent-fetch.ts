@@ -1,7 +1,7 @@
 /** Implements `fetch` on a custom HTTP agent, for connections to pods or to a cluster with a private CA. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
-import type { Fetch } from '../../client/index.js';
+import type { Fetch } from '../../client/src/index.js';
 
 /** A `fetch` function that resolves to a standard `Response`. */
 export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;

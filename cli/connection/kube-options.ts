@@ -2,9 +2,8 @@
  * The `--kube` option and the options that select a cluster in Kubernetes. `kubectl kvorum` implies `--kube`.
  * Without it, a command never falls back from a local cluster to Kubernetes.
  */
-import { Option } from 'commander';
-import type { Command } from 'commander';
-import { KvorumError, UnavailableError } from '../../client/index.js';
+import { Option, type Command } from 'commander';
+import { KvorumError, UnavailableError } from '../../client/src/index.js';
 import { completionCommandName } from '../commands/completion.js';
 import { UsageError } from '../exit-codes.js';
 import type { ClusterSelectionOptions } from './kubernetes/cluster-discovery.js';

@@ -1,6 +1,11 @@
 /** Reads status endpoints of workers or the controller. Unlike key requests, each URL is tried only once. */
-import { AccessError, InvalidRequestError, UnavailableError, UnsupportedError } from '../../client/index.js';
-import type { KvorumError } from '../../client/index.js';
+import {
+  AccessError,
+  InvalidRequestError,
+  UnavailableError,
+  UnsupportedError,
+  type KvorumError,
+} from '../../client/src/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
 import { parseResponse } from './legacy-responses.js';

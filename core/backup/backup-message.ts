@@ -4,9 +4,20 @@
  * A backup session is bound to one controller connection. When the connection closes, the worker discards its
  * session state and the controller reassigns its partitions to other workers.
  */
-import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/message-fields.js';
-import { ascii, bytes, list, optional, positionCodec, struct, taggedUnion, timeCodec, u32, stringEnum } from '../protocol/wire.js';
-import type { Decoded } from '../protocol/wire.js';
+import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
+import {
+  ascii,
+  bytes,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  taggedUnion,
+  timeCodec,
+  u32,
+  stringEnum,
+  type Decoded,
+} from '../protocol/wire/wire.js';
 
 const partitionsMax = 65_536;
 const filesMax = 1_000_000;

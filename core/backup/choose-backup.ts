@@ -6,11 +6,21 @@
  */
 import { checkBackupFormat } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
-import { recoveryPointAt, lastRecoveryPointBefore, listRecoveryWindows } from './restorable.js';
-import type { RecoveryPointRef, ContiguousLogRange, RecoveryWindow } from './restorable.js';
-import { findConflictingTimelines, matchesTimelineSelector, timelineTimeRange } from './timelines.js';
-import type { Timeline } from './timelines.js';
-import type { RestoreSpec } from './wanted-restore.js';
+import {
+  recoveryPointAt,
+  lastRecoveryPointBefore,
+  listRecoveryWindows,
+  type RecoveryPointRef,
+  type ContiguousLogRange,
+  type RecoveryWindow,
+} from './recovery-window.js';
+import {
+  findConflictingTimelines,
+  matchesTimelineSelector,
+  timelineTimeRange,
+  type Timeline,
+} from './timelines.js';
+import type { RestoreSpec } from './restore-spec.js';
 
 export interface StoredBackup {
   /** The directory within the target, or '.' for the target itself. */
@@ -95,7 +105,11 @@ export function listClusterIds(timelines: readonly Timeline[]): string[] {
   return [...new Set(timelines.map(({ clusterId }) => clusterId))].filter((id) => id !== '').sort();
 }
 
-function nothingText(all: readonly Timeline[], selected: readonly Timeline[], wanted: RecoveryTarget): string {
+function nothingText(
+  all: readonly Timeline[],
+  selected: readonly Timeline[],
+  wanted: RecoveryTarget,
+): string {
   const which = `${wanted.backup === '' ? '' : ` ${wanted.backup}`}${wanted.store === '' ? '' : ` of ${wanted.store}`}`;
   const [newest] = listReadableBackups(selected);
   if (newest !== undefined)
@@ -118,7 +132,9 @@ export function matchesBackupName({ folder, manifest }: StoredBackup, name: stri
 
 /** Backup IDs are times, so clusters with the same schedule have backups with the same ID. */
 function namedScope(timelines: Timeline[], name: string): TimelineScope | SelectionError {
-  const [named, ...others] = listReadableBackups(timelines).filter((backup) => matchesBackupName(backup, name));
+  const [named, ...others] = listReadableBackups(timelines).filter((backup) =>
+    matchesBackupName(backup, name),
+  );
   if (others.length === 0 && timelines.length === 1)
     return named === undefined ? { timelines } : { timelines, named };
   const folders = timelines
@@ -200,7 +216,11 @@ function supported(instant: RecoveryPointRef): RecoveryPointRef | SelectionError
 /**
  * Describes an unreadable backup that may be closer to `atMs` than the base of `instant`, if there is one.
  */
-function skippedBackup(timelines: readonly Timeline[], instant: RecoveryPointRef | null, atMs: number): string | null {
+function skippedBackup(
+  timelines: readonly Timeline[],
+  instant: RecoveryPointRef | null,
+  atMs: number,
+): string | null {
   if (instant?.wallMs === atMs) return null;
   // Directory names have a resolution of one second.
   const afterMs = (instant?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;

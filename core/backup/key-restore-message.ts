@@ -3,7 +3,7 @@
  * client would. The worker stops when the controller that sent the command disconnects. The next controller
  * resumes the restore, possibly on another worker.
  */
-import { identifierCodec, keyCodec } from '../protocol/message-fields.js';
+import { identifierCodec, keyCodec } from '../protocol/wire/message-fields.js';
 import {
   ascii,
   boolean,
@@ -15,8 +15,8 @@ import {
   timeCodec,
   u32,
   stringEnum,
-} from '../protocol/wire.js';
-import type { Decoded } from '../protocol/wire.js';
+  type Decoded,
+} from '../protocol/wire/wire.js';
 
 /** Maximum number of sample keys in each list of a report. */
 export const maxSampleKeys = 10;
@@ -73,7 +73,14 @@ export const keyRestoreReportCodec = struct({
 export type KeyRestoreReport = Decoded<typeof keyRestoreReportCodec>;
 export type KeyRestoreCounts = KeyRestoreReport['counts'];
 
-export const emptyKeyRestoreCounts: KeyRestoreCounts = { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 };
+export const emptyKeyRestoreCounts: KeyRestoreCounts = {
+  created: 0,
+  replaced: 0,
+  equal: 0,
+  kept: 0,
+  ownerless: 0,
+  ended: 0,
+};
 
 /** Adds two sets of key counts, field by field. */
 export function addKeyRestoreCounts(one: KeyRestoreCounts, other: KeyRestoreCounts): KeyRestoreCounts {

@@ -12,19 +12,21 @@
  * A worker whose log was compacted before it was archived reports a gap, which the next restore point
  * records.
  */
-import { hasCapability } from '../protocol/run-id.js';
-import { highestRingCounter } from '../ring/epoch-values.js';
+import { hasCapability } from '../protocol/model/boot-id.js';
+import { highestRingCounter } from '../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
-import type { ConsistentCutProvider } from './backup-run.js';
-import { LogArchiveAssignment } from './log-assignment.js';
-import { ArchivedPositionTracker } from './logged-positions.js';
-import type { RestorePointDraft } from './logged-positions.js';
-import { encodeRestorePoint, restorePointFormat } from './log-mark.js';
-import type { RestorePoint } from './log-mark.js';
-import type { LogArchiveCommand, LogArchiveReport, LogArchiveReportOf, LatestRestorePoint } from './log-message.js';
-import type { ConsistentCut } from './mark.js';
-import { canRunBackup } from './sources.js';
-import type { SourceSelectionInput } from './sources.js';
+import type { ConsistentCutProvider } from './backup-machine.js';
+import { LogArchiveAssignment } from './log-archive-assignment.js';
+import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
+import { encodeRestorePoint, restorePointFormat, type RestorePoint } from './restore-point.js';
+import type {
+  LogArchiveCommand,
+  LogArchiveReport,
+  LogArchiveReportOf,
+  LatestRestorePoint,
+} from './log-archive-message.js';
+import type { ConsistentCut } from './consistent-cut.js';
+import { canRunBackup, type SourceSelectionInput } from './source-selection.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -259,7 +261,11 @@ export class LogArchive {
     }
   }
 
-  private markOf({ wallMs }: ConsistentCut, { partitions, files, isFirst }: RestorePointDraft, record: RingRecord): RestorePoint {
+  private markOf(
+    { wallMs }: ConsistentCut,
+    { partitions, files, isFirst }: RestorePointDraft,
+    record: RingRecord,
+  ): RestorePoint {
     const { release, branch } = this.options;
     const number = this.row.number + 1;
     const highestEpoch = highestRingCounter(record);
@@ -272,7 +278,11 @@ export class LogArchive {
     };
   }
 
-  private write(step: Extract<Step, { type: 'writing' }>, now: number, { workers }: SourceSelectionInput): void {
+  private write(
+    step: Extract<Step, { type: 'writing' }>,
+    now: number,
+    { workers }: SourceSelectionInput,
+  ): void {
     if (now < step.askAt) return;
     const staying = workers.all().filter((facts) => canRunBackup(facts));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
@@ -292,7 +302,12 @@ export class LogArchive {
     this.send(worker, { type: 'checkedMark', ...order, continues: first < number, base: this.baseId });
   }
 
-  reported(worker: WorkerId, report: LogArchiveReport, now: number, facts: SourceSelectionInput | null): void {
+  reported(
+    worker: WorkerId,
+    report: LogArchiveReport,
+    now: number,
+    facts: SourceSelectionInput | null,
+  ): void {
     if (report.run !== this.options.run) return;
     switch (report.type) {
       case 'looked':
@@ -349,7 +364,10 @@ export class LogArchive {
    * Returns whether the restore point belongs to the current timeline. If it is beyond the end of a primary's
    * log, it was written before the cluster was rolled back to an earlier state.
    */
-  private isOfThisBranch({ branch, partitions }: LatestRestorePoint, { record, workers }: SourceSelectionInput): boolean {
+  private isOfThisBranch(
+    { branch, partitions }: LatestRestorePoint,
+    { record, workers }: SourceSelectionInput,
+  ): boolean {
     if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
     return partitions.every(({ seq }, partition) => {
       const { primary } = record.partitions[partition] ?? {};

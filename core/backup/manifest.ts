@@ -2,10 +2,18 @@
  * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
  * files are in the target, so a backup without a manifest is incomplete.
  */
-import type { CutPosition } from './mark.js';
-import { encodeMetadata, hasFields, isNonNegativeInteger, isListOf, isString, isTimestamp, parseMetadata } from './metadata.js';
-import type { JsonValidator } from './metadata.js';
-import { isSafePath } from './names.js';
+import type { CutPosition } from './consistent-cut.js';
+import {
+  encodeMetadata,
+  hasFields,
+  isNonNegativeInteger,
+  isListOf,
+  isString,
+  isTimestamp,
+  parseMetadata,
+  type JsonValidator,
+} from './metadata.js';
+import { isSafePath } from './target-layout.js';
 
 export { InvalidMetadataError } from './metadata.js';
 
@@ -58,7 +66,8 @@ export interface Manifest {
 export const manifestFormat = 1;
 const partitionsMax = 65_536;
 
-export const isPartitionNumber: JsonValidator = (value) => isNonNegativeInteger(value) && (value as number) < partitionsMax;
+export const isPartitionNumber: JsonValidator = (value) =>
+  isNonNegativeInteger(value) && (value as number) < partitionsMax;
 const isOneOf =
   (...words: string[]): JsonValidator =>
   (value) =>
@@ -88,7 +97,9 @@ const manifestChecks: Record<string, JsonValidator> = {
   partitionCount: (count) => isNonNegativeInteger(count) && (count as number) <= partitionsMax,
   highestEpoch: isNonNegativeInteger,
   mark: (mark) => mark === null || hasFields({ wallMs: isTimestamp })(mark),
-  partitions: isListOf(hasFields({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger })),
+  partitions: isListOf(
+    hasFields({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger }),
+  ),
   files: isListOf(isFile),
   recipients: (keys) => keys === undefined || isListOf(isString)(keys),
 };

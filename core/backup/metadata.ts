@@ -34,7 +34,8 @@ type Fields = Record<string, unknown>;
 const timeMax = 8.64e15;
 
 export const isString: JsonValidator = (value) => typeof value === 'string';
-export const isNonNegativeInteger: JsonValidator = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
+export const isNonNegativeInteger: JsonValidator = (value) =>
+  Number.isSafeInteger(value) && (value as number) >= 0;
 export const isTimestamp: JsonValidator = (value) => typeof value === 'number' && Math.abs(value) <= timeMax;
 export const isListOf =
   (isItem: JsonValidator): JsonValidator =>

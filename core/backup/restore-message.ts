@@ -4,9 +4,18 @@
  * Every request carries the complete desired state, so it is idempotent and may come from a different
  * controller than the previous one.
  */
-import { identifierCodec } from '../protocol/message-fields.js';
-import { ascii, list, optional, positionCodec, struct, timeCodec, u16, u32 } from '../protocol/wire.js';
-import type { Decoded } from '../protocol/wire.js';
+import { identifierCodec } from '../protocol/wire/message-fields.js';
+import {
+  ascii,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  timeCodec,
+  u16,
+  u32,
+  type Decoded,
+} from '../protocol/wire/wire.js';
 
 const partitions = list(u16, 65_536);
 /** The recovery point (backup directory and optional restore point), as written by `formatRecoveryPoint`. */
@@ -55,7 +64,10 @@ export type RestoreReport = Decoded<typeof restoreReportCodec>;
 export type RestoreState = Omit<RestoreReport, 'requestId'>;
 export type FoundBackup = NonNullable<RestoreReport['found']>;
 
-export function isSameRestoreCommand(one: Omit<RestoreCommand, 'folder'>, other: Omit<RestoreCommand, 'folder'>): boolean {
+export function isSameRestoreCommand(
+  one: Omit<RestoreCommand, 'folder'>,
+  other: Omit<RestoreCommand, 'folder'>,
+): boolean {
   return one.epoch === other.epoch && one.partitions.join() === other.partitions.join();
 }
 

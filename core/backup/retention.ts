@@ -9,11 +9,10 @@
  * A backup dated in the future (created while a clock was ahead) is retained and not counted. Otherwise it
  * would remain the latest backup, and every new one would be deleted immediately.
  */
-import { isRuleEnabled } from '../rules.js';
-import { retentionPeriodIndex } from './calendar.js';
-import type { RetentionPeriod } from './calendar.js';
+import { isRuleEnabled } from '../safety-rules.js';
+import { retentionPeriodIndex, type RetentionPeriod } from './retention-periods.js';
 import type { Manifest } from './manifest.js';
-import { parseRestorePointFileName } from './names.js';
+import { parseRestorePointFileName } from './target-layout.js';
 
 /**
  * Retention counts. `daily: 7`, for example, retains the latest backup of each of the last seven days that
@@ -29,7 +28,14 @@ export interface RetentionCounts {
   yearly: number;
 }
 
-export const emptyRetentionCounts: RetentionCounts = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+export const emptyRetentionCounts: RetentionCounts = {
+  last: 0,
+  hourly: 0,
+  daily: 0,
+  weekly: 0,
+  monthly: 0,
+  yearly: 0,
+};
 
 /** Backups with a common owner, such as a schedule. Other backups do not count against its policy. */
 export interface BackupGroup {
@@ -92,7 +98,9 @@ export function planRetention(
   logMs = noLogRetention,
   archive: ArchivedRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
-  const past = backups.filter(({ begunAtMs }) => begunAtMs <= wallMs || !isRuleEnabled('retention-counts-past'));
+  const past = backups.filter(
+    ({ begunAtMs }) => begunAtMs <= wallMs || !isRuleEnabled('retention-counts-past'),
+  );
   const newestFirst = past.sort((a, b) => b.begunAtMs - a.begunAtMs);
   const kept = new Set(selectedBy(policy, newestFirst));
   for (const { ids, keep } of policy.groups ?? []) {
@@ -118,7 +126,9 @@ const isGood = ({ outcome }: RetentionCandidate) => outcome === 'good';
 const instantOf = ({ mark, begunAtMs }: RetentionCandidate) => mark?.wallMs ?? begunAtMs;
 
 function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandidate[]): RetentionCandidate[] {
-  const counted = newestFirst.filter((backup) => isGood(backup) || !isRuleEnabled('retention-counts-successful'));
+  const counted = newestFirst.filter(
+    (backup) => isGood(backup) || !isRuleEnabled('retention-counts-successful'),
+  );
   const selected = counted.slice(0, keep.last);
   for (const period of periods) {
     const seen = new Set<number>();
@@ -138,7 +148,11 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
  *
  * @param good - The successful backups, newest first.
  */
-function basesOfWindow(good: readonly RetentionCandidate[], logMs: number, archive: ArchivedRanges): RetentionCandidate[] {
+function basesOfWindow(
+  good: readonly RetentionCandidate[],
+  logMs: number,
+  archive: ArchivedRanges,
+): RetentionCandidate[] {
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
   const candidates = [good, ...inWindow.map(({ baseIds }) => good.filter(({ id }) => baseIds.has(id)))];
@@ -154,7 +168,11 @@ function basesOfWindow(good: readonly RetentionCandidate[], logMs: number, archi
  *
  * @param good - The successful backups, newest first.
  */
-function futureBases(good: readonly RetentionCandidate[], logMs: number, { endMs }: ArchivedRanges): RetentionCandidate[] {
+function futureBases(
+  good: readonly RetentionCandidate[],
+  logMs: number,
+  { endMs }: ArchivedRanges,
+): RetentionCandidate[] {
   const firstOfPeriod = new Map(good.map((backup) => [Math.floor(instantOf(backup) / logMs), backup]));
   return [...firstOfPeriod.values()].filter((backup) => Math.abs(instantOf(backup) - endMs) < logMs);
 }
@@ -194,11 +212,15 @@ export function planLogDeletion(files: readonly LogFile[], neededFromMs: number)
     return parsed === null ? [] : [{ ...file, number: parsed.number }];
   });
   marks.sort((a, b) => a.number - b.number);
-  const firstRecent = marks.findIndex(({ changedAtMs }) => changedAtMs >= neededFromMs - deletionGracePeriodMs);
+  const firstRecent = marks.findIndex(
+    ({ changedAtMs }) => changedAtMs >= neededFromMs - deletionGracePeriodMs,
+  );
   const old = firstRecent < 0 ? marks : marks.slice(0, firstRecent);
   const cutoffMs = old.at(-3)?.changedAtMs;
   if (cutoffMs === undefined) return [];
-  const segments = files.filter(({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseRestorePointFileName(name));
+  const segments = files.filter(
+    ({ name, changedAtMs }) => changedAtMs < cutoffMs && !parseRestorePointFileName(name),
+  );
   // Keep the last old restore point: replay starts at the last one before its base backup.
   return [...old.slice(0, -1), ...segments].map(({ name }) => name);
 }

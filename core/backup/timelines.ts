@@ -6,9 +6,8 @@
  * one history. Timelines that were written at the same time are a fork, and the user must choose one.
  */
 import type { StoredBackup } from './choose-backup.js';
-import { toSafePathSegment } from './names.js';
-import { parentTimelineDirectory } from './restorable.js';
-import type { RestorePointFile } from './restorable.js';
+import { toSafePathSegment } from './target-layout.js';
+import { parentTimelineDirectory, type RestorePointFile } from './recovery-window.js';
 
 /** A backup whose manifest is missing, corrupt or of an unsupported format. */
 export interface UnreadableBackup {
@@ -56,7 +55,9 @@ export function groupByTimeline({ backups, unreadable, marks }: TargetContents):
     return timeline;
   };
   for (const backup of backups)
-    add(parentTimelineDirectory(backup.folder), timelineIdOf(backup), backup.manifest.clusterId).backups.push(backup);
+    add(parentTimelineDirectory(backup.folder), timelineIdOf(backup), backup.manifest.clusterId).backups.push(
+      backup,
+    );
   const located = (folder: string): Timeline[] => {
     const known = timelines.filter((one) => one.folder === folder);
     if (known.length > 0) return known;
@@ -91,7 +92,10 @@ export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, se
  * Returns the period in which the timeline was written. File names count, so corruption does not hide a
  * fork.
  */
-export function timelineTimeRange({ backups, unreadable, marks }: Timeline): { fromMs: number; toMs: number } {
+export function timelineTimeRange({ backups, unreadable, marks }: Timeline): {
+  fromMs: number;
+  toMs: number;
+} {
   const times = [
     ...backups.flatMap(({ manifest }) => [manifest.begunAtMs, manifest.mark?.wallMs ?? manifest.begunAtMs]),
     ...unreadable.flatMap(({ begunAtMs }) => begunAtMs ?? []),

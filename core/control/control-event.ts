@@ -3,10 +3,10 @@
  * results of its ports into events and executes the effects. The simulator runs the same code.
  */
 import type { LogFields } from '../log-event.js';
-import type { ConsistentCutOutcome } from '../backup/mark-taking.js';
-import type { SerializedPolicy } from '../protocol/access-copy.js';
-import type { ControlRequest, WorkerReport } from '../protocol/control-message.js';
-import type { RingMetadata } from '../ring/ring-notes.js';
+import type { ConsistentCutOutcome } from '../backup/consistent-cut-coordinator.js';
+import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
+import type { ControlRequest, WorkerReport } from '../protocol/messages/control-message.js';
+import type { RingMetadata } from '../ring/ring-metadata.js';
 import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 /** Result of reading the persisted ring. */

@@ -4,10 +4,9 @@
  * so if a controller is killed between any two effects, the next one continues its work.
  */
 import type { RingRecord } from '../ring/ring-record.js';
-import type { ConsistentCutOutcome } from '../backup/mark-taking.js';
+import type { ConsistentCutOutcome } from '../backup/consistent-cut-coordinator.js';
 import type { ControlEffect, ControlEvent } from './control-event.js';
-import { ControllerComponents } from './control-parts.js';
-import type { ControllerMachineOptions } from './control-parts.js';
+import { ControllerComponents, type ControllerMachineOptions } from './controller-components.js';
 import { Planner } from './planning/planner.js';
 import { replicaHostingWorkers } from './ring/membership.js';
 import type { ControllerView } from './status/controller-view.js';

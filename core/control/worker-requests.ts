@@ -2,14 +2,14 @@
  * The controller's outgoing traffic to workers: which connections to maintain, direct and relayed requests,
  * and publication of the ring whenever a change affects the workers.
  */
-import type { ControlRequest } from '../protocol/control-message.js';
+import type { ControlRequest } from '../protocol/messages/control-message.js';
 import type { Limits } from '../limits.js';
-import { encodeRing } from '../protocol/ring-payload.js';
+import { encodeRing } from '../protocol/wire/ring-codec.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import type { EffectEmitter } from './control-event.js';
-import { isRuleEnabled } from '../rules.js';
+import { isRuleEnabled } from '../safety-rules.js';
 import { hasCurrentAddresses, workerAddresses } from './ring/membership.js';
-import type { RingUpdater } from './ring/ring-document.js';
+import type { RingUpdater } from './ring/ring-updater.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
 /** Interval between complete reports of a worker, in heartbeats. */
@@ -81,7 +81,8 @@ export class WorkerRequests {
   publish(now: number): void {
     const { record } = this.document;
     if (record === null || record.version <= this.publishedVersion) return;
-    this.isPlaced ||= hasCurrentAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
+    this.isPlaced ||=
+      hasCurrentAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
     if (!this.isPlaced) return;
     this.publishedVersion = record.version;
     for (const facts of this.workers.all()) this.sendRing(facts, now);

@@ -2,8 +2,8 @@
  * Worker heartbeats. The first heartbeat to a controller reports all replicas, and later ones only those that
  * changed. Every heartbeat also reports which peers are reachable.
  */
-import type { ReplicaReport } from '../protocol/control-message.js';
-import type { ReplicaContext, ControllerConnectionState } from './state/context.js';
+import type { ReplicaReport } from '../protocol/messages/control-message.js';
+import type { ReplicaContext, ControllerConnectionState } from './state/replica-context.js';
 import type { FollowerProgress } from './state/leader.js';
 import { isServing } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';

@@ -2,17 +2,17 @@
  * Handles the opening and closing of peer connections: records the peer's identity and resets the replication
  * progress of its replicas.
  */
-import type { PeerBoot } from '../protocol/log-command.js';
-import { maxEpochJump } from '../ring/epoch-values.js';
+import type { PeerBoot } from '../protocol/messages/log-command.js';
+import { maxEpochJump } from '../ring/epoch-bounds.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import { isRuleEnabled } from '../rules.js';
-import type { PolicyReplicator } from './access-holder.js';
-import type { FollowerCatchUp } from './backup/catch-up.js';
+import { isRuleEnabled } from '../safety-rules.js';
+import type { PolicyReplicator } from './policy-replicator.js';
+import type { FollowerCatchUp } from './follower/catch-up.js';
 import type { Heartbeat } from './heartbeat.js';
-import { PeerFlowControl } from './primary/stream-share.js';
-import type { SnapshotSender } from './primary/copy-sender.js';
-import type { ReplicaContext } from './state/context.js';
-import { isMember } from './strangers.js';
+import { PeerFlowControl } from './primary/peer-flow-control.js';
+import type { SnapshotSender } from './primary/snapshot-sender.js';
+import type { ReplicaContext } from './state/replica-context.js';
+import { isMember } from './non-member-filter.js';
 
 export class PeerConnections {
   constructor(

@@ -6,36 +6,41 @@
  * calls `resume` when an asynchronous effect completes.
  */
 import type { Limits } from '../limits.js';
-import type { SerializedPolicy } from '../protocol/access-copy.js';
-import type { ControlRequest } from '../protocol/control-message.js';
-import type { Checksum } from '../protocol/entry.js';
-import type { PeerBoot, RecoveredLocalStore } from '../protocol/log-command.js';
-import type { NotApplied, Operation, ReadOperation, Row, WriteOperation } from '../protocol/operation.js';
-import type { PeerMessage } from '../protocol/peer-message.js';
-import type { ChangesRead } from '../protocol/changes.js';
-import type { HistoryRead } from '../protocol/history.js';
-import type { RangeRead, TableRange } from '../protocol/range-read.js';
-import { decodeRing } from '../protocol/ring-payload.js';
-import { parseDeploymentId, hasCapability } from '../protocol/run-id.js';
+import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
+import type { ControlRequest } from '../protocol/messages/control-message.js';
+import type { Checksum } from '../protocol/wire/entry.js';
+import type { PeerBoot, RecoveredLocalStore } from '../protocol/messages/log-command.js';
+import type {
+  NotApplied,
+  Operation,
+  ReadOperation,
+  Row,
+  WriteOperation,
+} from '../protocol/model/operation.js';
+import type { PeerMessage } from '../protocol/messages/peer-message.js';
+import type { ChangesRead } from '../protocol/messages/change-feed-message.js';
+import type { HistoryRead } from '../protocol/messages/history.js';
+import type { RangeRead, TableRange } from '../protocol/messages/range-read.js';
+import { decodeRing } from '../protocol/wire/ring-codec.js';
+import { parseDeploymentId, hasCapability } from '../protocol/model/boot-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import { isRuleEnabled } from '../rules.js';
+import { isRuleEnabled } from '../safety-rules.js';
 import { notApplied, checkCanServe } from './primary/admission.js';
-import type { ChangesCallback, HistoryReadCallback } from './primary/change-reads.js';
+import type { ChangesCallback, HistoryReadCallback } from './primary/change-feed-reads.js';
 import { QueueReader } from './primary/queue-reads.js';
 import type { RangeCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
 import type { StoredWriteState } from './primary/writes.js';
-import { ReplicaComponents } from './replica-parts.js';
-import { ReplicaTimers } from './replica-ticks.js';
-import type { ClockReading, LocalIdentity } from './state/context.js';
-import { ReplicaContext } from './state/context.js';
+import { ReplicaComponents } from './replica-components.js';
+import { ReplicaTimers } from './replica-timers.js';
+import { ReplicaContext, type ClockReading, type LocalIdentity } from './state/replica-context.js';
 import type { DiskSpace } from './state/disk-pressure.js';
 import type { Effect, ReadCallback, WriteCallback } from './state/effect.js';
 import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/log-time.js';
-import type { ReplicaStats } from './state/measurements.js';
+import type { ReplicaStats } from './state/replica-stats.js';
 import { recoveredReplica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
-import { isAllowedFromNonMember } from './strangers.js';
+import { isAllowedFromNonMember } from './non-member-filter.js';
 
 export interface ReplicaMachineOptions {
   id: WorkerId;
@@ -191,7 +196,13 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  readChanges(at: ClockReading, partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): Effect[] {
+  readChanges(
+    at: ClockReading,
+    partition: number,
+    epoch: number,
+    read: ChangesRead,
+    done: ChangesCallback,
+  ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     const refusal = checkCanServe(replica, epoch);

@@ -10,7 +10,7 @@ import type {
   RingRecord,
   WorkerId,
 } from './ring-record.js';
-import { epochsMax } from './epoch-values.js';
+import { epochsMax } from './epoch-bounds.js';
 import { latestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
 
 /** An invalid persisted ring. The message states the location and what was expected. */

@@ -1,6 +1,6 @@
 # For Prometheus on this machine, beside `npm start`:
 #   prometheus --config.file manifests/monitoring/local.yaml --storage.tsdb.path /tmp/kvorum-prometheus
-# Made by `npm run generate` from the folder monitoring/: change it there.
+# Made by `npm run generate` from the folder tools/monitoring/: change it there.
 global:
   scrape_interval: 5s
   scrape_timeout: 5s

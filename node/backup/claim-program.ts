@@ -4,12 +4,15 @@
  * Do not move or rename this file. The operator writes its path into the pod, and during an upgrade or a
  * rollback the pod's image is from a different release than the operator.
  */
-import { validateClusterKeySettings, clusterKeySettings } from '../../platform/configuration/key-settings.js';
+import {
+  validateClusterKeySettings,
+  clusterKeySettings,
+} from '../../platform/configuration/cluster-key-settings.js';
 import { logSettings } from '../../platform/configuration/observability-settings.js';
 import { integerSetting, stringSetting } from '../../platform/configuration/setting.js';
 import { listenOn } from '../../platform/listen.js';
 import { createLogger, createLogCounts } from '../../platform/logger.js';
-import { exitOnUncaughtError, readSettings, stopOnSignals } from '../../platform/program.js';
+import { exitOnUncaughtError, readSettings, stopOnSignals } from '../../platform/process-lifecycle.js';
 import { watchKeyFile } from '../../platform/stream/key-file.js';
 import { createPvcServer } from '../../backup/targets/pvc-server.js';
 import { DirectoryTarget } from '../../backup/targets/directory-target.js';
@@ -21,7 +24,11 @@ const settings = {
     placeholder: 'DIR',
   }),
   host: stringSetting({ description: 'address to listen on', default: '::', placeholder: 'HOST' }),
-  port: integerSetting({ description: 'HTTP port for the workers', default: 7_410, range: { min: 0, max: 65_535 } }),
+  port: integerSetting({
+    description: 'HTTP port for the workers',
+    default: 7_410,
+    range: { min: 0, max: 65_535 },
+  }),
   ...clusterKeySettings,
   ...logSettings,
 };

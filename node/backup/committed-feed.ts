@@ -3,8 +3,8 @@
  * each poll into one message, because reading after every commit would slow down writes. Compaction waits for
  * the feed only within limits (see `archive-cursors.ts`), so entries can be gone by the next poll.
  */
-import type { Entry } from '../../core/protocol/entry.js';
-import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/history.js';
+import type { Entry } from '../../core/protocol/wire/entry.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
 import { retainAfter } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packGroups } from '../storage/entry-batch.js';

@@ -1,10 +1,10 @@
 /** Sets up this worker's part in full backups, log archiving and restores. */
-import type { WorkerReport } from '../../core/protocol/control-message.js';
+import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { Logger } from '../../platform/logger.js';
-import { restartExitCode, errorLogFields } from '../../platform/program.js';
+import { restartExitCode, errorLogFields } from '../../platform/process-lifecycle.js';
 import type { WorkerConfiguration } from '../config.js';
 import type { BackupHandlers, Clock, KvBackend } from '../ports.js';
-import type { LocalStore } from '../storage/open-store.js';
+import type { LocalStore } from '../storage/open-local-store.js';
 import { KeyRestoreSupervisor } from './restore/key-restore-host.js';
 import { LocalStoreRestorer } from './restore/store-restorer.js';
 import { BackupSupervisor } from './snapshot/backup-host.js';
@@ -21,7 +21,13 @@ export interface BackupHandlerOptions {
 }
 
 /** Creates the handlers for backup and log archive commands. Their child processes exit with the worker. */
-export function createBackupHandlers({ id, logger, tablePath, controllers, worker }: BackupHandlerOptions): BackupHandlers {
+export function createBackupHandlers({
+  id,
+  logger,
+  tablePath,
+  controllers,
+  worker,
+}: BackupHandlerOptions): BackupHandlers {
   const backups = new BackupSupervisor({
     ...{ worker: id, tablePath, replicas: worker, logger },
     report: (controller, report) => controllers.send(controller, { type: 'backup', report }),

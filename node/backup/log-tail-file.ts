@@ -3,11 +3,9 @@
  * read, decoded into tables that later releases can read. Without the tail, each partition of a backup would
  * reflect a different point in time.
  */
-import { entryChanges, entryResult } from '../../core/protocol/entry-changes.js';
-import { entryContent, isMultiKeyEntry } from '../../core/protocol/entry.js';
-import type { Entry } from '../../core/protocol/entry.js';
-import { DataFileBuilder } from './data-file-builder.js';
-import type { SealedFile } from './data-file-builder.js';
+import { entryChanges, entryResult } from '../../core/protocol/wire/entry-changes.js';
+import { entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import { DataFileBuilder, type SealedFile } from './data-file-builder.js';
 
 interface Range {
   after: number;

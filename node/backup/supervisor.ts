@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process';
 import path from 'node:path';
 import { sanitizeReason } from '../../core/backup/backup-message.js';
-import { lowerProcessPriority } from '../../platform/give-way.js';
+import { lowerProcessPriority } from '../../platform/process-priority.js';
 
 /** A running child process. */
 export interface Child<ToChild> {

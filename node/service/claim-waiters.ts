@@ -2,10 +2,10 @@
  * Claims that wait for a job on this worker, in one FIFO list per queue. Each list has one watch. A new job
  * wakes one waiter, which wakes the next if it got a job, so idle waiters cause no requests to the primary.
  */
-import { toKeyString } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Clock, KvBackend, Timers, Watch, WatchSink } from '../ports.js';
-import type { Change } from '../watch/change.js';
+import type { Change } from '../cluster/watch/change.js';
 
 export interface WaitingClaim {
   queue: Uint8Array;

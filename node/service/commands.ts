@@ -1,5 +1,5 @@
 /** The registry of operations. Each key is the `type` of the operation's command. */
-import type { RequiredPermission } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Operation, Tagged } from './operation.js';
 import { append } from './operations/append.js';
 import { batch } from './operations/batch.js';

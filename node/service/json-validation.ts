@@ -1,6 +1,6 @@
 /** Validates JSON input against zod schemas, with errors that name the row and the field. */
 import * as z from 'zod';
-import { malformedBody } from './row-form.js';
+import { malformedBody } from './json-fields.js';
 
 const shownLength = 60;
 

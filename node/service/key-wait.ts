@@ -1,5 +1,5 @@
 /** Repeats an attempt whenever a key changes, until its result is final or the wait times out. */
-import { toKeyString } from '../../core/protocol/entry.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Watch, WatchSink } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';

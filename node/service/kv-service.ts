@@ -3,23 +3,19 @@
  * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
  * into commands and formats their results.
  */
-import type { RequiredPermission } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
-import type { LatencyHistory } from '../../core/snapshot/latency-history.js';
+import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import { ClaimWaiters } from './claim-waiters.js';
-import { operationFor } from './commands.js';
-import type { Command, ResultOf } from './commands.js';
-import { ImportFile } from './import/import-file.js';
-import type { ImportSettings } from './import/import-file.js';
+import { operationFor, type Command, type ResultOf } from './commands.js';
+import { ImportFile, type ImportSettings } from './import/import-file.js';
 import type { Caller, Operation, OperationContext, Tagged } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
-import { ChangeStream } from './watch/change-stream.js';
-import type { ChangeSink } from './watch/change-stream.js';
-import { resolveWatch } from './watch/watch-command.js';
-import type { WatchCommand, WatchScope } from './watch/watch-command.js';
+import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
+import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-command.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {

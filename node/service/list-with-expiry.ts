@@ -1,7 +1,7 @@
 /**
  * Lists keys together with their expiry.
  *
- * A key's expiry is stored in an internal row (`core/protocol/expiry.ts`), so one listing cannot return both.
+ * A key's expiry is stored in an internal row (`core/protocol/model/expiry.ts`), so one listing cannot return both.
  * Each pair is made consistent in up to three steps:
  *
  * 1. An internal row names the version that it applies to. If that is the listed version, the two match.
@@ -10,23 +10,28 @@
  */
 import { Buffer } from 'node:buffer';
 import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
-import { toKeyString } from '../../core/protocol/entry.js';
-import { expiryRecordKey, parseExpiryRecord } from '../../core/protocol/expiry.js';
-import type { ExpiryRecord } from '../../core/protocol/expiry.js';
-import { isDelay } from '../../core/protocol/job-records.js';
-import { positionAfterKey } from '../../core/protocol/key-range.js';
-import type { KeyRange } from '../../core/protocol/key-range.js';
-import type { NotApplied, Version } from '../../core/protocol/operation.js';
-import { keyStringToBytes, claimKey } from '../../core/protocol/queue.js';
-import type { RangeQuery } from '../../core/protocol/range-query.js';
-import { maxRangeBoundBytes } from '../../core/protocol/range-read.js';
-import type { RangeChunk, RangeRow } from '../../core/protocol/range-read.js';
-import type { Transaction, TransactionResult } from '../../core/protocol/transaction.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
+import { isDelay } from '../../core/protocol/model/job-records.js';
+import { positionAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
+import type { NotApplied, Version } from '../../core/protocol/model/operation.js';
+import { keyStringToBytes, claimKey } from '../../core/protocol/model/queue.js';
+import type { RangeQuery } from '../../core/protocol/model/range-query.js';
+import {
+  maxRangeBoundBytes,
+  type RangeChunk,
+  type RangeRow,
+} from '../../core/protocol/messages/range-read.js';
+import type { Transaction, TransactionResult } from '../../core/protocol/model/transaction.js';
 import { hasHashTag } from '../../core/ring/hash.js';
-import { isRuleEnabled } from '../../core/rules.js';
+import { isRuleEnabled } from '../../core/safety-rules.js';
 import type { KvBackend } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
-import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from './store-operations.js';
+import {
+  defaultOperationFields,
+  decodeTransactionOutcome,
+  transactionOperation,
+} from './store-operations.js';
 
 /** A key with its expiry. A permanent key has neither of the two fields. */
 export interface ExpiringRow extends RangeRow {

@@ -1,7 +1,7 @@
 /** The contract between the service and the operations in `operations/`. */
-import type { RequiredPermission } from '../../core/access/rights.js';
+import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { ClaimWaiters } from './claim-waiters.js';
 

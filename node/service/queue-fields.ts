@@ -1,5 +1,5 @@
 /** Validates the fields that queue commands have in common. */
-import { maxQueueNameBytes } from '../../core/protocol/queue.js';
+import { maxQueueNameBytes } from '../../core/protocol/model/queue.js';
 import { hasHashTag } from '../../core/ring/hash.js';
 import { validationError, secondsToMs } from './write.js';
 
@@ -18,11 +18,19 @@ export function checkQueue(queue: Uint8Array, field: 'key' | 'prefix', where: st
       `${field} must be a queue with a {tag}, such as {jobs}/ (curl needs -g to keep the braces)`,
     );
   if (queue.length > maxQueueNameBytes)
-    throw validationError(code, where, `${field}: the name of a queue is at most ${maxQueueNameBytes} bytes long`);
+    throw validationError(
+      code,
+      where,
+      `${field}: the name of a queue is at most ${maxQueueNameBytes} bytes long`,
+    );
 }
 
 /** Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values. */
 export function toDelayMs(seconds: number, maxSeconds: number, parameter: string): number {
   if (seconds >= 0 && seconds <= maxSeconds) return secondsToMs(seconds);
-  throw validationError('malformed-query', null, `${parameter} must be a number of seconds from 0 to ${maxSeconds}`);
+  throw validationError(
+    'malformed-query',
+    null,
+    `${parameter} must be a number of seconds from 0 to ${maxSeconds}`,
+  );
 }

@@ -6,22 +6,24 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
-import { toKeyString } from '../../core/protocol/entry.js';
-import type { NotApplied, Version, WriteOperation, WriteOutcome } from '../../core/protocol/operation.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
+import type {
+  NotApplied,
+  Version,
+  WriteOperation,
+  WriteOutcome,
+} from '../../core/protocol/model/operation.js';
 import {
   maxRequestOverheadBytes,
   decodeTransactionResult,
   encodeTransaction,
   observesDependentMarker,
-} from '../../core/protocol/transaction.js';
-import type {
-  Transaction,
-  TransactionOperation,
-  TransactionResult,
-} from '../../core/protocol/transaction.js';
+  type Transaction,
+  type TransactionOperation,
+  type TransactionResult,
+} from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
-import { unconditional } from './write.js';
-import type { Condition, Expiry, Put, Write } from './write.js';
+import { unconditional, type Condition, type Expiry, type Put, type Write } from './write.js';
 
 /** A request that the store could not complete. */
 export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
@@ -47,7 +49,13 @@ export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' }
 const noValue = new Uint8Array(0);
 
 /** The default fields of a transaction operation. */
-export const defaultOperationFields = { contentType: '', value: noValue, by: 0, min: null, max: null } as const;
+export const defaultOperationFields = {
+  contentType: '',
+  value: noValue,
+  by: 0,
+  min: null,
+  max: null,
+} as const;
 
 /**
  * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
@@ -104,7 +112,10 @@ function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): Trans
 }
 
 /** Returns the transaction conditions for a condition that passed `checkTransactionalCondition`. */
-export function toTransactionConditions(key: Uint8Array, { type, versions }: Condition): Transaction['conditions'] {
+export function toTransactionConditions(
+  key: Uint8Array,
+  { type, versions }: Condition,
+): Transaction['conditions'] {
   if (type === 'none') return [];
   return (versions ?? [null]).map((version) => ({ key, version, exists: type === 'ifMatch' }));
 }
@@ -181,7 +192,8 @@ export interface RejectedTransaction {
 export type TransactionFailure = RejectedTransaction | StoreFailure;
 
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
-export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) & Pick<TransactionResult, 'numbers' | 'rows'>;
+export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
+  Pick<TransactionResult, 'numbers' | 'rows'>;
 export type Evaluation = CommittedTransaction | TransactionFailure;
 
 /** The result of an operation whose transaction had an outcome that it cannot have. */

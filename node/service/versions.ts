@@ -1,5 +1,5 @@
 /** The text form of versions, and matching a version against a condition. */
-import type { Version } from '../../core/protocol/operation.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 
 /** Matches a version in a request. It has no anchors. */
 export const versionPattern = '[1-9][0-9]{0,15}-[1-9][0-9]{0,15}';

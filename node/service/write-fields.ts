@@ -6,13 +6,21 @@
 import { Buffer } from 'node:buffer';
 import * as z from 'zod';
 import { KvorumError } from '../../core/errors.js';
-import { keyBytesUpperBound } from '../../core/limits.js';
-import type { Limits } from '../../core/limits.js';
+import { keyBytesUpperBound, type Limits } from '../../core/limits.js';
 import { strictRow } from './json-validation.js';
-import { malformedBody } from './row-form.js';
+import { malformedBody } from './json-fields.js';
 import { parseVersion, versionPattern } from './versions.js';
-import { checkPut, ifAbsent, secondsToMs, ttlSecondsMax, unconditional } from './write.js';
-import type { Condition, Delete, Expiry, Put } from './write.js';
+import {
+  checkPut,
+  ifAbsent,
+  secondsToMs,
+  ttlSecondsMax,
+  unconditional,
+  type Condition,
+  type Delete,
+  type Expiry,
+  type Put,
+} from './write.js';
 
 /** Matches a key that has a `{tag}`. */
 export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';

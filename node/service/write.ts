@@ -3,13 +3,12 @@
  * its validation and the permissions that it requires. `store-operations.ts` translates it for the store.
  */
 import { Buffer } from 'node:buffer';
-import type { RequiredPermission } from '../../core/access/rights.js';
-import { KvorumError } from '../../core/errors.js';
-import type { ErrorCode } from '../../core/errors.js';
-import { expiringKeyBytesMax } from '../../core/protocol/expiry.js';
-import type { Precondition } from '../../core/protocol/operation.js';
+import type { RequiredPermission } from '../../core/access/permissions.js';
+import { KvorumError, type ErrorCode } from '../../core/errors.js';
+import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
+import type { Precondition } from '../../core/protocol/model/operation.js';
 import { hashTagOf } from '../../core/ring/hash.js';
-import { malformedBody } from './row-form.js';
+import { malformedBody } from './json-fields.js';
 
 /** The state that a key must be in for a write to be applied. */
 export type Condition = Precondition;
@@ -88,7 +87,11 @@ export function toTtlMs(seconds: number, parameter: string): number {
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */
 export function checkExpiringKey(key: Uint8Array, where: string | null): void {
   if (key.length > expiringKeyBytesMax)
-    throw validationError('malformed-key', where, `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`);
+    throw validationError(
+      'malformed-key',
+      where,
+      `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`,
+    );
 }
 
 /** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
@@ -117,7 +120,8 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw validationError('malformed-query', where, 'owner must be another key');
+  if (Buffer.compare(key, owner) === 0)
+    throw validationError('malformed-query', where, 'owner must be another key');
   if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw validationError('hash-tag-mismatch', where, problem);

@@ -6,7 +6,7 @@
 import { statfs } from 'node:fs/promises';
 import type { DiskSpace, DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
 import { msToAlignedTime } from '../../platform/time/aligned-timer.js';
-import { listQuarantinedStores } from './put-aside.js';
+import { listQuarantinedStores } from './quarantine.js';
 
 const everyMs = 250;
 const idleMs = 1_000;

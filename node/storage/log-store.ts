@@ -9,28 +9,24 @@
 import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
-import type { Entry } from '../../core/protocol/entry.js';
-import type { LogCommand, LogResult, RecoveredLocalStore } from '../../core/protocol/log-command.js';
+import type { Entry } from '../../core/protocol/wire/entry.js';
+import type { LogCommand, LogResult, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
 import { ThreadClock } from '../../platform/time/thread-clock.js';
 import type { Log } from '../ports.js';
 import { CommitStrategy } from './log/commit-strategy.js';
 import { unpackEntries } from './entry-batch.js';
-import { LogBatchQueue } from './log/log-batches.js';
-import type { LogBatch } from './log/log-batches.js';
+import { LogBatchQueue, type LogBatch } from './log/log-batches.js';
 import { blockBytes } from './log/log-block.js';
 import { LogCheckpoints } from './log/log-checkpoints.js';
 import { LogFile } from './log/log-file.js';
 import type { LogReaderReply, LogReaderRequest, StorePaths } from './log/log-messages.js';
 import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log/log-messages.js';
-import { isEmpty } from './log/log-rows.js';
-import type { LogRows } from './log/log-rows.js';
-import { busyTimeoutMs } from './lock-holders.js';
-import type { FileLockReason } from './lock-holders.js';
+import { isEmpty, type LogRows } from './log/log-rows.js';
+import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
-import type { StorageStats } from './storage-measurements.js';
-import { StorageThread } from './storage-worker.js';
-import { recoverLocalStore } from './store-recovery.js';
-import type { StartingBoot } from './store-recovery.js';
+import type { StorageStats } from './storage-stats.js';
+import { StorageThread } from './storage-thread.js';
+import { recoverLocalStore, type StartingBoot } from './crash-recovery.js';
 import { TableFile } from './table/table-file.js';
 
 export interface LogStoreOptions {

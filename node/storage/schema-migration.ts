@@ -12,7 +12,7 @@
 import type Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
 import { obsoleteFormatMessage, oldestFormat } from '../../core/ring/data-format.js';
-import { isRuleEnabled } from '../../core/rules.js';
+import { isRuleEnabled } from '../../core/safety-rules.js';
 import { ForeignStoreError, isDiskFullError } from './storage-error.js';
 
 export interface Migration {

@@ -5,13 +5,13 @@
 import Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
-import type { RangeRead, TableRange } from '../../core/protocol/range-read.js';
-import type { Row } from '../../core/protocol/operation.js';
+import type { RangeRead, TableRange } from '../../core/protocol/messages/range-read.js';
+import type { Row } from '../../core/protocol/model/operation.js';
 import type { AppliedPosition, IdempotencyRecord, Table } from '../ports.js';
 import { packGroups } from './entry-batch.js';
 import type { FileLockReason } from './lock-holders.js';
-import type { StorageStats } from './storage-measurements.js';
-import { StorageThread } from './storage-worker.js';
+import type { StorageStats } from './storage-stats.js';
+import { StorageThread } from './storage-thread.js';
 import type { ApplyBatch, StagedChunk } from './table/table-file.js';
 import type {
   TableResult,
@@ -21,8 +21,8 @@ import type {
   TableWriterData,
 } from './table/table-messages.js';
 import { TableReader } from './table/table-reader.js';
-import { freePageBytes } from './table/table-room.js';
-import { SharedReadTransaction } from './table/table-snapshot.js';
+import { freePageBytes } from './table/table-vacuum.js';
+import { SharedReadTransaction } from './table/shared-read-transaction.js';
 
 export interface TableStoreOptions {
   path: string;
@@ -64,7 +64,9 @@ export class TableStore implements Table {
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -16384');
     this.reader = new TableReader(this.connection);
-    this.snapshot = new SharedReadTransaction(this.connection, options.endOfTurn, () => this.reader.viewEnded());
+    this.snapshot = new SharedReadTransaction(this.connection, options.endOfTurn, () =>
+      this.reader.viewEnded(),
+    );
     const data: TableWriterData = {
       path,
       limits,

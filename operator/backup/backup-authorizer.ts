@@ -2,12 +2,11 @@
  * Authorizes requests to start a backup. A backup copies every key, so the caller needs permission to read
  * all of them. The controller has no access policy of its own, so it has a worker authenticate the caller.
  */
-import { Permissions } from '../../core/access/rights.js';
+import { Permissions } from '../../core/access/permissions.js';
 import { KvorumError } from '../../core/errors.js';
-import { compileRule } from '../../platform/access/access-document.js';
-import type { AccessRule } from '../../platform/access/access-document.js';
+import { compileRule, type AccessRule } from '../../platform/access/policy-parser.js';
 import { keyPatternRange } from '../../platform/access/key-pattern.js';
-import { fetchFromProcess, StatusError } from '../../platform/http/ask-process.js';
+import { fetchFromProcess, StatusError } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**

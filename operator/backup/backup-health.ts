@@ -1,9 +1,9 @@
 /**
  * Derives the backup health of a cluster, as a state and a message, from the backup and log archive stats.
  */
-import type { BackupSnapshot } from '../../core/snapshot/cluster-snapshot.js';
-import type { BackupStats } from '../metrics/backup-measurements.js';
-import type { OperatorStats } from '../metrics/operator-measurements.js';
+import type { BackupSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
+import type { BackupStats } from '../metrics/backup-stats.js';
+import type { OperatorStats } from '../metrics/operator-stats.js';
 
 type Told = Pick<BackupSnapshot, 'state' | 'message'>;
 type Measured = Pick<OperatorStats, 'backups' | 'log'>;

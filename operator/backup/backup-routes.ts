@@ -1,23 +1,27 @@
 /**
  * The controller's HTTP endpoints for starting and listing backups of a local cluster. The caller must be
  * authorized (`backup-authorizer.ts`). To specify a directory, it must also prove that it has write access to
- * that directory (`platform/access/folder-proof.ts`).
+ * that directory (`platform/access/write-access-challenge.ts`).
  */
 import path from 'node:path';
 import express from 'express';
 import type { Express } from 'express';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
-import type { BackupProgress } from '../../core/backup/backup-run.js';
-import { withEncryptionRecipients, formatTarget, parseTarget } from '../../core/backup/target-spec.js';
-import type { TargetSpec } from '../../core/backup/target-spec.js';
+import type { BackupProgress } from '../../core/backup/backup-machine.js';
+import {
+  withEncryptionRecipients,
+  formatTarget,
+  parseTarget,
+  type TargetSpec,
+} from '../../core/backup/target-spec.js';
 import { KvorumError } from '../../core/errors.js';
-import { verifyWriteAccessProof } from '../../platform/access/folder-proof.js';
+import { verifyWriteAccessProof } from '../../platform/access/write-access-challenge.js';
 import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../platform/http/probe-routes.js';
 import type { Logger } from '../../platform/logger.js';
-import type { LogArchiveStats } from '../metrics/log-measurements.js';
+import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
 import type { BackupAuthorizer } from './backup-authorizer.js';
-import type { BackupRunner } from './backups.js';
-import type { BackupScheduler } from './scheduled-backups.js';
+import type { BackupRunner } from './backup-runner.js';
+import type { BackupScheduler } from './backup-scheduler.js';
 
 export interface BackupRoutesOptions {
   /** The ID under which this cluster's backups are stored. */

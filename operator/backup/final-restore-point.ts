@@ -1,6 +1,6 @@
 /** Writes a final restore point during a graceful controller shutdown. */
 import type { Timers } from '../ports.js';
-import type { LogArchiveRunner } from './archived-log.js';
+import type { LogArchiveRunner } from './log-archive-runner.js';
 
 /** The longest time that a shutdown waits for the final restore point, in milliseconds. */
 export const finalRestorePointTimeoutMs = 8_000;

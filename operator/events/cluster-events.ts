@@ -2,9 +2,8 @@
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
 import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
-import { EventBatcher } from './event-batcher.js';
-import type { ClusterEventSink } from './event-batcher.js';
-import { RecoveryDetector } from './recovery-watch.js';
+import { EventBatcher, type ClusterEventSink } from './event-batcher.js';
+import { RecoveryDetector } from './recovery-detector.js';
 
 export interface ClusterEventInput {
   /** Returns the partition counts, or null if there is no ring or this process has not loaded it. */

@@ -2,7 +2,7 @@
  * Bounded in-memory history of recent cluster events, for display on the status page. Events emitted by a
  * previous controller can be merged in.
  */
-import type { EventSnapshot } from '../../core/snapshot/cluster-snapshot.js';
+import type { EventSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { EventType } from './event-batcher.js';
 
 /** An event that has not been assigned an ID in this log. */

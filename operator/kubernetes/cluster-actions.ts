@@ -5,23 +5,30 @@
  */
 import type { RingLoadOutcome } from '../ports.js';
 import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
-import { describeApiFailure, isNotFound } from './api/api-transport.js';
-import type { ApiResponse, ApiRequest, ApiTransport } from './api/api-transport.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  type ApiResponse,
+  type ApiRequest,
+  type ApiTransport,
+} from './api/api-transport.js';
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import { veleroExcludeLabels } from './objects/velero.js';
-import { fieldManager } from './field-owner.js';
+import { fieldManager } from './field-manager.js';
 import { objectNames } from './objects/object-names.js';
-import { replicaHostOrdinals, restartAnnotation } from './objects/observation.js';
-import type { ObservedState, RestartTarget } from './objects/observation.js';
+import {
+  replicaHostOrdinals,
+  restartAnnotation,
+  type ObservedState,
+  type RestartTarget,
+} from './objects/observed-state.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { ScalePlan } from './plans/plan-scale.js';
-import type { VolumeExpansion } from './plans/plan-volumes.js';
-import { isVolumeBoundToNode } from './plans/plan-lost-volumes.js';
-import type { LostVolume } from './plans/plan-lost-volumes.js';
-import type { NotReadyMark } from './plans/plan-withdrawals.js';
-import { nodePath, objectPath, volumePath } from './api/resource-paths.js';
-import type { Resource } from './api/resource-paths.js';
+import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
+import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
+import type { NotReadyMark } from './plans/plan-pod-readiness.js';
+import { nodePath, objectPath, volumePath, type Resource } from './api/resource-paths.js';
 
 /**
  * The result of an action.
@@ -84,7 +91,10 @@ export class ClusterActions {
     const { resourceVersion } = there?.metadata ?? {};
     const body = resourceVersion === undefined ? desired.body : withVersion(desired.body, resourceVersion);
     const reply = await this.send(applyRequest(path, body));
-    return { outcome: toActionOutcome(reply), applied: reply.type === 'done' ? (reply.body as StatefulSet) : null };
+    return {
+      outcome: toActionOutcome(reply),
+      applied: reply.type === 'done' ? (reply.body as StatefulSet) : null,
+    };
   }
 
   async restartStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
@@ -112,7 +122,9 @@ export class ClusterActions {
 
   async keepFromVelero(claim: string): Promise<ActionOutcome> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
-    return toActionOutcome(await this.send(patchRequest(path, { metadata: { labels: veleroExcludeLabels } })));
+    return toActionOutcome(
+      await this.send(patchRequest(path, { metadata: { labels: veleroExcludeLabels } })),
+    );
   }
 
   /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
@@ -163,11 +175,16 @@ export class ClusterActions {
     return isNotFound(reply, node) ? '' : `it is not certain that ${node} is gone`;
   }
 
-  private async writeMark({ statefulSet }: ObservedState, mark: RestartTarget | null): Promise<ActionOutcome> {
+  private async writeMark(
+    { statefulSet }: ObservedState,
+    mark: RestartTarget | null,
+  ): Promise<ActionOutcome> {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
     const annotations = { [restartAnnotation]: mark === null ? null : `${mark.pod}/${mark.uid}` };
     const path = objectPath('statefulsets', this.options.namespace, name);
-    return toActionOutcome(await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })));
+    return toActionOutcome(
+      await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })),
+    );
   }
 
   /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */

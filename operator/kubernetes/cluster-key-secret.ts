@@ -5,12 +5,16 @@
 import { ClusterKeyError, ClusterKeys, generateClusterKey } from '../../platform/stream/cluster-keys.js';
 import type { Timers } from '../ports.js';
 import type { Secret } from './api/api-objects.js';
-import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
-import type { ApiResponse, ApiTransport } from './api/api-transport.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  isPermanentFailure,
+  type ApiResponse,
+  type ApiTransport,
+} from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
-import { ownerReference } from './objects/cluster-spec.js';
-import type { KvorumCluster } from './objects/cluster-spec.js';
-import { fieldManager } from './field-owner.js';
+import { ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
+import { fieldManager } from './field-manager.js';
 import { clusterKeySecretField, commonLabels, objectNames } from './objects/object-names.js';
 
 export interface ClusterKeySecretOptions {

@@ -7,18 +7,27 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Timers } from '../ports.js';
-import { isTerminating, uidOf } from './api/api-objects.js';
-import type { ApiObject, ConfigMap } from './api/api-objects.js';
-import { describeApiFailure, isNotFound, isPermanentFailure } from './api/api-transport.js';
-import type { ApiResponse, ApiTransport } from './api/api-transport.js';
+import { isTerminating, uidOf, type ApiObject, type ConfigMap } from './api/api-objects.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  isPermanentFailure,
+  type ApiResponse,
+  type ApiTransport,
+} from './api/api-transport.js';
 import type { ListWatch } from './api/list-watch.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
-import { fieldManager } from './field-owner.js';
+import { fieldManager } from './field-manager.js';
 import { ownerReference } from './objects/cluster-spec.js';
 import { commonLabels, objectNames } from './objects/object-names.js';
-import { effectiveSpec, emptySpecRecord, hasSchemaMarker, parseSpecRecord } from './objects/spec-record.js';
+import {
+  effectiveSpec,
+  emptySpecRecord,
+  hasSchemaMarker,
+  parseSpecRecord,
+  type SpecRecord,
+} from './objects/spec-record.js';
 import { schemaMarker, updateSpecRecord } from './objects/spec-record.js';
-import type { SpecRecord } from './objects/spec-record.js';
 import { veleroExcludeLabels } from './objects/velero.js';
 import { patchStatus } from './patch-status.js';
 
@@ -86,7 +95,8 @@ export class ClusterSource {
     const metadata = { ...cached.metadata, generation: latest.metadata?.generation ?? 0 };
     return {
       object: { ...cached, metadata, spec: effectiveSpec(record, latest) } as ApiObject,
-      isSuspended: this.readProblem !== '' || !hasSchemaMarker(latest, revision) || !hasSchemaMarker(cached, revision),
+      isSuspended:
+        this.readProblem !== '' || !hasSchemaMarker(latest, revision) || !hasSchemaMarker(cached, revision),
       isComplete: record.uid === uidOf(latest),
       retainedFields: Object.keys(record.retained).sort(),
     };

@@ -2,11 +2,17 @@
  * Watch caches of the cluster's Kubernetes objects. Standby operators maintain them too, so that they can
  * take over without delay.
  */
-import type { ApiList, ApiObject, Pod, StatefulSet, VolumeClaim } from './api/api-objects.js';
-import { itemsOf, nameOf } from './api/api-objects.js';
-import { describeApiFailure } from './api/api-transport.js';
+import {
+  itemsOf,
+  nameOf,
+  type ApiList,
+  type ApiObject,
+  type Pod,
+  type StatefulSet,
+  type VolumeClaim,
+} from './api/api-objects.js';
+import { describeApiFailure, type ApiTransport } from './api/api-transport.js';
 import type { Timers } from '../ports.js';
-import type { ApiTransport } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { commonLabels, objectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
 import { collectionPath, nodesPath } from './api/resource-paths.js';

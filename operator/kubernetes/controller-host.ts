@@ -4,25 +4,29 @@
  * new controller continues from the observed state.
  */
 import type { Limits } from '../../core/limits.js';
-import type { SerializedPolicy } from '../../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
-import type { BackupRunner } from '../backup/backups.js';
+import type { BackupRunner } from '../backup/backup-runner.js';
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
-import type { KeyRestoreRunner } from '../backup/key-restores.js';
-import { packageVersion } from '../../platform/metrics/expose-process.js';
+import type { KeyRestoreRunner } from '../backup/key-restore-runner.js';
+import { packageVersion } from '../../platform/metrics/process-collector.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
-import type { OperatorStats } from '../metrics/operator-measurements.js';
+import type { OperatorStats } from '../metrics/operator-stats.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { Controller, idleTickFactor } from '../controller.js';
-import type { ControllerLogEvent } from '../controller.js';
-import type { ControllerInbox, ExpectedWorker, WorkerConnections, RingLoadOutcome, Timers } from '../ports.js';
+import { Controller, idleTickFactor, type ControllerLogEvent } from '../controller.js';
+import type {
+  ControllerInbox,
+  ExpectedWorker,
+  WorkerConnections,
+  RingLoadOutcome,
+  Timers,
+} from '../ports.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
-import { clusterIdOf, limitsOfCluster, ownerReference } from './objects/cluster-spec.js';
-import type { KvorumCluster } from './objects/cluster-spec.js';
+import { clusterIdOf, limitsOfCluster, ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
 import { commonLabels, objectNames, secureDefaultsAnnotations } from './objects/object-names.js';
-import type { ObservedController } from './objects/observation.js';
+import type { ObservedController } from './objects/observed-state.js';
 import { veleroExcludeLabels } from './objects/velero.js';
 
 export interface ClosableWorkerConnections extends WorkerConnections {

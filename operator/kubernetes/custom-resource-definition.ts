@@ -6,10 +6,8 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { describeApiFailure } from './api/api-transport.js';
-import { nameOf } from './api/api-objects.js';
-import type { ApiObject } from './api/api-objects.js';
-import type { ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, type ApiTransport } from './api/api-transport.js';
+import { nameOf, type ApiObject } from './api/api-objects.js';
 import { crdPath, kvorumGroup } from './api/resource-paths.js';
 import { asObject, asArray } from './objects/untrusted-fields.js';
 

@@ -7,11 +7,10 @@ import type { EventsV1Event } from '@kubernetes/client-node';
 import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
 import type { Timers } from '../ports.js';
-import { itemsOf } from './api/api-objects.js';
-import type { ApiList, Json } from './api/api-objects.js';
+import { itemsOf, type ApiList, type Json } from './api/api-objects.js';
 import type { ApiTransport } from './api/api-transport.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
-import { fieldManager } from './field-owner.js';
+import { fieldManager } from './field-manager.js';
 import { commonLabels, formatLabelSelector } from './objects/object-names.js';
 import { collectionPath, kvorumGroup, kvorumVersion } from './api/resource-paths.js';
 
@@ -80,7 +79,10 @@ export class EventRecorder {
   async ofOthers(namespace: string, cluster: string): Promise<StoredEvent[]> {
     const { transport, identity } = this.options;
     const path = collectionPath('events', namespace);
-    const query = { labelSelector: formatLabelSelector(commonLabels(cluster, 'operator')), limit: String(listedMax) };
+    const query = {
+      labelSelector: formatLabelSelector(commonLabels(cluster, 'operator')),
+      limit: String(listedMax),
+    };
     const reply = await transport.request({ method: 'GET', path, query });
     if (reply.type !== 'done') return [];
     const events = itemsOf(reply.body as ApiList) as Json<EventsV1Event>[];

@@ -9,35 +9,37 @@ import type { Limits } from '../../core/limits.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { ControllerLogEvent } from '../controller.js';
-import { OperatorStats } from '../metrics/operator-measurements.js';
+import { OperatorStats } from '../metrics/operator-stats.js';
 import { ClusterEvents } from '../events/cluster-events.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
 import type { Timers, ProcessExitWatcher } from '../ports.js';
-import { AccessReconciler } from './access/cluster-access.js';
+import { AccessReconciler } from './access/access-reconciler.js';
 import type { ApiTransport } from './api/api-transport.js';
 import type { Resource } from './api/resource-paths.js';
-import { BackupReconciler } from './backups/backup-keeper.js';
-import { TestRestoreReconciler } from './backups/test-restores.js';
-import { ServingCertificate } from './client-certificate.js';
+import { BackupReconciler } from './backups/backup-reconciler.js';
+import { TestRestoreReconciler } from './backups/test-restore-reconciler.js';
+import { ServingCertificate } from './serving-certificate.js';
 import { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterReconciler } from './cluster-reconciler.js';
 import { ClusterSource } from './cluster-source.js';
 import { ClusterWatches } from './cluster-watches.js';
-import { ControllerHost } from './controller-host.js';
-import type { ControllerHostOptions } from './controller-host.js';
-import { customResources, crdRevision } from './custom-resource-definition.js';
-import type { CrdSet } from './custom-resource-definition.js';
-import { CrdGuard } from './definition-guard.js';
+import { ControllerHost, type ControllerHostOptions } from './controller-host.js';
+import { customResources, crdRevision, type CrdSet } from './custom-resource-definition.js';
+import { CrdGuard } from './crd-guard.js';
 import { EventRecorder } from './event-recorder.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { LeaseElection } from './election/lease-election.js';
 import { commonLabels, objectNames } from './objects/object-names.js';
 import { veleroExcludeLabels } from './objects/velero.js';
-import { LeaseHolderMonitor } from './election/lease-holder.js';
-import { clusterIdOf, ownerReference, parseKvorumCluster } from './objects/cluster-spec.js';
-import type { KvorumCluster } from './objects/cluster-spec.js';
-import { RestoreReconciler } from './restores/restore-keeper.js';
+import { LeaseHolderMonitor } from './election/lease-holder-monitor.js';
+import {
+  clusterIdOf,
+  ownerReference,
+  parseKvorumCluster,
+  type KvorumCluster,
+} from './objects/cluster-spec.js';
+import { RestoreReconciler } from './restores/restore-reconciler.js';
 
 export interface OperatorLog {
   info(message: string, fields?: Record<string, unknown>): void;
@@ -315,10 +317,7 @@ export class KubernetesOperator {
       warn: (message: string, fields: Record<string, string>) => log.warn(message, fields),
     };
     return new Map(
-      customResources.map((name) => [
-        name,
-        new CrdGuard({ ...shared, definition: definitions[name] }),
-      ]),
+      customResources.map((name) => [name, new CrdGuard({ ...shared, definition: definitions[name] })]),
     );
   }
 }

@@ -1,8 +1,7 @@
 /** Patches the status subresource of an object. Only the operator writes these statuses. */
 import type { ApiResponse, ApiTransport } from './api/api-transport.js';
-import { objectPath } from './api/resource-paths.js';
-import type { Resource } from './api/resource-paths.js';
-import { fieldManager } from './field-owner.js';
+import { objectPath, type Resource } from './api/resource-paths.js';
+import { fieldManager } from './field-manager.js';
 import { withPreviousNames } from './schemas/renamed-fields.js';
 
 export interface StatusPatch {

@@ -4,8 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { parseStoredEvents } from '../events/event-log.js';
-import type { StoredEvent } from '../events/event-log.js';
+import { parseStoredEvents, type StoredEvent } from '../events/event-log.js';
 
 /** Delay before a write, which coalesces bursts of events. */
 const pauseMs = 500;

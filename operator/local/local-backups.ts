@@ -3,10 +3,10 @@ import { parseRetentionCounts } from '../../core/backup/retention.js';
 import { withEncryptionRecipients, parseTarget } from '../../core/backup/target-spec.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { createBackupAuthorizer } from '../backup/backup-authorizer.js';
-import { BackupScheduler } from '../backup/scheduled-backups.js';
+import { BackupScheduler } from '../backup/backup-scheduler.js';
 import type { ControllerSettingValues } from '../config.js';
 import type { Controller } from '../controller.js';
-import type { OperatorStats } from '../metrics/operator-measurements.js';
+import type { OperatorStats } from '../metrics/operator-stats.js';
 import type { SystemTimers } from '../system-timers.js';
 
 /** Starts the configured backup schedule and log archive, and returns the options of the backup routes. */

@@ -8,11 +8,10 @@
 import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { formatRing, RingJsonError, parseRingJson } from '../../core/ring/ring-json.js';
-import { parseRingMetadata } from '../../core/ring/ring-notes.js';
+import { parseRingMetadata, type RingMetadata } from '../../core/ring/ring-metadata.js';
 import { checksum } from '../../platform/checksum.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
-import type { RingMetadata } from '../../core/ring/ring-notes.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../ports.js';
 

@@ -3,8 +3,8 @@
  * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
  * metrics. `docs/monitoring.md` is generated from these declarations.
  */
-import type { ReconfigurationKind } from '../../core/control/task.js';
-import { durationBuckets, latencyBuckets } from '../../core/distribution.js';
+import type { ReconfigurationKind } from '../../core/control/reconfiguration-task.js';
+import { durationBuckets, latencyBuckets } from '../../core/histogram.js';
 import { counter, gauge, histogram } from '../../platform/metrics/declaration.js';
 import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';

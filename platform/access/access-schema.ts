@@ -4,7 +4,7 @@
  * false sense of security. Keywords passed to `meta()` are enforced only by the Kubernetes API server.
  */
 import { z } from 'zod';
-import { accessVerbs } from '../../core/access/rights.js';
+import { accessVerbs } from '../../core/access/permissions.js';
 import { keyBytesUpperBound } from '../../core/limits.js';
 import { namespacePlaceholder, validateKeyPattern } from './key-pattern.js';
 

@@ -6,8 +6,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
-import { auditLevels } from './audit-level.js';
-import type { AuditLevel } from './audit-level.js';
+import { auditLevels, type AuditLevel } from './audit-level.js';
 
 export { auditLevels };
 export type { AuditLevel };

@@ -1,9 +1,8 @@
 /** Key patterns in access rules: either an exact key, or a prefix followed by `*`. */
 import { Buffer } from 'node:buffer';
 import { keyBytesUpperBound } from '../../core/limits.js';
-import { rangeOfKey } from '../../core/access/rights.js';
-import { rangeOfPrefix } from '../../core/protocol/key-range.js';
-import type { KeyRange } from '../../core/protocol/key-range.js';
+import { rangeOfKey } from '../../core/access/permissions.js';
+import { rangeOfPrefix, type KeyRange } from '../../core/protocol/model/key-range.js';
 
 /** Placeholder in a pattern for the namespace of the calling ServiceAccount. */
 export const namespacePlaceholder = '{namespace}';

@@ -1,6 +1,6 @@
 /** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in policies. */
-import { isFields } from './document-fields.js';
-import type { PublicKey } from './signed-tokens.js';
+import { isFields } from './field-validation.js';
+import type { PublicKey } from './jwt-verifier.js';
 
 const keysMax = 64;
 /** The members that are kept. Private key material is never passed on. */

@@ -1,6 +1,6 @@
 /** Matches the subjects of an access policy against authenticated identities. */
 import type { Subject } from './access-schema.js';
-import type { VerifiedClaims } from './signed-tokens.js';
+import type { VerifiedClaims } from './jwt-verifier.js';
 
 /** A Kubernetes ServiceAccount. In a subject, `*` matches any namespace or name. */
 export type ServiceAccount = Extract<Subject, { serviceAccount: object }>['serviceAccount'];

@@ -6,12 +6,10 @@
  * All errors are reported together, each with the source of the invalid value.
  */
 import { parse as parseYaml } from 'yaml';
-import { parseCommandLine } from './command-line.js';
+import { parseCommandLine, type ProgramDescription } from './command-line.js';
 import { acceptedNames, currentValue } from './deprecated-settings.js';
 import { environmentName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
-import { SettingError } from './setting.js';
-import type { ProgramDescription } from './command-line.js';
-import type { Settings, SettingValues } from './setting.js';
+import { SettingError, type Settings, type SettingValues } from './setting.js';
 
 /** Exit code for an invalid configuration. */
 export const configurationExitCode = 2;

@@ -1,8 +1,6 @@
 /** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
-import { defaultLimits, validateLimits, valueBytesUpperBound } from '../../core/limits.js';
-import type { Limits } from '../../core/limits.js';
-import { byteSizeSetting, durationSetting, integerSetting } from './setting.js';
-import type { Range, Setting } from './setting.js';
+import { defaultLimits, validateLimits, valueBytesUpperBound, type Limits } from '../../core/limits.js';
+import { byteSizeSetting, durationSetting, integerSetting, type Range, type Setting } from './setting.js';
 
 export type LimitSettings = { [K in keyof Limits]: Setting<number> };
 

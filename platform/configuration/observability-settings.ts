@@ -22,7 +22,11 @@ export const logSettings = {
 
 export const observabilitySettings = {
   metrics: booleanSetting({ description: 'disable the collection of metrics', default: true, group }),
-  metricsPerPartition: booleanSetting({ description: 'also export metrics for each partition', default: false, group }),
+  metricsPerPartition: booleanSetting({
+    description: 'also export metrics for each partition',
+    default: false,
+    group,
+  }),
   tracesEndpoint: stringSetting({
     description:
       'OTLP/HTTP endpoint for traces of writes, such as http://collector:4318/v1/traces; without one, tracing is disabled',

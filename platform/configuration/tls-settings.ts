@@ -1,7 +1,6 @@
 /** TLS settings of a worker's client port. The launcher forwards them. */
 import type { CertificateFiles } from '../tls/server-certificate.js';
-import { enumSetting, stringSetting } from './setting.js';
-import type { Setting } from './setting.js';
+import { enumSetting, stringSetting, type Setting } from './setting.js';
 
 /** The client TLS modes. `optional` accepts both TLS and plaintext on the same port. */
 export const tlsModes = ['none', 'optional', 'required'] as const;

@@ -1,14 +1,12 @@
 /** The health probe and metrics endpoints, and helpers shared by all Express routes. */
 import type { ErrorRequestHandler, Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
-import { isLoopback, preflightHeaders, getRequestOrigin } from './browser-guard.js';
-import type { OriginGuard } from './browser-guard.js';
+import { isLoopback, preflightHeaders, getRequestOrigin, type OriginGuard } from './origin-guard.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { randomId } from '../random.js';
 import { formatReadableJson } from './readable-json.js';
-import { errorResponse, problemResponse, requestIdHeader } from './reply.js';
-import type { HttpResponse } from './reply.js';
-import type { RequestErrorBoundary } from './request-faults.js';
+import { errorResponse, problemResponse, requestIdHeader, type HttpResponse } from './response.js';
+import type { RequestErrorBoundary } from './request-error-boundary.js';
 
 /** Health checks. Each returns null on success, or the reason for the failure. */
 export interface Probes {
@@ -27,7 +25,8 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
   addGetRoute(app, '/readyz', (_request, response) => probe(response, probes.ready()));
   addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
   addGetRoute(app, '/metrics', async (_request, response) => {
-    if (!metrics.enabled) sendResponse(response, problemResponse('unknown-path', 'Metrics are switched off here.'));
+    if (!metrics.enabled)
+      sendResponse(response, problemResponse('unknown-path', 'Metrics are switched off here.'));
     else response.set('Content-Type', metrics.contentType).send(await metrics.text());
   });
 }
@@ -49,10 +48,17 @@ export function installOriginGuard(app: Express, guard: OriginGuard): void {
 /**
  * Installs the 404 and error handlers. Call it after all routes. The 404 response lists the paths in `links`.
  */
-export function installFallbackHandlers(app: Express, faults: RequestErrorBoundary, links: readonly string[] = []): void {
+export function installFallbackHandlers(
+  app: Express,
+  faults: RequestErrorBoundary,
+  links: readonly string[] = [],
+): void {
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` There is: ${links.join(' ')}`;
-    sendResponse(response, problemResponse('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`));
+    sendResponse(
+      response,
+      problemResponse('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`),
+    );
   });
   app.use(failureHandler(faults));
 }

@@ -4,7 +4,7 @@
  * missing. Hot paths update plain numbers and distributions, which are read at scrape time.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { BucketHistogram } from '../../core/distribution.js';
+import { BucketHistogram } from '../../core/histogram.js';
 import { runtimeMetricNames } from './process-metrics.js';
 import type {
   CounterDeclaration,

@@ -1,5 +1,5 @@
 /** Declarations of the metrics that every Kvorum process exports. */
-import { latencyBuckets } from '../../core/distribution.js';
+import { latencyBuckets } from '../../core/histogram.js';
 import { counter, gauge, histogram } from './declaration.js';
 
 export const processMetrics = {

@@ -7,9 +7,9 @@
  * Input chunks are in a reused buffer, so each payload is copied, as is any incomplete frame at the end of a
  * chunk. Memory is allocated only for bytes that have arrived, never for a declared length.
  */
-import { getUint32 } from '../../core/protocol/big-endian.js';
-import { allocate, allocateCopy } from '../../core/protocol/byte-arena.js';
-import { WireError } from '../../core/protocol/wire.js';
+import { getUint32 } from '../../core/protocol/wire/big-endian.js';
+import { allocate, allocateCopy } from '../../core/protocol/wire/byte-arena.js';
+import { WireError } from '../../core/protocol/wire/wire.js';
 
 export const streamFormatVersion = 1;
 export const connectionPurposes = { stream: 1, probe: 2 } as const;

@@ -7,18 +7,16 @@
  *
  * `StreamHandler.closed` is then called once with the reason.
  */
-import { messageBytesMax } from '../../core/protocol/peer-message.js';
-import { WireError } from '../../core/protocol/wire.js';
-import { receiveBytes } from '../socket-bytes.js';
-import { BulkSendQueue } from './bulk-lane.js';
-import { FrameParser, preamble } from './frame-parser.js';
+import { messageBytesMax } from '../../core/protocol/messages/peer-message.js';
+import { WireError, type Codec } from '../../core/protocol/wire/wire.js';
+import { receiveBytes } from '../shared-read-buffer.js';
+import { BulkSendQueue } from './bulk-queue.js';
+import { FrameParser, preamble, type ConnectionPurpose } from './frame-parser.js';
 import { OutgoingFrames } from './outgoing-frames.js';
-import { KeepaliveTimer } from './stream-checks.js';
+import { KeepaliveTimer } from './keepalive-timer.js';
 import type { Socket } from 'node:net';
 import type { Limits } from '../../core/limits.js';
-import type { Codec } from '../../core/protocol/wire.js';
 import type { EndOfTick } from '../time/end-of-tick.js';
-import type { ConnectionPurpose } from './frame-parser.js';
 
 /**
  * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `silent`: timeout.

@@ -2,10 +2,9 @@
  * The handshake of peer connections. The first frame in each direction is a `Hello` that identifies the
  * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
  */
-import { helloCodec, protocolVersion } from '../../core/protocol/peer-message.js';
-import { parseDeploymentId, isSameDeployment } from '../../core/protocol/run-id.js';
-import { decode, encode, Reader, u16 } from '../../core/protocol/wire.js';
-import type { Hello } from '../../core/protocol/peer-message.js';
+import { helloCodec, protocolVersion, type Hello } from '../../core/protocol/messages/peer-message.js';
+import { parseDeploymentId, isSameDeployment } from '../../core/protocol/model/boot-id.js';
+import { decode, encode, Reader, u16 } from '../../core/protocol/wire/wire.js';
 
 /** The identity that this process sends in its `Hello`. */
 export type HandshakeIdentity = Omit<Hello, 'protocolVersion' | 'seen'>;
@@ -63,7 +62,8 @@ export function parseHello(payload: Uint8Array): Hello {
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
 export function validateHello(self: HandshakeIdentity, hello: Hello): HandshakeRejection | null {
   if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
-  if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId))) return 'deployment_mismatch';
+  if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId)))
+    return 'deployment_mismatch';
   if (hello.id === self.id) return 'duplicate_id';
   return null;
 }
@@ -72,7 +72,11 @@ export function validateHello(self: HandshakeIdentity, hello: Hello): HandshakeR
  * Checks the response on an outgoing connection to the worker `expectedId`. Returns a rejection reason, or
  * null.
  */
-export function validateHelloResponse(self: HandshakeIdentity, hello: Hello, expectedId: string): HandshakeRejection | null {
+export function validateHelloResponse(
+  self: HandshakeIdentity,
+  hello: Hello,
+  expectedId: string,
+): HandshakeRejection | null {
   const refusal = validateHello(self, hello);
   if (refusal !== null) return refusal;
   if (hello.role !== 'worker') return 'unexpected_role';

@@ -3,8 +3,7 @@
  * frames, each a list of messages. They are encoded immediately, so that their exact size is known and the
  * objects need not be retained.
  */
-import { WireError, Writer } from '../../core/protocol/wire.js';
-import type { Codec } from '../../core/protocol/wire.js';
+import { WireError, Writer, type Codec } from '../../core/protocol/wire/wire.js';
 
 /**
  * A frame is closed at this size, so that the receiver can start processing before the whole batch has

@@ -6,15 +6,20 @@
  *      ▲____________|______________|__________|        stop() applies in any state
  */
 import { jittered } from '../random.js';
-import { dial } from './carrier.js';
+import { dial } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream } from './framed-stream.js';
-import { encodeHello, validateHelloResponse, ProtocolVersionError, parseHello } from './handshake.js';
+import { FramedStream, type StreamClosure, type StreamSettings } from './framed-stream.js';
+import {
+  encodeHello,
+  validateHelloResponse,
+  ProtocolVersionError,
+  parseHello,
+  type HandshakeRejection,
+  type HandshakeIdentity,
+} from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
-import type { Hello } from '../../core/protocol/peer-message.js';
+import type { Hello } from '../../core/protocol/messages/peer-message.js';
 import type { Logger } from '../logger.js';
-import type { StreamClosure, StreamSettings } from './framed-stream.js';
-import type { HandshakeRejection, HandshakeIdentity } from './handshake.js';
 import type { StreamMetrics } from './stream-metrics.js';
 
 export interface Address {

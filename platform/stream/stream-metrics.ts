@@ -1,10 +1,8 @@
 /** Metrics for peer connections: opened, closed and rejected connections, and bytes transferred. */
 import { counter } from '../metrics/declaration.js';
-import { closeReasons } from './framed-stream.js';
-import { handshakeRejections } from './handshake.js';
+import { closeReasons, type CloseReason, type TrafficCounters } from './framed-stream.js';
+import { handshakeRejections, type HandshakeRejection } from './handshake.js';
 import type { CounterMetric, Metrics } from '../metrics/metrics.js';
-import type { CloseReason, TrafficCounters } from './framed-stream.js';
-import type { HandshakeRejection } from './handshake.js';
 
 export const streamMetrics = {
   opened: counter(

@@ -2,12 +2,16 @@
  * Liveness probe: opens a connection and performs only the handshake, to check whether the expected process
  * responds at an address.
  */
-import { dial } from './carrier.js';
+import { dial } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream } from './framed-stream.js';
-import { encodeHello, validateHelloResponse, ProtocolVersionError, parseHello } from './handshake.js';
-import type { StreamSettings } from './framed-stream.js';
-import type { HandshakeIdentity } from './handshake.js';
+import { FramedStream, type StreamSettings } from './framed-stream.js';
+import {
+  encodeHello,
+  validateHelloResponse,
+  ProtocolVersionError,
+  parseHello,
+  type HandshakeIdentity,
+} from './handshake.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
 import type { Address } from './stream-dialer.js';
 

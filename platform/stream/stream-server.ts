@@ -3,18 +3,23 @@
  * reject the peer. The response is sent even on rejection, so that both sides can log the reason, but a peer
  * from another cluster receives a blank one. A probe connection is closed after the response.
  */
-import { createServer } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { listenOn } from '../listen.js';
-import { accept } from './carrier.js';
+import { accept } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream } from './framed-stream.js';
-import { encodeBlankHello, encodeHello, validateHello, ProtocolVersionError, parseHello } from './handshake.js';
+import { FramedStream, type StreamSettings } from './framed-stream.js';
+import {
+  encodeBlankHello,
+  encodeHello,
+  validateHello,
+  ProtocolVersionError,
+  parseHello,
+  type HandshakeRejection,
+  type HandshakeIdentity,
+} from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
-import type { Server, Socket } from 'node:net';
-import type { Hello } from '../../core/protocol/peer-message.js';
+import type { Hello } from '../../core/protocol/messages/peer-message.js';
 import type { Logger } from '../logger.js';
-import type { StreamSettings } from './framed-stream.js';
-import type { HandshakeRejection, HandshakeIdentity } from './handshake.js';
 import type { StreamMetrics } from './stream-metrics.js';
 import type { Address } from './stream-dialer.js';
 

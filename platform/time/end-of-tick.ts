@@ -7,7 +7,7 @@
  * results of several polls then share one socket write and one message to the log. The batch ends as soon as
  * a poll finds nothing, or after `looksMax` polls.
  */
-import { socketReadCount } from '../socket-bytes.js';
+import { socketReadCount } from '../shared-read-buffer.js';
 
 /**
  * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.

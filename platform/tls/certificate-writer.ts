@@ -2,8 +2,7 @@
  * A minimal encoder for X.509 certificates in DER (RFC 5280, X.690), sufficient for a cluster's own CA: P-256
  * keys, a common name, and the extensions that clients require. Parsing is left to Node.
  */
-import { createHash, randomBytes, sign } from 'node:crypto';
-import type { KeyObject } from 'node:crypto';
+import { createHash, randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 
 export interface CertificateContents {

@@ -4,8 +4,7 @@
  */
 import { createPrivateKey, hkdfSync, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
-import type { SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import type { ClusterKeys } from '../stream/cluster-keys.js';
 
 export interface CertificateFiles {

@@ -2,8 +2,16 @@
  * A `Tracer` based on the OpenTelemetry SDK, which exports spans in batches with OTLP over HTTP. Spans that
  * cannot be sent in time are dropped, so that an unavailable collector does not affect the cluster.
  */
-import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
-import type { Context, Span, Tracer as LibraryTracer } from '@opentelemetry/api';
+import {
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+  TraceFlags,
+  type Context,
+  type Span,
+  type Tracer as LibraryTracer,
+} from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import {
@@ -12,8 +20,13 @@ import {
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
 } from '@opentelemetry/sdk-trace-base';
-import { isTraceparent } from './tracer.js';
-import type { ActiveSpan, Attributes, Tracer, TracerOptions } from './tracer.js';
+import {
+  isTraceparent,
+  type ActiveSpan,
+  type Attributes,
+  type Tracer,
+  type TracerOptions,
+} from './tracer.js';
 
 const queueSpansMax = 4_096;
 const sendEveryMs = 1_000;

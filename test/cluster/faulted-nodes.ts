@@ -1,7 +1,6 @@
 /** Selects the nodes and pods into which a scenario injects faults, and waits for nodes to recover. */
 import { inflict, waitFor } from './commands.js';
-import { isReady } from './kubernetes.js';
-import type { Kubernetes, PodView } from './kubernetes.js';
+import { isReady, type Kubernetes, type PodView } from './kubernetes.js';
 import type { Trial } from './trial.js';
 
 /**

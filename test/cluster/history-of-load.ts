@@ -3,7 +3,7 @@
  * consistency checkers, counts failed requests, and measures how long keys were unavailable.
  */
 import { defaultLimits } from '../../core/limits.js';
-import type { Version } from '../../core/protocol/operation.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../simulation/checkers/history.js';
 
 /** One attempt of a request, parsed from a line of the load generator's history file. */

@@ -2,8 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { waitFor } from './commands.js';
 import type { Kubernetes } from './kubernetes.js';
-import { parseLoadCalls } from './history-of-load.js';
-import type { LoadCall } from './history-of-load.js';
+import { parseLoadCalls, type LoadCall } from './history-of-load.js';
 
 export interface LoadPlan {
   /** Name of the load. It is part of every key, so that different loads use different keys. */

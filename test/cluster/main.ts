@@ -5,11 +5,9 @@
  * and prints a table of results. The last line is "N passed, N failed".
  */
 import { parseArgs } from 'node:util';
-import { canInflict, faultDescriptions, run } from './commands.js';
-import type { Fault } from './commands.js';
+import { canInflict, faultDescriptions, run, type Fault } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
-import { scenarios } from './scenarios/catalogue.js';
-import type { Scenario } from './scenarios/catalogue.js';
+import { scenarios, type Scenario } from './scenarios/catalogue.js';
 import { withOperatorsKilled } from './scenarios/operator-loss.js';
 import { tableText } from './table.js';
 import { Trial } from './trial.js';

@@ -1,8 +1,7 @@
 /** Kills the active operator at random times during a scenario, and measures how long each takeover takes. */
 import { canInflict, pause } from './commands.js';
 import { killProcessOf } from './faulted-nodes.js';
-import { isReady } from './kubernetes.js';
-import type { Kubernetes, PodView } from './kubernetes.js';
+import { isReady, type Kubernetes, type PodView } from './kubernetes.js';
 
 const killsMin = 2;
 /** Maximum delay before the first kill. It is short, so that the kill overlaps the scenario's own fault. */

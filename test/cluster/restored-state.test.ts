@@ -1,8 +1,7 @@
 /** Tests the restore checker on handwritten states. An error that it missed would let a bad backup pass. */
 import { describe, expect, it } from '@jest/globals';
 import type { HistoryCall } from '../simulation/checkers/history.js';
-import { judgeRestored } from './restored-state.js';
-import type { Restored } from './restored-state.js';
+import { judgeRestored, type Restored } from './restored-state.js';
 
 let id = 0;
 

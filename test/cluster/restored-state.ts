@@ -2,9 +2,13 @@
  * Checks a restored cluster against the client history from before the disaster: how much data was lost,
  * whether the rest is a consistent point-in-time state, and whether versions keep increasing.
  */
-import type { Version } from '../../core/protocol/operation.js';
-import { compareVersions, versionText } from '../simulation/checkers/history.js';
-import type { HistoryCall, WriteCall } from '../simulation/checkers/history.js';
+import type { Version } from '../../core/protocol/model/operation.js';
+import {
+  compareVersions,
+  versionText,
+  type HistoryCall,
+  type WriteCall,
+} from '../simulation/checkers/history.js';
 
 /** A key as read after the restore. */
 export interface FoundRow {

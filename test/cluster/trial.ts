@@ -6,11 +6,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { checkVersions } from '../simulation/checkers/version-witness.js';
 import { helm, pause } from './commands.js';
-import { historyOf, measure } from './history-of-load.js';
-import type { LoadCall } from './history-of-load.js';
+import { historyOf, measure, type LoadCall } from './history-of-load.js';
 import type { Kubernetes } from './kubernetes.js';
-import { Load } from './load.js';
-import type { LoadPlan } from './load.js';
+import { Load, type LoadPlan } from './load.js';
 
 /** Result of one scenario. A null measurement was not taken. */
 export interface Row {

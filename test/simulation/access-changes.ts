@@ -4,7 +4,7 @@
  * across restarts, and every worker must eventually enforce the latest.
  */
 import { createHash } from 'node:crypto';
-import type { SerializedPolicy } from '../../core/protocol/access-copy.js';
+import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
 import type { PolicyStore } from '../../node/ports.js';
 import type { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';

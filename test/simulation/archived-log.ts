@@ -3,15 +3,14 @@
  * and the backup target are simulated here. Each restore point is validated against the committed log: it
  * must have no gaps and no uncommitted entries.
  */
-import { parseRestorePoint } from '../../core/backup/log-mark.js';
-import type { RestorePoint } from '../../core/backup/log-mark.js';
-import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-message.js';
-import type { Version } from '../../core/protocol/operation.js';
+import { parseRestorePoint, type RestorePoint } from '../../core/backup/restore-point.js';
+import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-host.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
 import type { BackupHandlers } from '../../node/ports.js';
 import { unpackGroups } from '../../node/storage/entry-batch.js';
-import type { LogArchiveSpec } from '../../operator/backup/archived-log.js';
+import type { LogArchiveSpec } from '../../operator/backup/log-archive-runner.js';
 import { createLogger } from '../../platform/logger.js';
 import type { SimulatedProcess } from './machine.js';
 import { SimulationFailure } from './scheduler.js';

@@ -3,17 +3,19 @@
  * a new cluster from a backup. The backup is a consistent cut, so a write's log position determines whether
  * it survives. The surviving history must be linearizable.
  */
-import type { ConsistentCut } from '../../core/backup/mark.js';
-import { rewriteResultEpoch, rewriteValueEpoch } from '../../core/backup/new-epoch.js';
-import { isSameRestoreCommand } from '../../core/backup/restore-message.js';
-import type { FoundBackup, RestoreCommand, RestoreState } from '../../core/backup/restore-message.js';
-import { entryChanges, entryResult, packChanges } from '../../core/protocol/entry-changes.js';
-import { encodeEntry, entryContent, isMultiKeyEntry } from '../../core/protocol/entry.js';
-import type { Entry } from '../../core/protocol/entry.js';
-import type { Version } from '../../core/protocol/operation.js';
-import type { RingRecord } from '../../core/ring/ring-record.js';
+import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
+import { rewriteResultEpoch, rewriteValueEpoch } from '../../core/backup/version-rewrite.js';
+import {
+  isSameRestoreCommand,
+  type FoundBackup,
+  type RestoreCommand,
+  type RestoreState,
+} from '../../core/backup/restore-message.js';
+import { entryChanges, entryResult, packChanges } from '../../core/protocol/wire/entry-changes.js';
+import { encodeEntry, entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 import { latestFormat } from '../../core/ring/data-format.js';
-import { hostsAnyReplica } from '../../core/ring/ring-record.js';
+import { hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
 import type { Restorer } from '../../node/ports.js';
 import { checksum } from '../../platform/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
@@ -221,7 +223,9 @@ export class BackupRestoration extends Restoration {
   override heardRing(run: WorkerRun, ring: RingRecord): void {
     const { node } = run;
     const { storeId } = run.identity;
-    const made = this.stores.get(node)?.find((one) => hostsAnyReplica(ring, { id: node.id, storeId: one.storeId }));
+    const made = this.stores
+      .get(node)
+      ?.find((one) => hostsAnyReplica(ring, { id: node.id, storeId: one.storeId }));
     if (made === undefined || hostsAnyReplica(ring, { id: node.id, storeId })) return;
     this.later(0, () => {
       if (node.run !== run) return;

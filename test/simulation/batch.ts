@@ -3,10 +3,8 @@
  * deterministic across machines.
  */
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
-import { applyMutation, faultProfileOf } from './mutations.js';
-import type { Mutation } from './mutations.js';
-import type { SeedResult } from './run.js';
-import { runSeed } from './run.js';
+import { applyMutation, faultProfileOf, type Mutation } from './mutations.js';
+import { runSeed, type SeedResult } from './run.js';
 
 export interface SeedJob {
   seed: number;

@@ -1,6 +1,5 @@
 /** Determines which disk losses the cluster guarantees to tolerate. */
-import type { PartitionRecord } from '../../core/ring/ring-record.js';
-import { fenceQuorum } from '../../core/ring/ring-record.js';
+import { fenceQuorum, type PartitionRecord } from '../../core/ring/ring-record.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 

@@ -1,10 +1,9 @@
 /** The workloads and faults that expose mutations of listings, watches, transactions, TTLs, locks and queues. */
-import { prefixes } from '../workloads/keys.js';
-import type { Processes } from '../workloads/workloads.js';
+import { prefixes } from '../support/workloads/keys.js';
+import type { Processes } from '../support/workloads/workloads.js';
 import type { ApplicationProfile } from './applications/application-profile.js';
 import type { Profile } from './profile.js';
-import { faults, slowDisks } from './fault-parts.js';
-import type { FaultProfile, MutationName } from './fault-parts.js';
+import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-parts.js';
 
 /** Runs listings while many entries are in memory and not yet applied to the table. */
 function listings(profile: Profile): void {

@@ -14,9 +14,9 @@ import type {
   Version,
   WriteOperation,
   WriteOutcome,
-} from '../../core/protocol/operation.js';
-import type { HistoryResult } from '../../core/protocol/history.js';
-import type { RangeResult } from '../../core/protocol/range-query.js';
+} from '../../core/protocol/model/operation.js';
+import type { HistoryResult } from '../../core/protocol/messages/history.js';
+import type { RangeResult } from '../../core/protocol/model/range-query.js';
 import type { HistoryCall, ReadCall, WriteCall } from './checkers/history.js';
 import type { Random } from './random.js';
 import { chooseQuery, readsIn } from './listed-keys.js';

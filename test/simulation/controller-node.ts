@@ -7,14 +7,14 @@ import {
   controlRequestFrameCodec,
   workerReportCodec,
   workerReportFrameCodec,
-} from '../../core/protocol/control-message.js';
-import type { ControlRequest, WorkerReportOf } from '../../core/protocol/control-message.js';
-import { decode, encode } from '../../core/protocol/wire.js';
+  type ControlRequest,
+  type WorkerReportOf,
+} from '../../core/protocol/messages/control-message.js';
+import { decode, encode } from '../../core/protocol/wire/wire.js';
 import { Controller } from '../../operator/controller.js';
 import type { WorkerConnections } from '../../operator/ports.js';
 import { fail } from './checkers/protocol-invariants.js';
-import type { Machine } from './machine.js';
-import { SimulatedProcess } from './machine.js';
+import { SimulatedProcess, type Machine } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
 import { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';

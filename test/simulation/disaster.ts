@@ -3,9 +3,8 @@
  * disks are rolled back to different points in time. A simulated administrator then confirms the data loss
  * reported in the status. Acknowledged writes may be lost, but only in the affected partitions.
  */
-import type { Version } from '../../core/protocol/operation.js';
-import type { PartitionRecord, RingRecord } from '../../core/ring/ring-record.js';
-import { isDataLossConfirmed } from '../../core/ring/ring-record.js';
+import type { Version } from '../../core/protocol/model/operation.js';
+import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
 import { GivenUpDisks } from './given-up-disks.js';
 import type { HistoryCall } from './checkers/history.js';
 import type { Random } from './random.js';

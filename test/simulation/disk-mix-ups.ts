@@ -3,7 +3,7 @@
  * are swapped, or a disk has served a clone of the cluster. The cluster must detect each, whichever workers
  * are up, and lose no data that the other disks hold.
  */
-import { encodeRing } from '../../core/protocol/ring-payload.js';
+import { encodeRing } from '../../core/protocol/wire/ring-codec.js';
 import type { Random } from './random.js';
 import type { StorageImage } from './storage/storage-engine.js';
 import type { WorkerNode } from './worker-node.js';

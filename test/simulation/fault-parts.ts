@@ -1,5 +1,5 @@
 /** Building blocks for fault profiles. */
-import type { SafetyRuleName } from '../../core/rules.js';
+import type { SafetyRuleName } from '../../core/safety-rules.js';
 import type { ClientMutation } from './applications/client-mutations.js';
 import type { FaultKind, Profile } from './profile.js';
 import type { Random } from './random.js';

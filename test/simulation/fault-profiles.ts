@@ -2,15 +2,13 @@
  * The faults that expose the mutation of each safety rule. A fault profile modifies the seed's random
  * profile. With all rules enabled, the same faults must pass.
  */
-import { safetyRules } from '../../core/rules.js';
+import { safetyRules } from '../../core/safety-rules.js';
 import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
 import { callFaultProfiles } from './call-fault-profiles.js';
 import { markFaultProfiles } from './mark-fault-profiles.js';
-import { faults, slowDisks } from './fault-parts.js';
-import type { FaultProfile, MutationName } from './fault-parts.js';
-import { inUse } from './profile.js';
-import type { FaultKind, PlotKind, Profile } from './profile.js';
+import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-parts.js';
+import { inUse, type FaultKind, type PlotKind, type Profile } from './profile.js';
 
 /** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */
 function base(profile: Profile): void {

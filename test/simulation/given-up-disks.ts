@@ -2,10 +2,9 @@
  * Simulates disks that stay offline until an administrator confirms their loss, and then return. They may
  * hold the only copy of the last acknowledged writes, which must never be deleted automatically.
  */
-import type { Version } from '../../core/protocol/operation.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 import { epochAt } from '../../core/replication/state/partition-log.js';
-import type { Finding, HistoryCall } from './checkers/history.js';
-import { versionText } from './checkers/history.js';
+import { versionText, type Finding, type HistoryCall } from './checkers/history.js';
 import type { LogView } from './storage/storage-engine.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';

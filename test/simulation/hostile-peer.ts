@@ -2,8 +2,8 @@
  * Simulates a faulty or malicious peer that has the cluster key: a worker that is not in the ring, a rogue
  * controller, or a worker that reports out-of-range epochs. The cluster must ignore its messages.
  */
-import { encodeRing } from '../../core/protocol/ring-payload.js';
-import type { PeerMessage } from '../../core/protocol/peer-message.js';
+import { encodeRing } from '../../core/protocol/wire/ring-codec.js';
+import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { Random } from './random.js';
 import type { WorkerRun } from './worker-node.js';

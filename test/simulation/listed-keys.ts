@@ -2,10 +2,10 @@
  * Converts listings to reads for the checkers. Each key in the range of a page counts as read, whether
  * present or absent, and must fit that key's history.
  */
-import { rangeOfPrefix } from '../../core/protocol/key-range.js';
-import { toKeyString } from '../../core/protocol/entry.js';
-import type { RangeQuery } from '../../core/protocol/range-query.js';
-import type { RangeChunk } from '../../core/protocol/range-read.js';
+import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
+import type { RangeQuery } from '../../core/protocol/model/range-query.js';
+import type { RangeChunk } from '../../core/protocol/messages/range-read.js';
 import { rangePredicate } from '../../core/replication/primary/range-merge.js';
 import type { ReadResult } from './checkers/history.js';
 import type { Random } from './random.js';

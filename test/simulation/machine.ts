@@ -8,8 +8,7 @@
  */
 import { AssertionError } from '../../core/assert.js';
 import type { Random } from './random.js';
-import { SimulationFailure } from './scheduler.js';
-import type { Scheduler } from './scheduler.js';
+import { SimulationFailure, type Scheduler } from './scheduler.js';
 
 export interface ClockProfile {
   /** Maximum clock drift, as a fraction of the true rate. */

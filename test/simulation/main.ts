@@ -6,8 +6,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { runJob } from './batch.js';
 import { branches, coverageSeedsMin, faults } from './coverage.js';
-import { findMutations, nameOf } from './mutations.js';
-import type { Mutation } from './mutations.js';
+import { findMutations, nameOf, type Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
 import { distinctFaultProfiles } from './fault-profiles.js';
 import {
@@ -16,8 +15,8 @@ import {
   searchMutations,
   searchSeedsMax,
   skipReason,
+  type SearchOutcome,
 } from './mutation-search.js';
-import type { SearchOutcome } from './mutation-search.js';
 
 interface Options {
   seeds?: number;

@@ -1,9 +1,7 @@
 /** Fault profiles for the safety rules of consistent cuts, the log archive and restores. */
-import type { SafetyRuleName } from '../../core/rules.js';
-import { faults } from './fault-parts.js';
-import type { FaultProfile } from './fault-parts.js';
-import { fromBackup, inUse } from './profile.js';
-import type { Profile } from './profile.js';
+import type { SafetyRuleName } from '../../core/safety-rules.js';
+import { faults, type FaultProfile } from './fault-parts.js';
+import { fromBackup, inUse, type Profile } from './profile.js';
 
 function marks(profile: Profile): void {
   profile.markEveryMs = 100;

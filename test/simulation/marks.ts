@@ -1,5 +1,5 @@
 /** Takes consistent cuts, as backups do, during client traffic and fault injection. */
-import type { ConsistentCut } from '../../core/backup/mark.js';
+import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import type { Random } from './random.js';
 import type { World } from './world.js';
 

@@ -4,11 +4,9 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { SeedJob } from './batch.js';
-import { runBatch } from './batch.js';
+import { runBatch, type SeedJob } from './batch.js';
 import type { MutationName } from './fault-parts.js';
-import { findMutations } from './mutations.js';
-import type { Mutation } from './mutations.js';
+import { findMutations, type Mutation } from './mutations.js';
 import type { SeedResult } from './run.js';
 
 /** Maps each rule to a seed that detected its mutation. This is the source file, not a copy in `dist/`. */

@@ -2,11 +2,9 @@
  * Lists the mutations: each safety rule is disabled at each of its enforcement sites, and a rule with several
  * sites is also disabled at all of them together.
  */
-import { disableRule, safetyRules } from '../../core/rules.js';
-import type { SafetyRuleName } from '../../core/rules.js';
+import { disableRule, safetyRules, type SafetyRuleName } from '../../core/safety-rules.js';
 import { clientMutations, isClientMutation, mutateClient } from './applications/client-mutations.js';
-import type { Place } from './places.js';
-import { asksAt, findPlaces } from './places.js';
+import { asksAt, findPlaces, type Place } from './places.js';
 import { faultProfileFor } from './fault-profiles.js';
 import type { FaultProfile, MutationName } from './fault-parts.js';
 

@@ -1,6 +1,6 @@
 /** Validates version history reads against the values that were written. */
-import type { HistoryResult } from '../../core/protocol/history.js';
-import type { Version } from '../../core/protocol/operation.js';
+import type { HistoryResult } from '../../core/protocol/messages/history.js';
+import type { Version } from '../../core/protocol/model/operation.js';
 import type { HistoryCall } from './checkers/history.js';
 import { SimulationFailure } from './scheduler.js';
 import { valueText } from './storage/value-text.js';

@@ -5,8 +5,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isRuleEnabled, safetyRules } from '../../core/rules.js';
-import type { SafetyRuleName } from '../../core/rules.js';
+import { isRuleEnabled, safetyRules, type SafetyRuleName } from '../../core/safety-rules.js';
 
 export interface Place {
   rule: SafetyRuleName;

@@ -2,8 +2,8 @@
  * Targeted faults whose timing random injection would need too many seeds to hit. A plot observes the
  * messages that workers send and injects its fault at the critical moment. The rest of the run stays random.
  */
-import type { WorkerReport } from '../../core/protocol/control-message.js';
-import type { PeerMessage } from '../../core/protocol/peer-message.js';
+import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
+import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { PlotKind } from './profile.js';
 import type { WorkerNode, WorkerRun } from './worker-node.js';
 import type { World } from './world.js';

@@ -3,10 +3,8 @@
  * This is swarm testing: runs with a few frequent fault kinds find bugs that a uniform mix misses.
  */
 import type { ReadMode } from '../../core/replication/primary/read-lease.js';
-import { defaultLimits, validateLimits } from '../../core/limits.js';
-import type { Limits } from '../../core/limits.js';
-import { randomApplications } from './applications/application-profile.js';
-import type { ApplicationProfile } from './applications/application-profile.js';
+import { defaultLimits, validateLimits, type Limits } from '../../core/limits.js';
+import { randomApplications, type ApplicationProfile } from './applications/application-profile.js';
 import type { ClockProfile } from './machine.js';
 import type { NetworkProfile } from './network.js';
 import type { Random } from './random.js';

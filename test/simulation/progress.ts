@@ -1,6 +1,5 @@
 /** Runs a list of seeds with progress output, and prints the replay command for each failure. */
-import { runBatch } from './batch.js';
-import type { SeedJob } from './batch.js';
+import { runBatch, type SeedJob } from './batch.js';
 import { Coverage } from './coverage.js';
 import { nameOf } from './mutations.js';
 import type { SeedResult } from './run.js';

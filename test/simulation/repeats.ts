@@ -2,10 +2,9 @@
  * Tracks how long a request may be retried. The cluster retains idempotency keys for a guaranteed period,
  * counting only time in which some worker was running. A retry within that period must not be applied again.
  */
-import { defaultLimits } from '../../core/limits.js';
-import type { Limits } from '../../core/limits.js';
-import type { WriteOperation } from '../../core/protocol/operation.js';
-import { recordIdOf } from '../../node/idempotency-lookup.js';
+import { defaultLimits, type Limits } from '../../core/limits.js';
+import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import { recordIdOf } from '../../node/replica/idempotency-lookup.js';
 import type { World } from './world.js';
 
 const lookEveryMs = 50;

@@ -3,8 +3,7 @@
  * usually recoverable: one worker has the latest configurations on disk, and the others can confirm that no
  * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
-import type { RingRecord } from '../../core/ring/ring-record.js';
-import { fenceQuorum, hasIdentity, hostsAnyReplica } from '../../core/ring/ring-record.js';
+import { fenceQuorum, hasIdentity, hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
 import type { Nemesis } from './nemesis.js';
 import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';
@@ -101,7 +100,9 @@ export class RingLoss {
     );
     if (isWhole) return true;
     if (profile.replicationFactor < 2) return false;
-    const areKnown = others.every(({ id, disk }) => hostsAnyReplica(ring, { id, storeId: disk.engine.storeId }));
+    const areKnown = others.every(({ id, disk }) =>
+      hostsAnyReplica(ring, { id, storeId: disk.engine.storeId }),
+    );
     if (profile.replicationFactor === 2 && !areKnown) return false;
     return ring.partitions.every(({ epoch, attempt, voters, learners }, partition) => {
       if (epoch === attempt && epoch > 0) return true;

@@ -4,16 +4,14 @@
  * ring is serialized in the production text format.
  */
 import { formatRing, parseRing } from '../../core/ring/ring-json.js';
-import type { RingMetadata } from '../../core/ring/ring-notes.js';
-import { isDataLossConfirmed } from '../../core/ring/ring-record.js';
-import type { PartitionRecord, RingRecord } from '../../core/ring/ring-record.js';
+import type { RingMetadata } from '../../core/ring/ring-metadata.js';
+import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
 import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../operator/ports.js';
 import { present } from './present.js';
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
 import type { Random } from './random.js';
-import { SimulationFailure } from './scheduler.js';
-import type { Scheduler } from './scheduler.js';
+import { SimulationFailure, type Scheduler } from './scheduler.js';
 
 export interface RingStoreProfile {
   delayMs: number;

@@ -2,10 +2,10 @@
  * Runs one seed: starts a cluster, runs clients under fault injection, and then ends all faults. The cluster
  * must recover within a time limit and pass every checker.
  */
-import { enableAllRules } from '../../core/rules.js';
+import { enableAllRules } from '../../core/safety-rules.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import { setThresholds } from '../../core/thresholds.js';
-import { prefixes } from '../workloads/keys.js';
+import { prefixes } from '../support/workloads/keys.js';
 import { mutateClient } from './applications/client-mutations.js';
 import { installVirtualRuntime } from './applications/virtual-runtime.js';
 import { keyBytes } from './client.js';
@@ -20,8 +20,7 @@ import { checkRelaxedReads } from './checkers/relaxed-reads.js';
 import { checkVersions } from './checkers/version-witness.js';
 import { checkVersionsAcrossLives } from './checkers/versions-across-lives.js';
 import { Nemesis } from './nemesis.js';
-import type { LastingFault, Profile } from './profile.js';
-import { addVariety, swarmProfile } from './profile.js';
+import { addVariety, swarmProfile, type LastingFault, type Profile } from './profile.js';
 import { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import { World } from './world.js';

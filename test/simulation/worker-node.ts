@@ -2,22 +2,24 @@
  * A worker of the simulated cluster: a host, a disk, and successive processes that run the production
  * `Worker` and `Gateway`. It wires them to simulated adapters, as the worker's entry point does to real ones.
  */
-import { decode, encode } from '../../core/protocol/wire.js';
-import { controlRequestFrameCodec, workerReportFrameCodec } from '../../core/protocol/control-message.js';
-import type { WorkerReport } from '../../core/protocol/control-message.js';
-import type { PeerBoot, RecoveredLocalStore } from '../../core/protocol/log-command.js';
-import { peerFrameCodec } from '../../core/protocol/peer-codec.js';
-import { hasCapability } from '../../core/protocol/run-id.js';
-import type { PeerMessage } from '../../core/protocol/peer-message.js';
+import { decode, encode } from '../../core/protocol/wire/wire.js';
+import {
+  controlRequestFrameCodec,
+  workerReportFrameCodec,
+  type WorkerReport,
+} from '../../core/protocol/messages/control-message.js';
+import type { PeerBoot, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import { peerFrameCodec } from '../../core/protocol/messages/peer-codec.js';
+import { hasCapability } from '../../core/protocol/model/boot-id.js';
+import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import { isServing } from '../../core/replication/primary/read-lease.js';
-import { Gateway } from '../../node/coordinator/gateway.js';
+import { Gateway } from '../../node/cluster/coordinator/gateway.js';
 import { checksum } from '../../platform/checksum.js';
 import type { WorkerLogEvent } from '../../node/ports.js';
-import { Worker } from '../../node/worker.js';
+import { Worker } from '../../node/replica/worker.js';
 import { WorkerApi } from './applications/worker-api.js';
 import { checkSaidToController, checkSaidToPeer } from './checkers/said-invariants.js';
-import type { Machine } from './machine.js';
-import { SimulatedProcess } from './machine.js';
+import { SimulatedProcess, type Machine } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
 import type { SimulatedDisk } from './storage/simulated-disk.js';
 import type { Ending } from './storage/storage-engine.js';
@@ -186,7 +188,8 @@ export class WorkerRun implements Endpoint {
       local: this.worker,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
-      hasCapability: (peer, capability) => hasCapability(this.worker.rememberedRun(peer)?.runId ?? '', capability),
+      hasCapability: (peer, capability) =>
+        hasCapability(this.worker.rememberedRun(peer)?.runId ?? '', capability),
       defer: (run) => this.process.defer(run),
       checksum,
     });

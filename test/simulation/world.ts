@@ -2,9 +2,9 @@
  * The simulated cluster of one seed: workers, controllers, ring store, network and clients on one scheduler.
  * It injects no faults itself; those come from `Nemesis` or a scenario.
  */
-import { formatBootId, localCapabilities } from '../../core/protocol/run-id.js';
+import { formatBootId, localCapabilities } from '../../core/protocol/model/boot-id.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { QuarantineKind } from '../../node/storage/put-aside.js';
+import type { QuarantineKind } from '../../node/storage/quarantine.js';
 import type { ExpectedWorker } from '../../operator/ports.js';
 import { AccessChanges } from './access-changes.js';
 import { Applications } from './applications/applications.js';
@@ -30,8 +30,7 @@ import { ModelEngine } from './storage/model-engine.js';
 import { ShippingEngine } from './storage/shipping-engine.js';
 import { SimulatedDisk } from './storage/simulated-disk.js';
 import type { StorageEngine } from './storage/storage-engine.js';
-import type { WorkerRun } from './worker-node.js';
-import { WorkerNode } from './worker-node.js';
+import { WorkerNode, type WorkerRun } from './worker-node.js';
 
 export interface WorldOptions {
   profile: Profile;

@@ -1,9 +1,8 @@
 /** The code blocks of docs/backup.md, and how each of them is tested. */
-import { codeBlocks, readRepositoryFile } from './code-blocks.js';
-import type { CodeBlock } from './code-blocks.js';
+import { codeBlocks, readRepositoryFile, type CodeBlock } from './code-blocks.js';
 
 /**
- * - A name of a local procedure: run by that test in `test/process/backup-procedures.slow.test.ts`. Use
+ * - A name of a local procedure: run by that test in `test/system/process/backup-procedures.slow.test.ts`. Use
  *   `succeeds` for commands that only have to exit with 0 against a running cluster with backups.
  * - `kubernetes`: run by `test/cluster/scenarios/backup-procedures.ts`.
  * - `untested`: cannot be run. Its section must be labeled as untested.

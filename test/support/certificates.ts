@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { issueCertificate, createCa } from '../../platform/tls/own-authority.js';
+import { issueCertificate, createCa } from '../../platform/tls/built-in-ca.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 
 export const localNames = ['localhost', '127.0.0.1', '::1'];

@@ -1,6 +1,5 @@
 /** Builds a KvorumCluster for tests, as the API server would return it. */
-import { parseKvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
-import type { KvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
+import { parseKvorumCluster, type KvorumCluster } from '../../operator/kubernetes/objects/cluster-spec.js';
 
 export function clusterOf(spec: object, namespace = 'default'): KvorumCluster {
   const metadata = { name: 'kv', namespace, uid: 'uid-kv', generation: 1 };

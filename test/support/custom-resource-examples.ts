@@ -1,6 +1,5 @@
 /** Valid custom resources that contain every current field of their schema, as input for fuzzing. */
-import { readCrds } from '../../operator/kubernetes/custom-resource-definition.js';
-import type { CustomResource } from '../../operator/kubernetes/custom-resource-definition.js';
+import { readCrds, type CustomResource } from '../../operator/kubernetes/custom-resource-definition.js';
 import { mergePatch } from './fake-api/fake-objects.js';
 import { schemaOf } from './fake-api/fake-pruning.js';
 

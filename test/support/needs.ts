@@ -1,7 +1,6 @@
 /** Variants of `it` and `describe` that skip tests when a required dependency is not installed. */
 import { describe, it } from '@jest/globals';
-import { isHere } from './machine.js';
-import type { Need } from './machine.js';
+import { isHere, type Need } from './machine.js';
 
 /** Returns `it`, or a variant that reports the test as skipped if a required program is not installed. */
 export function itWith(...needs: Need[]): typeof it.skip {

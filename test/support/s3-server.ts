@@ -2,8 +2,7 @@
  * Minimal in-memory S3 server with the operations that backups use. It can inject throttling, truncated
  * responses and silent data corruption.
  */
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /** Faults to inject. Each value is the number of upcoming requests to affect. */

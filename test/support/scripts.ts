@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 
-/** Returns the exports of a module, given by its path under scripts/. The modules have no type declarations. */
+/** Returns the exports of a module, given by its path under tools/scripts/. The modules have no type declarations. */
 export function loadScript(name: string): unknown {
-  return createRequire(import.meta.url)(path.resolve(import.meta.dirname, '../../../scripts', name));
+  return createRequire(import.meta.url)(path.resolve(import.meta.dirname, '../../../tools/scripts', name));
 }

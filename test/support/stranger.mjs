@@ -10,12 +10,12 @@ import { connect } from 'node:net';
 import { pathToFileURL } from 'node:url';
 
 const part = (file) => import(pathToFileURL(`${process.cwd()}/dist/${file}`).href);
-const { peerFrameCodec } = await part('core/protocol/peer-codec.js');
-const { controlRequestFrameCodec } = await part('core/protocol/control-message.js');
-const { helloCodec, protocolVersion } = await part('core/protocol/peer-message.js');
-const { encode } = await part('core/protocol/wire.js');
-const { encodeRing } = await part('core/protocol/ring-payload.js');
-const { dial } = await part('platform/stream/carrier.js');
+const { peerFrameCodec } = await part('core/protocol/messages/peer-codec.js');
+const { controlRequestFrameCodec } = await part('core/protocol/messages/control-message.js');
+const { helloCodec, protocolVersion } = await part('core/protocol/messages/peer-message.js');
+const { encode } = await part('core/protocol/wire/wire.js');
+const { encodeRing } = await part('core/protocol/wire/ring-codec.js');
+const { dial } = await part('platform/stream/transport.js');
 const { preamble } = await part('platform/stream/frame-parser.js');
 const { KeyFile } = await part('platform/stream/key-file.js');
 

@@ -1,7 +1,6 @@
 /** Fake Kubernetes token issuer: signs ServiceAccount tokens and provides its public key. */
-import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import type { CryptoKey, JWTPayload } from 'jose';
-import type { PublicKey, TokenIssuer } from '../../platform/access/signed-tokens.js';
+import { exportJWK, generateKeyPair, SignJWT, type CryptoKey, type JWTPayload } from 'jose';
+import type { PublicKey, TokenIssuer } from '../../platform/access/jwt-verifier.js';
 
 const secondsPerMinute = 60;
 

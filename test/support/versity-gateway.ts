@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { freePorts } from '../process/free-ports.js';
+import { freePorts } from '../system/process/free-ports.js';
 
 export interface VersityGateway {
   endpoint: string;

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { ValueBudget } from '../../node/value-budget.js';
+import { ValueBudget } from '../../node/replica/value-budget.js';
 
 it('shares the budget between partitions, except for those that are stalled', () => {
   let now = 0;

@@ -1,4 +1,4 @@
-# Made by `npm run generate` from the folder monitoring/: change it there.
+# Made by `npm run generate` from the folder tools/monitoring/: change it there.
 groups:
   - name: kvorum-availability
     rules:

@@ -1,6 +1,6 @@
 /** Reads objects from the Kubernetes API with the user's kubeconfig credentials. */
 import { IsomorphicFetchHttpLibrary, KubeConfig, RequestContext } from '@kubernetes/client-node';
-import { AccessError, UnavailableError } from '../../../client/index.js';
+import { AccessError, UnavailableError } from '../../../client/src/index.js';
 import { UsageError } from '../../exit-codes.js';
 
 /** Server URL that the Kubernetes client falls back to when it finds no configuration. */

@@ -2,7 +2,7 @@
  * Discovers a `KvorumCluster` and its worker pods. If a namespace has several clusters, the user must select
  * one.
  */
-import { UnavailableError } from '../../../client/index.js';
+import { UnavailableError } from '../../../client/src/index.js';
 import type { AgentFetch } from '../http-agent-fetch.js';
 import { UsageError } from '../../exit-codes.js';
 import { readKubeConfig, readList } from './api-reader.js';
@@ -44,7 +44,10 @@ export interface WorkerPod extends NamedObject {
 const clustersPath = (namespace: string) =>
   `/apis/kvorum.dev/v1alpha1/namespaces/${namespace}/kvorumclusters`;
 
-export async function findCluster(options: ClusterSelectionOptions, timeoutMs: number): Promise<ClusterConnection> {
+export async function findCluster(
+  options: ClusterSelectionOptions,
+  timeoutMs: number,
+): Promise<ClusterConnection> {
   const config = readKubeConfig(options.context);
   const context = config.getCurrentContext();
   const namespace = options.namespace ?? config.getContextObject(context)?.namespace ?? 'default';

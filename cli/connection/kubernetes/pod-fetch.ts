@@ -2,11 +2,9 @@
  * Implements `fetch` for URLs whose host is a pod name, such as `http://kv-worker-0:8080`. If a pod is gone,
  * the client fails over to the next one, as with any other endpoint.
  */
-import { Agent, request } from 'node:http';
-import type { ClientRequestArgs } from 'node:http';
+import { Agent, request, type ClientRequestArgs } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { createAgentFetch } from '../http-agent-fetch.js';
-import type { AgentFetch } from '../http-agent-fetch.js';
+import { createAgentFetch, type AgentFetch } from '../http-agent-fetch.js';
 import { PodConnectionError } from './port-forward.js';
 
 export type ConnectToPod = (pod: string, port: number) => Promise<Duplex>;

@@ -5,10 +5,9 @@
  * not reversed by its own progress. It is also recomputed when another controller has changed the ring, so
  * that its changes are taken as the starting point.
  */
-import { planPlacement } from '../../ring/placement.js';
-import type { PartitionPlacement, PlacementMember } from '../../ring/placement.js';
+import { planPlacement, type PartitionPlacement, type PlacementMember } from '../../ring/placement.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import { supportsDataFormat } from '../ring/format-gate.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 

@@ -2,13 +2,22 @@
  * Plans failovers for partitions that need a new configuration immediately, because their current one is not
  * serving.
  */
-import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum, isDataLossConfirmed } from '../../ring/ring-record.js';
-import type { PlannerInput } from './plan-view.js';
-import { hasQuorum, isCorrupt, rankLeaderCandidates, countPrimariesPerWorker } from './plan-view.js';
+import {
+  commitQuorum,
+  isDataLossConfirmed,
+  type PartitionRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import {
+  hasQuorum,
+  isCorrupt,
+  rankLeaderCandidates,
+  countPrimariesPerWorker,
+  type PlannerInput,
+} from './planner-input.js';
 import { countPrimaryReachability, isPrimaryPartitioned } from './reachability.js';
 import { planEmergencyReplacement } from './plan-replacement.js';
-import type { ReconfigurationTask } from '../task.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { isWorkerUp } from '../workers/worker-directory.js';
 
 export interface FailoverPlan {

@@ -3,11 +3,14 @@
  * of space, away from voters that are to be removed, and to balance the load. A handover copies no data, so
  * it only requires a follower that is in sync.
  */
-import type { ReplicaReport } from '../../protocol/control-message.js';
-import type { ReplicaIdentity, PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { PlannerInput } from './plan-view.js';
+import type { ReplicaReport } from '../../protocol/messages/control-message.js';
+import {
+  commitQuorum,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import {
   isCorrupt,
   isHealthy,
@@ -16,8 +19,9 @@ import {
   countPrimariesPerWorker,
   servingPrimaryReport,
   shouldPauseWrites,
-} from './plan-view.js';
-import type { ReconfigurationTask } from '../task.js';
+  type PlannerInput,
+} from './planner-input.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
 
 /**
@@ -35,7 +39,10 @@ const diskFullMs = 1_000;
 /** Longer delay after a disk becomes full, for load-balancing handovers, which are not urgent. */
 const diskFullRestMs = 30_000;
 
-export function planHandovers(view: PlannerInput, isResting: (partition: number) => boolean): ReconfigurationTask[] {
+export function planHandovers(
+  view: PlannerInput,
+  isResting: (partition: number) => boolean,
+): ReconfigurationTask[] {
   const urgent: ReconfigurationTask[] = [];
   const balancing: ReconfigurationTask[] = [];
   const loads = countPrimariesPerWorker(view);
@@ -67,7 +74,8 @@ function whyAway(view: PlannerInput, partition: number, record: PartitionRecord)
   if (facts.leaving) return `${id} is stopping`;
   if (facts.expected === null) return `${id} is not wanted any more`;
   if (facts.expected.wish === 'restart') return `${id} is to restart`;
-  if (facts.expected.wish === 'remove' && isRuleEnabled('leader-stays-voter')) return `${id} is to be removed`;
+  if (facts.expected.wish === 'remove' && isRuleEnabled('leader-stays-voter'))
+    return `${id} is to be removed`;
   if (isFullAlone(view, record)) return `the disk of ${id} takes no writes`;
   if (isCorrupt(view, partition, id)) return `its table at ${id} is damaged`;
   const desired = view.desired?.[partition]?.voters;
@@ -122,7 +130,11 @@ function bestTarget(
   return candidates.find((voter) => voter.id === first) ?? null;
 }
 
-function balanceTarget(view: PlannerInput, partition: number, record: PartitionRecord): ReplicaIdentity | null {
+function balanceTarget(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+): ReplicaIdentity | null {
   const desired = view.desired?.[partition];
   if (desired === undefined || desired.primary === record.primary.id) return null;
   if (record.learners.length > 0 || !isHealthy(view, partition)) return null;
@@ -132,7 +144,12 @@ function balanceTarget(view: PlannerInput, partition: number, record: PartitionR
   return target !== undefined && isEligibleForRole(view.workers.get(target.id)) ? target : null;
 }
 
-function moveTask(partition: number, record: PartitionRecord, target: ReplicaIdentity, reason: string): ReconfigurationTask {
+function moveTask(
+  partition: number,
+  record: PartitionRecord,
+  target: ReplicaIdentity,
+  reason: string,
+): ReconfigurationTask {
   return {
     partition,
     kind: 'move',

@@ -3,10 +3,14 @@
  * up to date. Once it is in sync, a reconfiguration gives it the vote of the leaving replica. Only one voter
  * per partition is replaced at a time, and only a few partitions concurrently.
  */
-import type { ReplicaIdentity, PartitionRecord } from '../../ring/ring-record.js';
-import { fenceQuorum, hasIdentity, sameIdentity } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { PlannerInput } from './plan-view.js';
+import {
+  fenceQuorum,
+  hasIdentity,
+  sameIdentity,
+  type ReplicaIdentity,
+  type PartitionRecord,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import {
   hasQuorum,
   isHealthy,
@@ -14,8 +18,9 @@ import {
   liveVoters,
   servingPrimaryReport,
   shouldPauseWrites,
-} from './plan-view.js';
-import type { LearnerChange, ReconfigurationTask } from '../task.js';
+  type PlannerInput,
+} from './planner-input.js';
+import type { LearnerChange, ReconfigurationTask } from '../reconfiguration-task.js';
 import { isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
 
 export interface ReplacementPlan {
@@ -114,7 +119,11 @@ function needOf(view: PlannerInput, partition: number, record: PartitionRecord):
  * even number of voters is up. A fence quorum has every committed write, so a new replica can replace a lost
  * voter in the same reconfiguration, and is built during the sync. Returns null if that is not possible.
  */
-export function planEmergencyReplacement(view: PlannerInput, partition: number, record: PartitionRecord): ReconfigurationTask['replacement'] {
+export function planEmergencyReplacement(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+): ReconfigurationTask['replacement'] {
   if (liveVoters(view, record).length < fenceQuorum(record.voters.length)) return null;
   const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
   // There is a surplus voter, so the others form a majority without the lost one.
@@ -127,8 +136,13 @@ export function planEmergencyReplacement(view: PlannerInput, partition: number, 
 }
 
 /** Returns a voter that is not in the desired placement. It is never the primary, which hands over first. */
-function leavingVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]): ReplicaIdentity | null {
-  const mayLeave = (voter: ReplicaIdentity) => voter.id !== record.primary.id || !isRuleEnabled('leader-stays-voter');
+function leavingVoter(
+  view: PlannerInput,
+  record: PartitionRecord,
+  desired: readonly string[],
+): ReplicaIdentity | null {
+  const mayLeave = (voter: ReplicaIdentity) =>
+    voter.id !== record.primary.id || !isRuleEnabled('leader-stays-voter');
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
   const absent = surplus.find((voter) => !isWorkerUp(view.workers.get(voter.id), voter));
   return absent ?? surplus[0] ?? null;
@@ -148,7 +162,8 @@ function joiningWorker(
   for (const id of ordered) {
     const facts = view.workers.get(id);
     // Only verified stores may join: once listed in the ring, any store is treated as part of this cluster.
-    if (facts === undefined || facts.storeId === '' || !isWorkerStable(facts) || !isLocalStoreVerified(facts)) continue;
+    if (facts === undefined || facts.storeId === '' || !isWorkerStable(facts) || !isLocalStoreVerified(facts))
+      continue;
     if (facts.retirement !== '') continue;
     const joining = { id, storeId: facts.storeId };
     if (!hasIdentity(record.voters, joining)) return joining;
@@ -181,7 +196,12 @@ function followLearners(
 }
 
 /** Selects the voter that a learner replaces. `leaving` is null if the partition has too few voters. */
-function whoLeavesFor(view: PlannerInput, partition: number, record: PartitionRecord, learner: ReplicaIdentity) {
+function whoLeavesFor(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+  learner: ReplicaIdentity,
+) {
   const desired = view.desired?.[partition]?.voters ?? [];
   const former = record.voters.find((voter) => voter.id === learner.id);
   const lost = former ?? record.voters.find((voter) => voterLossReason(view, voter) !== '');
@@ -195,7 +215,12 @@ function isUnheard(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.some((voter) => view.workers.get(voter.id)?.liveness === 'unknown');
 }
 
-function whyUseless(view: PlannerInput, partition: number, record: PartitionRecord, learner: ReplicaIdentity): string {
+function whyUseless(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+  learner: ReplicaIdentity,
+): string {
   const facts = view.workers.get(learner.id);
   if (hasIdentity(record.voters, learner)) return 'it is a voter';
   if (facts === undefined) return 'it is unknown';
@@ -212,7 +237,12 @@ function whyUseless(view: PlannerInput, partition: number, record: PartitionReco
   return leaving === null && full && !waits ? 'nobody has to go' : '';
 }
 
-function replacementTask(view: PlannerInput, partition: number, record: PartitionRecord, need: Need): ReconfigurationTask {
+function replacementTask(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+  need: Need,
+): ReconfigurationTask {
   const { id, storeId } = record.primary;
   return {
     partition,

@@ -3,18 +3,18 @@
  * towards the desired one. The individual planners are pure, and this module executes their plans.
  */
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { ControllerComponents } from '../control-parts.js';
-import type { ReconfigurationTask } from '../task.js';
+import type { ControllerComponents } from '../controller-components.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { hasFailoverPriority, isReconfigurationActive } from '../reconfiguration/priority.js';
-import { maxConcurrentBatches } from '../reconfiguration/reconfigurations.js';
+import { maxConcurrentBatches } from '../reconfiguration/active-reconfigurations.js';
 import { ConditionTimer } from '../workers/condition-timer.js';
 import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
-import { planStorageCleanup } from './plan-store-requests.js';
+import { planStorageCleanup } from './plan-storage-cleanup.js';
 import { planHandovers } from './plan-rebalance.js';
 import { canStartTask, planReplacements } from './plan-replacement.js';
-import type { PlannerInput } from './plan-view.js';
+import type { PlannerInput } from './planner-input.js';
 
 const replacementsMax = 8;
 /** How long optional changes are deferred after another controller has changed the ring. */
@@ -54,7 +54,9 @@ export class Planner {
       this.improve(view, record, now);
     this.conditions.sweep();
     this.parts.schedule.isQuiet =
-      reconfigurations.batches.length === 0 && this.conditions.isEmpty && view.workers.all().every(isWorkerStable);
+      reconfigurations.batches.length === 0 &&
+      this.conditions.isEmpty &&
+      view.workers.all().every(isWorkerStable);
     view.workers.forget((id) => record.members[id] !== undefined);
   }
 
@@ -68,7 +70,8 @@ export class Planner {
     const replacements = planReplacements(view, isResting, edits.count);
     for (const change of replacements.changes) edits.changeLearner(record, change);
     const mayBegin = (kind: ReconfigurationTask['kind']) =>
-      !isReconfigurationActive(reconfigurations.batches, kind) && reconfigurations.batches.length < maxConcurrentBatches;
+      !isReconfigurationActive(reconfigurations.batches, kind) &&
+      reconfigurations.batches.length < maxConcurrentBatches;
     if (mayBegin('move')) this.start(planHandovers(view, isResting), record, now);
     if (mayBegin('replace')) {
       const startable = replacements.tasks.filter((task) => canStartTask(view, task));

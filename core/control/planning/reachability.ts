@@ -2,10 +2,8 @@
  * Detects a primary that can reach the controller but not its followers. Its heartbeats arrive, so it counts
  * as alive, but it cannot commit. If the followers can reach each other, one of them should lead.
  */
-import type { PartitionRecord, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum } from '../../ring/ring-record.js';
-import type { PlannerInput } from './plan-view.js';
-import { liveVoters } from './plan-view.js';
+import { commitQuorum, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
+import { liveVoters, type PlannerInput } from './planner-input.js';
 import { isWorkerUp } from '../workers/worker-directory.js';
 
 /**
@@ -53,7 +51,10 @@ export interface PrimaryReachability {
  * Counts the followers' reports about their connection to the primary. Followers that are reachable only
  * through a relay are skipped, because they do not report their connections.
  */
-export function countPrimaryReachability(view: PlannerInput, { primary, voters }: PartitionRecord): PrimaryReachability {
+export function countPrimaryReachability(
+  view: PlannerInput,
+  { primary, voters }: PartitionRecord,
+): PrimaryReachability {
   const found = { hear: 0, deny: 0 };
   for (const voter of voters) {
     const facts = view.workers.get(voter.id);

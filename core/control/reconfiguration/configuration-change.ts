@@ -2,12 +2,10 @@
  * The two ring updates of a reconfiguration: allocating its epoch, and committing the new configuration. Each
  * checks a precondition per partition, so that it can be applied to a newer ring than it was planned on.
  */
-import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { hasIdentity } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { FenceResponse } from './leader-choice.js';
-import type { PartitionReconfiguration } from './reconfiguration-item.js';
-import { sameConfiguration } from './reconfiguration-item.js';
+import { hasIdentity, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { FenceResponse } from './leader-selection.js';
+import { sameConfiguration, type PartitionReconfiguration } from './partition-reconfiguration.js';
 
 /** Provides the boot count that each worker last reported. */
 export interface BootCounts {
@@ -18,7 +16,10 @@ export interface BootCounts {
  * Returns whether the configuration that the task was planned for is still current. A task that replaces the
  * initial voters only requires that the partition has no configuration yet.
  */
-export function isPlannedConfigurationCurrent(item: PartitionReconfiguration, current: PartitionRecord): boolean {
+export function isPlannedConfigurationCurrent(
+  item: PartitionReconfiguration,
+  current: PartitionRecord,
+): boolean {
   if (item.task.initialMembers !== null) return current.epoch === 0;
   return sameConfiguration(current, item.base);
 }
@@ -27,12 +28,17 @@ export function isPlannedConfigurationCurrent(item: PartitionReconfiguration, cu
  * Returns the ring with `epoch` as its epoch counter and as the pending attempt of each partition that is
  * still as planned. Returns null if there is no such partition.
  */
-export function withAllocatedEpoch(record: RingRecord, items: readonly PartitionReconfiguration[], epoch: number): RingRecord | null {
+export function withAllocatedEpoch(
+  record: RingRecord,
+  items: readonly PartitionReconfiguration[],
+  epoch: number,
+): RingRecord | null {
   const partitions = [...record.partitions];
   let changed = false;
   for (const item of items) {
     const current = partitions[item.task.partition];
-    if (item.state !== 'allocating' || current === undefined || !isPlannedConfigurationCurrent(item, current)) continue;
+    if (item.state !== 'allocating' || current === undefined || !isPlannedConfigurationCurrent(item, current))
+      continue;
     const voters = item.task.initialMembers ?? current.voters;
     partitions[item.task.partition] = { ...current, voters, attempt: epoch };
     changed = true;
@@ -41,7 +47,11 @@ export function withAllocatedEpoch(record: RingRecord, items: readonly Partition
 }
 
 /** Returns whether the partition is unchanged since it was fenced. The rest of the ring may have changed. */
-export function canCommitConfiguration(item: PartitionReconfiguration, current: PartitionRecord, epoch: number): boolean {
+export function canCommitConfiguration(
+  item: PartitionReconfiguration,
+  current: PartitionRecord,
+  epoch: number,
+): boolean {
   if (!isRuleEnabled('commit-checks-attempt')) return current.epoch < epoch;
   return current.attempt === epoch && sameConfiguration(current, item.base);
 }
@@ -57,7 +67,8 @@ export function withCommittedConfigurations(
   let changed = false;
   for (const item of items) {
     const current = partitions[item.task.partition];
-    if (current === undefined || item.chosen === null || !canCommitConfiguration(item, current, epoch)) continue;
+    if (current === undefined || item.chosen === null || !canCommitConfiguration(item, current, epoch))
+      continue;
     partitions[item.task.partition] = configuration(item, item.chosen, epoch);
     changed = true;
   }
@@ -66,7 +77,11 @@ export function withCommittedConfigurations(
   return { ...record, partitions: withReportedBootCounts(partitions, reported) };
 }
 
-function configuration(item: PartitionReconfiguration, chosen: FenceResponse, epoch: number): PartitionRecord {
+function configuration(
+  item: PartitionReconfiguration,
+  chosen: FenceResponse,
+  epoch: number,
+): PartitionRecord {
   const primary = { id: chosen.id, storeId: chosen.storeId, bootCount: item.leaderBootCount };
   const learners = item.base.learners.filter((learner) => !hasIdentity(item.voters, learner));
   return { epoch, attempt: epoch, primary, voters: item.voters, learners };

@@ -1,5 +1,5 @@
 /** Decides which reconfigurations may start while others are in progress. */
-import type { ReconfigurationTask } from '../task.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
 
 interface Batch {
   kind: ReconfigurationTask['kind'] | null;
@@ -13,7 +13,10 @@ interface Batch {
 const firstMs = 3_000;
 const waitMsMax = 10_000;
 
-export function isReconfigurationActive(batches: readonly Batch[], kind: ReconfigurationTask['kind']): boolean {
+export function isReconfigurationActive(
+  batches: readonly Batch[],
+  kind: ReconfigurationTask['kind'],
+): boolean {
   return batches.some((batch) => batch.kind === kind);
 }
 

@@ -1,15 +1,18 @@
 /** Builds the requests of a reconfiguration, batching all partitions into one message per worker. */
-import type { ControlRequest, ControlRequestOf } from '../../protocol/control-message.js';
+import type { ControlRequest, ControlRequestOf } from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { PartitionReconfiguration } from './reconfiguration-item.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { PartitionReconfiguration } from './partition-reconfiguration.js';
 
 export interface AddressedRequest {
   worker: WorkerId;
   request: ControlRequest;
 }
 
-export function buildPauseRequests(items: readonly PartitionReconfiguration[], requestId: number): AddressedRequest[] {
+export function buildPauseRequests(
+  items: readonly PartitionReconfiguration[],
+  requestId: number,
+): AddressedRequest[] {
   const byPrimary = new Map<WorkerId, ControlRequestOf<'pauseWrites'>>();
   for (const { task, base } of items) {
     if (task.pauseFor === null) continue;

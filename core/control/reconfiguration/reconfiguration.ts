@@ -5,20 +5,39 @@
  * It can be interrupted at any step. The old configuration remains in the ring until the commit, and an
  * unfinished attempt is redone with a higher epoch.
  */
-import type { ControlRequest, WorkerReportOf } from '../../protocol/control-message.js';
+import type { ControlRequest, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { Limits } from '../../limits.js';
-import type { ReplicaIdentity, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { hasIdentity } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import { selectLeader, eligibleResponses, requiredResponseCount, explainNoLeader } from './leader-choice.js';
-import { isPlannedConfigurationCurrent, canCommitConfiguration, withAllocatedEpoch, withCommittedConfigurations } from './configuration-change.js';
-import type { FenceResponse } from './leader-choice.js';
-import { buildFenceRequests, buildPauseRequests, buildLeadRequests } from './reconfiguration-request.js';
-import type { AddressedRequest } from './reconfiguration-request.js';
-import type { ReconfigurationTask, ReconfigurationOutcome } from '../task.js';
-import type { PartitionReconfiguration } from './reconfiguration-item.js';
-import { isReconfigurationFinished, isMajoritySynced, createPartitionReconfiguration, nextVoters, recordSyncProgress } from './reconfiguration-item.js';
-import type { RingChangeOutcome, RingUpdater } from '../ring/ring-document.js';
+import { hasIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import {
+  selectLeader,
+  eligibleResponses,
+  requiredResponseCount,
+  explainNoLeader,
+  type FenceResponse,
+} from './leader-selection.js';
+import {
+  isPlannedConfigurationCurrent,
+  canCommitConfiguration,
+  withAllocatedEpoch,
+  withCommittedConfigurations,
+} from './configuration-change.js';
+import {
+  buildFenceRequests,
+  buildPauseRequests,
+  buildLeadRequests,
+  type AddressedRequest,
+} from './reconfiguration-request.js';
+import type { ReconfigurationTask, ReconfigurationOutcome } from '../reconfiguration-task.js';
+import {
+  isReconfigurationFinished,
+  isMajoritySynced,
+  createPartitionReconfiguration,
+  nextVoters,
+  recordSyncProgress,
+  type PartitionReconfiguration,
+} from './partition-reconfiguration.js';
+import type { RingChangeOutcome, RingUpdater } from '../ring/ring-updater.js';
 
 /** The controller services that a reconfiguration uses. */
 export interface ReconfigurationDependencies {
@@ -179,7 +198,9 @@ export class Reconfiguration {
     this.fencesSentAt = now;
     // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
     const { fenceId: requestId, epoch } = this;
-    this.sendAll(buildFenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies));
+    this.sendAll(
+      buildFenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies),
+    );
   }
 
   fenced(worker: WorkerId, report: WorkerReportOf<'fenced'>, now: number): void {
@@ -227,7 +248,11 @@ export class Reconfiguration {
     );
   }
 
-  private choose(item: PartitionReconfiguration, facts: Parameters<typeof selectLeader>[0], now: number): void {
+  private choose(
+    item: PartitionReconfiguration,
+    facts: Parameters<typeof selectLeader>[0],
+    now: number,
+  ): void {
     const choice = selectLeader(facts);
     if (choice.type === 'chosen') return this.startSync(item, choice.answer, now);
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
@@ -274,7 +299,11 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  private noteProgress(item: PartitionReconfiguration, answer: WorkerReportOf<'leading'>['items'][number], now: number): void {
+  private noteProgress(
+    item: PartitionReconfiguration,
+    answer: WorkerReportOf<'leading'>['items'][number],
+    now: number,
+  ): void {
     const syncedBefore = item.synced.length;
     if (recordSyncProgress(item, answer)) this.giveTime(item, now);
     if (item.synced.length > syncedBefore) this.giveTimeToOthersOf(item, now);
@@ -327,7 +356,12 @@ export class Reconfiguration {
     });
   }
 
-  private committed(outcome: RingChangeOutcome, items: readonly PartitionReconfiguration[], record: RingRecord, now: number): void {
+  private committed(
+    outcome: RingChangeOutcome,
+    items: readonly PartitionReconfiguration[],
+    record: RingRecord,
+    now: number,
+  ): void {
     const again: PartitionReconfiguration[] = [];
     for (const item of items) {
       const current = record.partitions[item.task.partition];
@@ -372,7 +406,8 @@ export class Reconfiguration {
 
   /** Mutation testing only (`one-leader-per-epoch` disabled): reuses the epoch to choose another leader. */
   private choosesAgain(item: PartitionReconfiguration, now: number): boolean {
-    if (isRuleEnabled('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null) return false;
+    if (isRuleEnabled('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null)
+      return false;
     const leftOut = new Set([...item.task.leftOut, item.chosen.id]);
     if (leftOut.size > 1) return false;
     item.task = { ...item.task, leftOut };

@@ -9,9 +9,15 @@
  * it, but continues at the clock's value plus a multiple of the epoch wrap size (`epochWrapSize`). A clock that was
  * never set is ignored, and epochs simply increase.
  */
-import { wallClockToEpoch, epochsMax, epochsPerSecond, isEpochInRange, epochWrapSize } from '../../ring/epoch-values.js';
+import {
+  wallClockToEpoch,
+  epochsMax,
+  epochsPerSecond,
+  isEpochInRange,
+  epochWrapSize,
+} from '../../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 
 /** Number of epochs by which failovers may run ahead of the clock. Planned changes get `plannedLeadMax`. */
 export const maxEpochsAheadOfClock = 1_024;
@@ -80,7 +86,8 @@ export class EpochClock {
    * size higher than before, so counting must be restarted afterwards.
    */
   countersAbove(seen: Counters): Counters {
-    const above = (highest: number) => initialEpochCounter(highest === 0 ? 0 : highest + maxUnobservedEpochs, this.wall, 0);
+    const above = (highest: number) =>
+      initialEpochCounter(highest === 0 ? 0 : highest + maxUnobservedEpochs, this.wall, 0);
     return { version: above(seen.version) + 1, epochCounter: above(seen.epochCounter) };
   }
 

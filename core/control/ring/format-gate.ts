@@ -3,10 +3,10 @@
  * impossible. After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every
  * worker is up. A new cluster starts with the latest format.
  */
-import { hasCapability } from '../../protocol/run-id.js';
+import { hasCapability } from '../../protocol/model/boot-id.js';
 import { latestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /** Returns whether a worker is known to read a data format. Every worker reads the oldest one. */
@@ -23,7 +23,10 @@ export function commonDataFormat(workers: readonly WorkerRecord[]): number {
 }
 
 /** Returns whether every member and every expected worker is up and reads the latest format. */
-export function allSupportLatestFormat(record: Pick<RingRecord, 'members'>, workers: WorkerDirectory): boolean {
+export function allSupportLatestFormat(
+  record: Pick<RingRecord, 'members'>,
+  workers: WorkerDirectory,
+): boolean {
   if (!isRuleEnabled('format-gate-needs-all-workers')) return true;
   const expected = workers.all().filter((facts) => facts.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);

@@ -3,7 +3,7 @@
  * updating it never changes the identities of a partition's replicas.
  */
 import type { Member, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
@@ -74,7 +74,9 @@ export function withMembers(
     if (named.has(id)) members[id] = member;
     else changed = true;
   }
-  const identified = isRuleEnabled('registration-keeps-identities') ? null : withReportedStores(record, workers);
+  const identified = isRuleEnabled('registration-keeps-identities')
+    ? null
+    : withReportedStores(record, workers);
   if (identified !== null) return { ...identified, members, replicationFactor };
   return changed ? { ...record, members, replicationFactor } : null;
 }

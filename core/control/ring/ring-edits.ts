@@ -3,10 +3,9 @@
  * and learners. Each is queued on the `RingUpdater`, and applied only if its precondition still holds.
  */
 import type { LogFields } from '../../log-event.js';
-import type { RingRecord } from '../../ring/ring-record.js';
 import { latestFormat } from '../../ring/data-format.js';
-import { hasIdentity, minRollbackVersion, sameIdentity } from '../../ring/ring-record.js';
-import type { ClusterTopology } from './first-ring.js';
+import { hasIdentity, minRollbackVersion, sameIdentity, type RingRecord } from '../../ring/ring-record.js';
+import type { ClusterTopology } from './ring-bootstrap.js';
 import { allSupportLatestFormat } from './format-gate.js';
 import { withMembers } from './membership.js';
 import {
@@ -14,10 +13,10 @@ import {
   findUnconfirmedDataLoss,
   matchesDataLossToken,
   applyConfirmedDataLoss,
-} from '../planning/acceptable-loss.js';
-import type { PlannerInput } from '../planning/plan-view.js';
-import type { LearnerChange } from '../task.js';
-import type { RingUpdater } from './ring-document.js';
+} from '../planning/unsafe-recovery.js';
+import type { PlannerInput } from '../planning/planner-input.js';
+import type { LearnerChange } from '../reconfiguration-task.js';
+import type { RingUpdater } from './ring-updater.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 interface Dependencies {

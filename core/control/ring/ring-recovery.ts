@@ -2,19 +2,21 @@
  * Recovers the ring from the workers when the persisted ring is missing or outdated but the workers have
  * data. It requests each worker's latest stored ring, and the promises that its replicas have made since.
  */
-import type { WorkerReportOf } from '../../protocol/control-message.js';
-import { WireError } from '../../protocol/wire.js';
-import { decodeRing } from '../../protocol/ring-payload.js';
-import { highestRingCounter, isEpochInRange } from '../../ring/epoch-values.js';
+import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { WireError } from '../../protocol/wire/wire.js';
+import { decodeRing } from '../../protocol/wire/ring-codec.js';
+import { highestRingCounter, isEpochInRange } from '../../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
-import type { ClusterTopology, HighestReportedCounters } from './first-ring.js';
+import type { ClusterTopology, HighestReportedCounters } from './ring-bootstrap.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
-import { matchesDataLossToken, applyConfirmedDataLoss } from '../planning/acceptable-loss.js';
-import type { UnconfirmedDataLoss } from '../planning/acceptable-loss.js';
-import { findRingRecoveryDataLoss } from './adoption-loss.js';
-import { planRingRecovery } from './ring-adoption.js';
-import type { RingRecoveryPlan, RingRecoveryResponse } from './ring-adoption.js';
+import {
+  matchesDataLossToken,
+  applyConfirmedDataLoss,
+  type UnconfirmedDataLoss,
+} from '../planning/unsafe-recovery.js';
+import { findRingRecoveryDataLoss } from './unsafe-ring-recovery.js';
+import { planRingRecovery, type RingRecoveryPlan, type RingRecoveryResponse } from './plan-ring-recovery.js';
 
 export type RecoveryStep =
   | { type: 'wait'; awaited: string }
@@ -157,7 +159,11 @@ export class RingRecovery {
     };
   }
 
-  private adopted(newest: RingRecord, outdated: RingRecord | null, seen: HighestReportedCounters): RingRecord {
+  private adopted(
+    newest: RingRecord,
+    outdated: RingRecord | null,
+    seen: HighestReportedCounters,
+  ): RingRecord {
     const { version, epochCounter } = outdated ?? newest;
     const epochs = [...this.answers.values()].map((answer) => answer.highestEpoch);
     return {

@@ -5,17 +5,23 @@
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
-import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
-import { quarantineTotals } from '../../protocol/put-aside.js';
-import type { QuarantineTotals } from '../../protocol/put-aside.js';
-import { isDataLossConfirmed, minRollbackVersion } from '../../ring/ring-record.js';
-import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
+import { quarantineTotals, type QuarantineTotals } from '../../protocol/model/quarantine.js';
+import {
+  isDataLossConfirmed,
+  minRollbackVersion,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
 import { isFullyReplicated } from './settling-partitions.js';
 import { voterLossReason } from '../planning/plan-replacement.js';
-import { hasQuorum, isHealthy } from '../planning/plan-view.js';
-import { findUnconfirmedDataLoss } from '../planning/acceptable-loss.js';
-import type { UnconfirmedDataLoss, LostPartition } from '../planning/acceptable-loss.js';
-import type { PlannerInput } from '../planning/plan-view.js';
+import { hasQuorum, isHealthy, type PlannerInput } from '../planning/planner-input.js';
+import {
+  findUnconfirmedDataLoss,
+  type UnconfirmedDataLoss,
+  type LostPartition,
+} from '../planning/unsafe-recovery.js';
 import type { ControllerView } from './controller-view.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
@@ -184,7 +190,8 @@ function partitionCounts(view: PlannerInput): PartitionCounts {
     if (isMoving(view, partition)) counts.moving += 1;
     const state = partitionState(view, partition);
     counts[state] += 1;
-    const settles = state === 'underReplicated' && isFullyReplicated(view, partition) && view.isSettling(partition);
+    const settles =
+      state === 'underReplicated' && isFullyReplicated(view, partition) && view.isSettling(partition);
     if (settles) counts.settling += 1;
   }
   return counts;

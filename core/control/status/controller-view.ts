@@ -4,8 +4,8 @@
  */
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { RingRecord } from '../../ring/ring-record.js';
-import type { UnconfirmedDataLoss } from '../planning/acceptable-loss.js';
-import type { PlannerInput } from '../planning/plan-view.js';
+import type { UnconfirmedDataLoss } from '../planning/unsafe-recovery.js';
+import type { PlannerInput } from '../planning/planner-input.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
@@ -17,7 +17,7 @@ export interface ControllerView {
   /** Whether the ring store is known to have no ring. */
   isAbsent: boolean;
   /**
-   * The cluster incarnation from the ring metadata (`core/ring/ring-notes.ts`), or '' if none is recorded.
+   * The cluster incarnation from the ring metadata (`core/ring/ring-metadata.ts`), or '' if none is recorded.
    */
   life: string;
   /** Timeline number. It increases with each confirmed data loss, and is 0 if there was none. */

@@ -3,13 +3,21 @@
  * administrators check it before maintenance. Only one worker may be down at a time, and only while the rest
  * of the cluster is healthy.
  */
-import type { RestartSafetySnapshot } from '../../snapshot/cluster-snapshot.js';
-import { commitQuorum } from '../../ring/ring-record.js';
-import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
-import { hasQuorum, isCaughtUp, liveVoters, servingPrimaryReport } from '../planning/plan-view.js';
-import type { PlannerInput } from '../planning/plan-view.js';
-import { formatPartitionCount, buildClusterStatus } from './cluster-status.js';
-import type { ClusterStatus, WorkerStatus } from './cluster-status.js';
+import type { RestartSafetySnapshot } from '../../status-snapshot/cluster-snapshot.js';
+import { commitQuorum, type ReplicaIdentity, type WorkerId } from '../../ring/ring-record.js';
+import {
+  hasQuorum,
+  isCaughtUp,
+  liveVoters,
+  servingPrimaryReport,
+  type PlannerInput,
+} from '../planning/planner-input.js';
+import {
+  formatPartitionCount,
+  buildClusterStatus,
+  type ClusterStatus,
+  type WorkerStatus,
+} from './cluster-status.js';
 import type { ControllerView } from './controller-view.js';
 
 export interface RestartSafety extends RestartSafetySnapshot {

@@ -5,8 +5,13 @@
  * replica is a few messages behind, which is not worth reporting. After a replica was lost, the partition
  * really is under-replicated.
  */
-import { isCorrupt, isHealthy, liveVoters, servingPrimaryReport } from '../planning/plan-view.js';
-import type { PlannerInput } from '../planning/plan-view.js';
+import {
+  isCorrupt,
+  isHealthy,
+  liveVoters,
+  servingPrimaryReport,
+  type PlannerInput,
+} from '../planning/planner-input.js';
 
 /** Grace period, in heartbeats. It covers the wait for the next heartbeat, plus a lost one. */
 const settleHeartbeats = 3;

@@ -13,11 +13,10 @@
  * a healthy primary would itself cause an outage.
  */
 import type { Limits } from '../../limits.js';
-import { ControllerStats } from './control-measurements.js';
+import { ControllerStats } from './controller-stats.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { EffectEmitter, ProbeOutcome } from '../control-event.js';
-import { recordContact } from './worker-directory.js';
-import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
+import { recordContact, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
 
 interface Suspicion {
   token: number | null;

@@ -2,8 +2,8 @@
  * The controller's state for each worker, collected from the platform, the worker's connection and its
  * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
-import type { ConfigurationKind } from '../../protocol/configuration-kind.js';
-import type { ReplicaReport, WorkerReportOf } from '../../protocol/control-message.js';
+import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
+import type { ReplicaReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
 

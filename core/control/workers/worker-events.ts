@@ -2,13 +2,17 @@
  * Handles events about workers: changes to the expected set, opened and closed connections, and reports. It
  * routes each event to the relevant components, and the next planning pass acts on the result.
  */
-import type { WorkerReport } from '../../protocol/control-message.js';
+import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
-import type { ControllerComponents } from '../control-parts.js';
+import type { ControllerComponents } from '../controller-components.js';
 import { hasRecovered } from '../ring/membership.js';
-import { recordWorkerIdentity, isFromCurrentBoot, mergeHeartbeat } from './worker-directory.js';
-import type { WorkerRecord } from './worker-directory.js';
+import {
+  recordWorkerIdentity,
+  isFromCurrentBoot,
+  mergeHeartbeat,
+  type WorkerRecord,
+} from './worker-directory.js';
 
 export class WorkerEventHandler {
   constructor(private readonly parts: ControllerComponents) {}

@@ -3,9 +3,9 @@
  * while the disks, the table and memory have capacity.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
-import type { WriteOperation, WriteOutcome } from '../../protocol/operation.js';
-import type { TransactionOperation } from '../../protocol/transaction.js';
-import type { ReplicaContext } from '../state/context.js';
+import type { WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import type { TransactionOperation } from '../../protocol/model/transaction.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';

@@ -2,8 +2,8 @@
  * Finds the point at which two logs diverge (Kafka KIP-101 and KIP-279): take the latest epoch that both logs
  * contain, and use the lower of its two end positions.
  */
-import type { EpochStart } from '../../protocol/log-command.js';
-import { isRuleEnabled } from '../../rules.js';
+import type { EpochStart } from '../../protocol/messages/log-command.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 
 /** The epoch boundaries and length of a log. */
 export interface LogEpochSummary {

@@ -1,15 +1,14 @@
 /** Decides which idempotency record applies to a write, and in which form a new record is written. */
-import { requestDigest } from '../../protocol/entry.js';
-import type { EntryContent } from '../../protocol/entry.js';
-import { isScopedRecordId, recordIdScope } from '../../protocol/idempotency.js';
-import type { Version, WriteOperation } from '../../protocol/operation.js';
-import { hasCapability } from '../../protocol/run-id.js';
-import type { ReplicaContext } from '../state/context.js';
+import { requestDigest, type EntryContent } from '../../protocol/wire/entry.js';
+import { isScopedRecordId, recordIdScope } from '../../protocol/model/idempotency.js';
+import type { Version, WriteOperation } from '../../protocol/model/operation.js';
+import { hasCapability } from '../../protocol/model/boot-id.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader } from '../state/leader.js';
 
 /** An idempotency record: the stored outcome of a write. */
 export interface IdempotencyRecord {
-  /** The record ID (see `core/protocol/idempotency.ts`). */
+  /** The record ID (see `core/protocol/model/idempotency.ts`). */
   idempotencyKey: string;
   version: Version;
   created: boolean;

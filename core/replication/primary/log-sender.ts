@@ -3,16 +3,15 @@
  * heartbeats and read lease requests, and processes the responses.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
-import type { Entry } from '../../protocol/entry.js';
-import type { PeerMessageOf } from '../../protocol/peer-message.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import { fullyReplicatedSeq } from '../table/applier.js';
-import type { SnapshotSender } from './copy-sender.js';
-import type { ReplicaContext, PeerState } from '../state/context.js';
+import type { SnapshotSender } from './snapshot-sender.js';
+import type { ReplicaContext, PeerState } from '../state/replica-context.js';
 import type { Leader, FollowerProgress } from '../state/leader.js';
-import type { Replica } from '../state/replica.js';
-import { bytesUpTo, takeEntriesWithin } from '../state/replica.js';
+import { bytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
 import { recordLag } from '../state/replica-lag.js';
 import type { WriteHandler } from './writes.js';
 
@@ -214,7 +213,12 @@ export class LogSender {
     );
   }
 
-  refusal(message: PeerMessageOf<'refusal'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  refusal(
+    message: PeerMessageOf<'refusal'>,
+    replica: Replica,
+    leader: Leader,
+    progress: FollowerProgress,
+  ): void {
     if (message.reason === 'promised') return;
     if (progress.state === 'distrusted' && message.lastSeq < progress.matchSeq) {
       return this.sendLostEntries(replica, leader, progress);

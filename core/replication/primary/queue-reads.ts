@@ -1,22 +1,25 @@
 /**
  * Finds unclaimed jobs when the primary has none cached, by combining the table with the unapplied entries.
  */
-import { findKeyChange } from '../../protocol/entry-changes.js';
-import { toKeyString } from '../../protocol/entry.js';
-import { parseExpiryRecord } from '../../protocol/expiry.js';
-import { endOfPrefix } from '../../protocol/key-range.js';
-import type { KeyRange } from '../../protocol/key-range.js';
-import type { Version } from '../../protocol/operation.js';
-import { keyStringToBytes, claimRecordPrefix, belongsToQueue, jobRangeFrom } from '../../protocol/queue.js';
-import type { TableRange } from '../../protocol/range-read.js';
+import { findKeyChange } from '../../protocol/wire/entry-changes.js';
+import { toKeyString } from '../../protocol/wire/entry.js';
+import { parseExpiryRecord } from '../../protocol/model/expiry.js';
+import { endOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
+import type { Version } from '../../protocol/model/operation.js';
+import {
+  keyStringToBytes,
+  claimRecordPrefix,
+  belongsToQueue,
+  jobRangeFrom,
+} from '../../protocol/model/queue.js';
+import type { TableRange } from '../../protocol/messages/range-read.js';
 import { assert } from '../../assert.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
-import { QueueCache } from '../state/free-jobs.js';
-import type { UnclaimedJobs } from '../state/free-jobs.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import { QueueCache, type UnclaimedJobs } from '../state/unclaimed-jobs.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { isSameVersion } from './expiring.js';
+import { isSameVersion } from './ttl-operations.js';
 
 /** The table rows for one key range of a queue. */
 export interface StoredJobs {
@@ -46,7 +49,8 @@ export class QueueReader {
     if (jobs === null || start === null || replica === undefined || replica.leader === null) return;
     const end = endOf(stored);
     const name = toKeyString(queue);
-    const isInPart = (job: string) => job >= start && belongsToQueue(name, job) && (end === null || job < end);
+    const isInPart = (job: string) =>
+      job >= start && belongsToQueue(name, job) && (end === null || job < end);
     jobs.found(freeIn(replica, replica.leader, stored, isInPart), end);
   }
 

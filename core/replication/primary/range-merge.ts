@@ -2,13 +2,16 @@
  * Merges a range read from the table with the committed entries that are not applied yet. Both must be read
  * in the same event loop iteration; otherwise a key could be missing from both.
  */
-import type { KeyRange } from '../../protocol/key-range.js';
-import { findKeyChange } from '../../protocol/entry-changes.js';
-import { toKeyString } from '../../protocol/entry.js';
-import type { EntryChange } from '../../protocol/entry-changes.js';
-import type { Entry } from '../../protocol/entry.js';
-import { truncateChunk } from '../../protocol/range-read.js';
-import type { RangeChunk, RangeRead, RangeRow, TableRange } from '../../protocol/range-read.js';
+import type { KeyRange } from '../../protocol/model/key-range.js';
+import { findKeyChange, type EntryChange } from '../../protocol/wire/entry-changes.js';
+import { toKeyString, type Entry } from '../../protocol/wire/entry.js';
+import {
+  truncateChunk,
+  type RangeChunk,
+  type RangeRead,
+  type RangeRow,
+  type TableRange,
+} from '../../protocol/messages/range-read.js';
 
 /** The latest and the oldest committed but unapplied entries of one key. */
 export interface RecentKey {
@@ -37,7 +40,8 @@ export function mergeRange(
 ): RangeChunk {
   const isRead = isReadPart(table, read);
   if (read.wanted === 'count') return { rows: [], count: countOf(table, recent, isRead), next: table.next };
-  const found = recent.size === 0 ? table.rows : table.rows.filter((row) => !recent.has(toKeyString(row.key)));
+  const found =
+    recent.size === 0 ? table.rows : table.rows.filter((row) => !recent.has(toKeyString(row.key)));
   let isSorted = true;
   for (const [key, { newest }] of recent) {
     const change = isRead(key) ? findKeyChange(newest, key) : null;

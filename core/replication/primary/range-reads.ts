@@ -4,18 +4,16 @@
  * read.
  */
 import { assert } from '../../assert.js';
-import { changedKeys } from '../../protocol/entry-changes.js';
-import type { RangeOutcome, RangeRead, TableRange } from '../../protocol/range-read.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
+import { changedKeys } from '../../protocol/wire/entry-changes.js';
+import type { RangeOutcome, RangeRead, TableRange } from '../../protocol/messages/range-read.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { notApplied } from './admission.js';
-import { mergeRange, rangePredicate } from './range-merge.js';
-import type { RecentKey } from './range-merge.js';
+import { mergeRange, rangePredicate, type RecentKey } from './range-merge.js';
 import { confirmingRound, isServing } from './read-lease.js';
-import { readableSeq } from './reads.js';
-import type { ReadHandler } from './reads.js';
+import { readableSeq, type ReadHandler } from './reads.js';
 
 export type RangeCallback = (outcome: RangeOutcome) => void;
 

@@ -5,10 +5,9 @@
  * Leases require a clock that never stops. A hypervisor that pauses a VM stops both of its clocks, which
  * cannot be detected locally. In such environments, use the `confirmed` read mode.
  */
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
-import type { Leader } from '../state/leader.js';
-import { hasQuorumWhere } from '../state/leader.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import { hasQuorumWhere, type Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
@@ -32,7 +31,8 @@ export function isServing(replica: Replica): boolean {
 /** Returns whether the primary may serve a read now without a quorum round. */
 export function hasLease(context: ReplicaContext, replica: Replica, leader: Leader): boolean {
   if (!isRuleEnabled('lease-for-reads')) return true;
-  if (context.reads === 'quorum' && isRuleEnabled('quorum-reads-ignore-leases')) return leader.voters.length === 1;
+  if (context.reads === 'quorum' && isRuleEnabled('quorum-reads-ignore-leases'))
+    return leader.voters.length === 1;
   if (replica.releasedEpoch >= leader.epoch && isRuleEnabled('no-lease-after-release')) {
     return leader.voters.length === 1;
   }

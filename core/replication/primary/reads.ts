@@ -4,15 +4,13 @@
  * data.
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/entry.js';
-import { findKeyChange } from '../../protocol/entry-changes.js';
-import { entryContent, isMultiKeyEntry, toKeyString } from '../../protocol/entry.js';
-import type { Operation, ReadOperation, ReadOutcome, Row } from '../../protocol/operation.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
+import { findKeyChange } from '../../protocol/wire/entry-changes.js';
+import { entryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
+import type { Operation, ReadOperation, ReadOutcome, Row } from '../../protocol/model/operation.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { ReadCallback } from '../state/effect.js';
-import type { Leader, PendingRead } from '../state/leader.js';
-import { latestUnappliedSeq } from '../state/leader.js';
+import { latestUnappliedSeq, type Leader, type PendingRead } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
 import { notApplied } from './admission.js';
@@ -33,7 +31,8 @@ export class ReadHandler {
     const { leader } = replica;
     if (leader === null || !isServing(replica)) return undefined;
     const text = operationKeyString(operation);
-    if (latestUnappliedSeq(leader, text, isRead ? readableSeq(replica) : Infinity) !== null) return isUnapplied;
+    if (latestUnappliedSeq(leader, text, isRead ? readableSeq(replica) : Infinity) !== null)
+      return isUnapplied;
     return this.context.rowCache.get(leader.generation, text);
   }
 

@@ -3,29 +3,30 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import { findKeyChange, packChanges, resultBytesMax } from '../../protocol/entry-changes.js';
-import type { EntryChange } from '../../protocol/entry-changes.js';
-import { toKeyString } from '../../protocol/entry.js';
-import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/expiry.js';
-import type { Row, Version } from '../../protocol/operation.js';
-import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/queue.js';
-import { dependentsMarkerKey } from '../../protocol/ties.js';
+import {
+  findKeyChange,
+  packChanges,
+  resultBytesMax,
+  type EntryChange,
+} from '../../protocol/wire/entry-changes.js';
+import { toKeyString } from '../../protocol/wire/entry.js';
+import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/model/expiry.js';
+import type { Row, Version } from '../../protocol/model/operation.js';
+import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
+import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import {
   encodeTransactionResult,
   observedKeys,
   observesDependentMarker,
   maxResultValueBytes,
-} from '../../protocol/transaction.js';
-import type {
-  Transaction,
-  TransactionOperation,
-  TransactionResult,
-  TransactionRow,
-} from '../../protocol/transaction.js';
+  type Transaction,
+  type TransactionOperation,
+  type TransactionResult,
+  type TransactionRow,
+} from '../../protocol/model/transaction.js';
 import { assert } from '../../assert.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { Leader } from '../state/leader.js';
-import { latestUnappliedSeq } from '../state/leader.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { latestUnappliedSeq, type Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
   expireIfDue,
@@ -35,12 +36,28 @@ import {
   remainingTtlMs,
   remainingTtlMsAfter,
   deleteChange,
-} from './expiring.js';
-import type { EvaluationContext } from './expiring.js';
-import { enqueueJob, claimJob, deferJob, delayWrittenJob, exceedsEntrySize, redriveJob, releaseJob, renewClaim } from './jobs.js';
-import type { JobChanges } from './jobs.js';
-import { sealExpiredOwner, dependsOnAny, deleteDependent, isOwnerSealed, isOwner, attachDependent } from './ties.js';
-import type { BlockingOwner } from './ties.js';
+  type EvaluationContext,
+} from './ttl-operations.js';
+import {
+  enqueueJob,
+  claimJob,
+  deferJob,
+  delayWrittenJob,
+  exceedsEntrySize,
+  redriveJob,
+  releaseJob,
+  renewClaim,
+  type JobChanges,
+} from './queue-operations.js';
+import {
+  sealExpiredOwner,
+  dependsOnAny,
+  deleteDependent,
+  isOwnerSealed,
+  isOwner,
+  attachDependent,
+  type BlockingOwner,
+} from './dependent-key-operations.js';
 
 /** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
 export type StoredRows = ReadonlyMap<string, Row | null>;
@@ -81,7 +98,11 @@ export function evaluateTransaction(
   const state = new CurrentState(replica, leader, stored, transaction.operations, headOnly);
   const refused = (outcome: TransactionResult['outcome'], keys: readonly Uint8Array[]) => {
     const rows = state.rowsOf(keys) ?? [];
-    return { changes: [], result: encodeTransactionResult({ outcome, numbers: [], rows }), needSeq: state.newestSeq };
+    return {
+      changes: [],
+      result: encodeTransactionResult({ outcome, numbers: [], rows }),
+      needSeq: state.newestSeq,
+    };
   };
   const { conditions, operations, reads } = transaction;
   const isMet = ({ key, version, exists }: Transaction['conditions'][number]) => {
@@ -135,7 +156,11 @@ function awaitDependents(transaction: Transaction, state: CurrentState): Evaluat
   const deleted = owners.filter(({ dueAt }) => dueAt === null);
   if (!observedKeys(transaction).some((key) => dependsOnAny(key, deleted, (name) => state.of(name))))
     return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
-  const result = encodeTransactionResult({ outcome: 'noOwner', numbers: [observesDependentMarker], rows: [] });
+  const result = encodeTransactionResult({
+    outcome: 'noOwner',
+    numbers: [observesDependentMarker],
+    rows: [],
+  });
   return { changes: [], result, needSeq: state.newestSeq };
 }
 
@@ -162,7 +187,10 @@ function perform(
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
       const change = { ...put, contentType: current?.contentType ?? contentType, value: textOf(number) };
-      return { changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), moment)], number };
+      return {
+        changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), moment)],
+        number,
+      };
     }
     case 'limit':
       return { changes: limit(operation, state, moment) };
@@ -210,10 +238,15 @@ function perform(
 }
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
-function setTtl({ key, by }: TransactionOperation, state: CurrentState, moment: EvaluationContext): Performed {
+function setTtl(
+  { key, by }: TransactionOperation,
+  state: CurrentState,
+  moment: EvaluationContext,
+): Performed {
   const current = state.of(key);
   const hidden = state.of(expiryRecordKey(key));
-  if (isOwnerSealed(current, hidden)) state.holdIfTied(key, current, parseExpiryRecord(hidden?.value ?? noValue).at);
+  if (isOwnerSealed(current, hidden))
+    state.holdIfTied(key, current, parseExpiryRecord(hidden?.value ?? noValue).at);
   return { changes: expireAfter(key, by, moment.version, hidden, moment) };
 }
 
@@ -229,7 +262,8 @@ function renew(
   if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, moment) };
   const hidden = state.of(expiryRecordKey(key));
   if (isOwnerSealed(current, hidden)) return 'condition';
-  if (remainingTtlMs(current, hidden, moment) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
+  if (remainingTtlMs(current, hidden, moment) < 0 && isRuleEnabled('renewal-only-extends'))
+    return 'condition';
   const changes = expireAfter(key, by, current.version, hidden, moment);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
   return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, moment)] } : { changes };

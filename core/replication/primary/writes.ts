@@ -3,31 +3,40 @@
  * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
-import type { EntryContent } from '../../protocol/entry.js';
-import { findKeyChange, entryResult } from '../../protocol/entry-changes.js';
-import { encodeEntry, entryContent, toKeyString } from '../../protocol/entry.js';
-import { recordIdScope } from '../../protocol/idempotency.js';
-import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/operation.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
+import { findKeyChange, entryResult } from '../../protocol/wire/entry-changes.js';
+import { encodeEntry, entryContent, toKeyString, type EntryContent } from '../../protocol/wire/entry.js';
+import { recordIdScope } from '../../protocol/model/idempotency.js';
+import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { WriteCallback } from '../state/effect.js';
-import type { Leader } from '../state/leader.js';
-import type { PendingWrite } from '../state/leader.js';
-import { addUnapplied, latestUnappliedSeq, quorumSeq } from '../state/leader.js';
-import { transactionFormat } from '../../protocol/transaction.js';
-import type { Transaction } from '../../protocol/transaction.js';
-import { blockedByOwners } from './ties.js';
-import { evaluateTransaction, findBlockingOwners, encodeEvaluatedTransaction } from './transactions.js';
-import type { StoredRows } from './transactions.js';
+import {
+  addUnapplied,
+  latestUnappliedSeq,
+  quorumSeq,
+  type Leader,
+  type PendingWrite,
+} from '../state/leader.js';
+import { transactionFormat, type Transaction } from '../../protocol/model/transaction.js';
+import { blockedByOwners } from './dependent-key-operations.js';
+import {
+  evaluateTransaction,
+  findBlockingOwners,
+  encodeEvaluatedTransaction,
+  type StoredRows,
+} from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
 import { notApplied, checkWriteAdmission } from './admission.js';
-import { isRetryOf, buildIdempotencyFields, unappliedRecordSeq } from './idempotency.js';
-import type { IdempotencyLookup } from './idempotency.js';
+import {
+  isRetryOf,
+  buildIdempotencyFields,
+  unappliedRecordSeq,
+  type IdempotencyLookup,
+} from './idempotency.js';
 import { confirmingRound, isServing } from './read-lease.js';
-import type { ReadHandler } from './reads.js';
-import { operationKeyString } from './reads.js';
+import { operationKeyString, type ReadHandler } from './reads.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
@@ -78,7 +87,9 @@ export class WriteHandler {
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
       const rows = operation.mayHaveTies === true ? stored.rows : undefined;
       const owners =
-        rows === undefined ? [] : findBlockingOwners({ replica, leader, stored: rows }, operation.key, current);
+        rows === undefined
+          ? []
+          : findBlockingOwners({ replica, leader, stored: rows }, operation.key, current);
       if (owners.length > 0) return this.context.answer(() => done(blockedByOwners(owners)));
     }
     const { contentType, value } = operation;
@@ -254,7 +265,9 @@ export class WriteHandler {
    */
   advanceCommit(replica: Replica, leader: Leader): void {
     if (!leader.active || replica.stalled) return;
-    const own = isRuleEnabled('commit-after-local-durable') ? replica.log.durable.lastSeq : replica.log.lastSeq;
+    const own = isRuleEnabled('commit-after-local-durable')
+      ? replica.log.durable.lastSeq
+      : replica.log.lastSeq;
     const seq = quorumSeq(leader, own);
     if (seq > replica.log.commitSeq) {
       assert(seq <= replica.log.lastSeq, 'nothing beyond the log is committed');

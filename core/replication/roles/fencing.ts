@@ -4,13 +4,12 @@
  * all entries submitted before it. The response is delayed until the read leases that this replica granted
  * have expired or been released.
  */
-import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
-import { isRuleEnabled } from '../../rules.js';
+import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import { acknowledgedPositions } from '../table/applier.js';
-import type { ReplicaContext } from '../state/context.js';
-import type { LogReceiver } from '../backup/log-receiver.js';
-import type { Replica } from '../state/replica.js';
-import { grantedLeasesExpireAt } from '../state/replica.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { LogReceiver } from '../follower/log-receiver.js';
+import { grantedLeasesExpireAt, type Replica } from '../state/replica.js';
 
 type FencedItem = WorkerReportOf<'fenced'>['items'][number];
 
@@ -66,7 +65,8 @@ export class Fencing {
 
   private promise(fence: Fence, replica: Replica): void {
     const waiting = { replica, durable: replica.durablePromise >= fence.epoch };
-    if (!isRuleEnabled('fence-after-pending-appends') || !isRuleEnabled('fence-before-selection')) waiting.durable = true;
+    if (!isRuleEnabled('fence-after-pending-appends') || !isRuleEnabled('fence-before-selection'))
+      waiting.durable = true;
     fence.waiting.push(waiting);
     if (replica.promisedEpoch < fence.epoch) this.logReceiver.promise(replica, fence.epoch);
   }
@@ -82,7 +82,8 @@ export class Fencing {
       fence.waiting = fence.waiting.filter((waiting) => {
         const { replica } = waiting;
         waiting.durable ||= replica.durablePromise >= fence.epoch;
-        const grantsRun = isRuleEnabled('fence-waits-for-grants') && grantedLeasesExpireAt(replica.grants) > now;
+        const grantsRun =
+          isRuleEnabled('fence-waits-for-grants') && grantedLeasesExpireAt(replica.grants) > now;
         const quiet = isRuleEnabled('fence-waits-after-restart') && quietUntil > now;
         const maySpeak = this.context.standing.mayVote(replica.partition);
         if (!waiting.durable || grantsRun || quiet || !maySpeak) return true;

@@ -3,9 +3,9 @@
  * serving reads and releases its read leases. It is then fenced as in a failover. If the handover times out,
  * it resumes serving.
  */
-import type { ControlRequestOf } from '../../protocol/control-message.js';
+import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
 import { sameIdentity } from '../../ring/ring-record.js';
-import type { ReplicaContext } from '../state/context.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { WritePause, Leader } from '../state/leader.js';
 import { isServing } from '../primary/read-lease.js';
 import type { Replica } from '../state/replica.js';

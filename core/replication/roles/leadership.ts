@@ -2,24 +2,26 @@
  * Starts and ends the leadership of a replica. A controller's `lead` command makes it a leader, and the ring
  * confirms it as primary. It steps down on a higher promise, a newer configuration or a failed local write.
  */
-import type { ControlRequestOf, WorkerReportOf } from '../../protocol/control-message.js';
-import { changedKeys } from '../../protocol/entry-changes.js';
-import { entryContent } from '../../protocol/entry.js';
-import { recordIdScope } from '../../protocol/idempotency.js';
-import type { ReplicaIdentity, PartitionRecord } from '../../ring/ring-record.js';
-import { commitQuorum, hasIdentity, localStoreKey } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { Applier } from '../table/applier.js';
-import { acknowledgedPositions } from '../table/applier.js';
-import type { ReplicaContext } from '../state/context.js';
-import type { SnapshotSender } from '../primary/copy-sender.js';
-import type { Leader } from '../state/leader.js';
+import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { changedKeys } from '../../protocol/wire/entry-changes.js';
+import { entryContent } from '../../protocol/wire/entry.js';
+import { recordIdScope } from '../../protocol/model/idempotency.js';
+import {
+  commitQuorum,
+  hasIdentity,
+  localStoreKey,
+  type ReplicaIdentity,
+  type PartitionRecord,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { acknowledgedPositions, type Applier } from '../table/applier.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { SnapshotSender } from '../primary/snapshot-sender.js';
 import { initializeLogTime } from '../state/log-time.js';
-import { addUnapplied, setConfiguration } from '../state/leader.js';
-import { epochStartsMax } from '../state/partition-log.js';
-import type { SyncCommand } from '../state/partition-log.js';
+import { addUnapplied, setConfiguration, type Leader } from '../state/leader.js';
+import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
-import type { WriteOutcome } from '../../protocol/operation.js';
+import type { WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
 import { notApplied } from '../primary/admission.js';
 

@@ -1,7 +1,7 @@
 /** Deletes a replica that the ring excludes: first its log, then its table rows. The promise is retained. */
 import type { PartitionRecord } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from '../state/context.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
 
 export class ReplicaRemoval {

@@ -15,11 +15,10 @@
  * the file system, because every write goes to the WAL first.
  */
 import type { LogFields } from '../../log-event.js';
-import type { WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum } from '../../ring/ring-record.js';
+import { commitQuorum, type WorkerId } from '../../ring/ring-record.js';
 import type { Limits } from '../../limits.js';
-import type { PeerMessage } from '../../protocol/peer-message.js';
-import type { QuarantinedStore } from '../../protocol/put-aside.js';
+import type { PeerMessage } from '../../protocol/messages/peer-message.js';
+import type { QuarantinedStore } from '../../protocol/model/quarantine.js';
 import type { Leader } from './leader.js';
 
 /** The parts of `Context` that `DiskPressure` uses. */

@@ -4,12 +4,12 @@
  * `ReplicaMachine.resume` with the completion time.
  */
 import type { LogFields } from '../../log-event.js';
-import type { SerializedPolicy } from '../../protocol/access-copy.js';
-import type { WorkerReport } from '../../protocol/control-message.js';
-import type { Entry } from '../../protocol/entry.js';
-import type { LogCommand, LogResult } from '../../protocol/log-command.js';
-import type { ReadOutcome, WriteOutcome } from '../../protocol/operation.js';
-import type { PeerMessage } from '../../protocol/peer-message.js';
+import type { SerializedPolicy } from '../../protocol/messages/access-policy-message.js';
+import type { WorkerReport } from '../../protocol/messages/control-message.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { LogCommand, LogResult } from '../../protocol/messages/log-command.js';
+import type { ReadOutcome, WriteOutcome } from '../../protocol/model/operation.js';
+import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { Member, WorkerId } from '../../ring/ring-record.js';
 
 /** One chunk of a received snapshot, to be staged in the table file. */

@@ -2,16 +2,26 @@
  * The state of a replica that leads an epoch. A leader first syncs a majority of the voters with its log, and
  * serves as primary once the ring confirms it.
  */
-import type { Entry } from '../../protocol/entry.js';
-import { recordIdScope } from '../../protocol/idempotency.js';
-import { changedKeys, findKeyChange } from '../../protocol/entry-changes.js';
-import { entryContent, entryKey, isMultiKeyEntry, toKeyString } from '../../protocol/entry.js';
-import type { Version } from '../../protocol/operation.js';
-import type { ReplicaIdentity, LocalStoreId, WorkerId } from '../../ring/ring-record.js';
-import { commitQuorum, hasIdentity } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { recordIdScope } from '../../protocol/model/idempotency.js';
+import { changedKeys, findKeyChange } from '../../protocol/wire/entry-changes.js';
+import {
+  entryContent,
+  entryKey,
+  isMultiKeyEntry,
+  toKeyString,
+  type Entry,
+} from '../../protocol/wire/entry.js';
+import type { Version } from '../../protocol/model/operation.js';
+import {
+  commitQuorum,
+  hasIdentity,
+  type ReplicaIdentity,
+  type LocalStoreId,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import type { WriteCallback } from './effect.js';
-import type { QueueCache } from './free-jobs.js';
+import type { QueueCache } from './unclaimed-jobs.js';
 import type { RowCache, CacheGeneration } from './row-cache.js';
 
 /**
@@ -198,7 +208,12 @@ export interface Leader {
   progress: number;
 }
 
-export function createFollowerProgress(identity: ReplicaIdentity, voter: boolean, nextSeq: number, now: number): FollowerProgress {
+export function createFollowerProgress(
+  identity: ReplicaIdentity,
+  voter: boolean,
+  nextSeq: number,
+  now: number,
+): FollowerProgress {
   return {
     id: identity.id,
     storeId: identity.storeId,

@@ -9,11 +9,10 @@
  * unread when it resumes. Skipped time is never made up, so log time falls behind the wall clock by that
  * amount.
  */
-import type { Entry } from '../../protocol/entry.js';
-import { entryLogTime } from '../../protocol/entry.js';
+import { entryLogTime, type Entry } from '../../protocol/wire/entry.js';
 import type { Limits } from '../../limits.js';
-import { isRuleEnabled } from '../../rules.js';
-import type { ReplicaContext } from './context.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from './replica-context.js';
 import type { Replica } from './replica.js';
 
 /** The limits that control the retention of idempotency records. */
@@ -36,7 +35,11 @@ export function advanceUptime(context: ReplicaContext, now: number): void {
 }
 
 /** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
-export function resetLogTimeFromEntry({ awakeMs }: ReplicaContext, replica: Replica, newest: Entry | undefined): void {
+export function resetLogTimeFromEntry(
+  { awakeMs }: ReplicaContext,
+  replica: Replica,
+  newest: Entry | undefined,
+): void {
   if (newest === undefined || !isRuleEnabled('log-time-is-monotonic')) return;
   replica.logTimeAtZero = entryLogTime(newest) - awakeMs;
 }

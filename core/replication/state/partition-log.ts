@@ -10,9 +10,9 @@
  * the sync itself is durable, and are restored if it fails.
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/entry.js';
-import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/log-command.js';
-import { isRuleEnabled } from '../../rules.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/messages/log-command.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import { RecentEntries } from './recent-entries.js';
 
 /** Maximum number of epoch starts that are retained and sent to peers. The latest are kept. */

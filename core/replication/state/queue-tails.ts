@@ -2,7 +2,7 @@
  * A primary's cache of the last job number of each queue, which lets an append sort behind imported jobs
  * without reading the table. A new primary starts with an empty cache.
  */
-import { parseJobKey } from '../../protocol/queue.js';
+import { parseJobKey } from '../../protocol/model/queue.js';
 
 /** Number of cached queues per partition that triggers an eviction. */
 const maxQueues = 256;

@@ -4,8 +4,8 @@
  * and discards it when entries are applied to the table.
  */
 import { assert } from '../../assert.js';
-import { changedKeys } from '../../protocol/entry-changes.js';
-import type { Entry } from '../../protocol/entry.js';
+import { changedKeys } from '../../protocol/wire/entry-changes.js';
+import type { Entry } from '../../protocol/wire/entry.js';
 
 /** The in-memory tail of a replica's log. */
 interface LogTail {

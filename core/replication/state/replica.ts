@@ -13,10 +13,9 @@
  *     +---- synced (follower, learner) <-------------------------------------------+
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/entry.js';
-import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/log-command.js';
-import type { WorkerId } from '../../ring/ring-record.js';
-import { localStoreKey } from '../../ring/ring-record.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/messages/log-command.js';
+import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import type { ArchiveCursor } from './archive-cursors.js';
 import type { WriteCallback } from './effect.js';
 import type { Leader } from './leader.js';

@@ -10,7 +10,7 @@
  * oldest key of a single `Map`, which has to skip all previously deleted slots. Versions are far more
  * numerous and are stored in typed arrays ({@link VersionCache}).
  */
-import type { Row, Version } from '../../protocol/operation.js';
+import type { Row, Version } from '../../protocol/model/operation.js';
 import { VersionCache } from './version-cache.js';
 
 /**

@@ -11,7 +11,7 @@
  *
  * Generations are separated only by the hash, which differs between generations for the same key.
  */
-import type { Version } from '../../protocol/operation.js';
+import type { Version } from '../../protocol/model/operation.js';
 
 const epochAt = 2;
 const seqAt = 10;

@@ -5,20 +5,18 @@
  * staggered schedule. The log is then compacted up to the latest synced checkpoint of the table.
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/entry.js';
-import type { AcknowledgedPosition } from '../../protocol/log-command.js';
-import type { WorkerId } from '../../ring/ring-record.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { AcknowledgedPosition } from '../../protocol/messages/log-command.js';
 import { oldestFormat } from '../../ring/data-format.js';
-import { localStoreKey } from '../../ring/ring-record.js';
-import { isRuleEnabled } from '../../rules.js';
+import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
-import type { ReplicaContext } from '../state/context.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
-import { historyQuotaPerLog } from '../state/history-share.js';
+import { historyQuotaPerLog } from '../state/history-quota.js';
 import { releaseAppliedEntries } from '../state/leader.js';
-import type { Replica } from '../state/replica.js';
-import { releaseApplied } from '../state/replica.js';
-import { ApplySchedule } from './apply-turns.js';
+import { releaseApplied, type Replica } from '../state/replica.js';
+import { ApplySchedule } from './apply-schedule.js';
 
 const batchEntriesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
@@ -299,7 +297,11 @@ export class Applier {
       const seq = Math.min(replica.log.commitSeq, replica.log.durable.lastSeq);
       if (seq === replica.notedSeq) continue;
       replica.notedSeq = seq;
-      commits.push({ partition, seq, acks: isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [] });
+      commits.push({
+        partition,
+        seq,
+        acks: isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [],
+      });
     }
     if (commits.length > 0) this.context.submit({ type: 'note', commits });
   }
@@ -363,7 +365,12 @@ export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] 
   const acks = new Map(replica.acks);
   for (const { id, storeId, matchSeq } of replica.leader?.peers.values() ?? []) {
     if (matchSeq > 0)
-      acks.set(localStoreKey({ id, storeId }), { id, storeId, epoch: replica.leader?.epoch ?? 0, seq: matchSeq });
+      acks.set(localStoreKey({ id, storeId }), {
+        id,
+        storeId,
+        epoch: replica.leader?.epoch ?? 0,
+        seq: matchSeq,
+      });
   }
   const all = [...acks.values()];
   if (all.length <= acksMax) return all;

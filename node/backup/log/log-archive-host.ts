@@ -4,13 +4,16 @@
  * A session keeps running for a while after its controller disconnects, so that the next controller can
  * collect its files. The entries may have been compacted out of the logs by then.
  */
-import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-message.js';
+import type {
+  LogArchiveCommand,
+  LogArchiveCommandOf,
+  LogArchiveReport,
+} from '../../../core/backup/log-archive-message.js';
 import type { Logger } from '../../../platform/logger.js';
 import type { FeedReplicas } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { LogArchiveSession } from './log-archive-session.js';
-import { startChild } from '../supervisor.js';
-import type { Child } from '../supervisor.js';
+import { startChild, type Child } from '../supervisor.js';
 
 export interface LogArchiveSupervisorOptions {
   worker: string;
@@ -86,7 +89,10 @@ export class LogArchiveSupervisor {
     left.run.gather(run, report);
   }
 
-  private begin(controller: string, order: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>): LogArchiveSession {
+  private begin(
+    controller: string,
+    order: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>,
+  ): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
     const link: { hosted: Hosted | undefined } = { hosted: undefined };
     const child = start(

@@ -1,5 +1,5 @@
 /** IPC messages between a worker and the child process that archives its log. */
-import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-message.js';
+import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 
 /** Identifies an archiving session and its location. */
 export type LogArchiveLocation = Pick<LogArchiveCommandOf<'look'>, 'run' | 'target' | 'folder' | 'branch'>;

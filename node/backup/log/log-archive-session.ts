@@ -4,9 +4,13 @@
  * log is compacted before its entries were sent, it reports the gap and continues after it.
  */
 import { sanitizeReason } from '../../../core/backup/backup-message.js';
-import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-message.js';
-import { CommittedFeed } from '../committed-feed.js';
-import type { FeedReplicas } from '../committed-feed.js';
+import type {
+  LogArchiveCommand,
+  LogArchiveCommandOf,
+  LogArchiveReport,
+  LogArchiveReportOf,
+} from '../../../core/backup/log-archive-message.js';
+import { CommittedFeed, type FeedReplicas } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
 import type { Child } from '../supervisor.js';
 

@@ -9,19 +9,25 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sanitizeReason } from '../../../core/backup/backup-message.js';
 import { InvalidMetadataError } from '../../../core/backup/manifest.js';
-import type { LogArchiveCommandOf, LogArchiveReport, LatestRestorePoint } from '../../../core/backup/log-message.js';
-import { logFileName, logArchiveDirectory, restorePointFileName } from '../../../core/backup/names.js';
-import type { RestorePointFile } from '../../../core/backup/restorable.js';
+import type {
+  LogArchiveCommandOf,
+  LogArchiveReport,
+  LatestRestorePoint,
+} from '../../../core/backup/log-archive-message.js';
+import {
+  logFileName,
+  logArchiveDirectory,
+  restorePointFileName,
+} from '../../../core/backup/target-layout.js';
+import type { RestorePointFile } from '../../../core/backup/recovery-window.js';
 import { unpackGroups } from '../../storage/entry-batch.js';
-import { writeDataFile } from '../../../backup/format/data-files.js';
-import type { StoredFileInfo } from '../../../backup/format/data-files.js';
+import { writeDataFile, type StoredFileInfo } from '../../../backup/format/data-files.js';
 import { writePointer } from '../../../backup/format/latest-pointer.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { checkBaseBackup, hasRestorePoint } from '../../../backup/verify/restore-point-dependencies.js';
 import { TailFile } from '../log-tail-file.js';
-import { putAndVerify, TargetError } from '../../../backup/targets/target.js';
-import type { BackupTarget } from '../../../backup/targets/target.js';
+import { putAndVerify, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
@@ -161,7 +167,11 @@ export class LogArchiver {
   }
 
   /** Reports an unusable base backup, and returns false if the previous restore point is missing. */
-  private async checkDependencies({ number, continues, base }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
+  private async checkDependencies({
+    number,
+    continues,
+    base,
+  }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { target, place } = this.options;
     const problem = base === '' ? null : await checkBaseBackup(target, place.folder, base);
     if (problem !== null) this.report({ type: 'unusableBase', run: place.run, id: base, problem });

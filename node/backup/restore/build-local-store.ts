@@ -6,17 +6,21 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../core/assert.js';
-import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/new-epoch.js';
+import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand } from '../../../core/protocol/log-command.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
-import { idempotencyRecordChecksum, rowChecksum } from '../../../platform/row-checksum.js';
+import {
+  idempotencyRecordChecksum,
+  rowChecksum,
+  type StoredIdempotencyRecord,
+  type StoredRow,
+} from '../../../platform/row-checksum.js';
 import type { SnapshotRecord } from '../../storage/table/table-row.js';
-import type { StoredIdempotencyRecord, StoredRow } from '../../../platform/row-checksum.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {
@@ -88,8 +92,7 @@ function refuseHalfFiles(folder: string): void {
   const left = names.find(
     (name) => (statSync(path.join(folder, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
   );
-  if (left !== undefined)
-    throw new StorageError(`${left} could not be emptied: the disk is full, or in use`);
+  if (left !== undefined) throw new StorageError(`${left} could not be emptied: the disk is full, or in use`);
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -151,7 +154,8 @@ function replyRecord(
   reply: Omit<StoredIdempotencyRecord, 'result'>,
   result: string | undefined,
 ): SnapshotRecord {
-  if (result === undefined) return { type: 'reply', ...reply, checksum: idempotencyRecordChecksum(partition, reply) };
+  if (result === undefined)
+    return { type: 'reply', ...reply, checksum: idempotencyRecordChecksum(partition, reply) };
   const renewed = rewriteResultEpoch(Buffer.from(result, 'latin1'), reply.epoch);
   const text = Buffer.from(renewed).toString('latin1');
   const checksum = idempotencyRecordChecksum(partition, { ...reply, result: text });

@@ -1,8 +1,7 @@
 /** The child process side of `key-reader.ts`. It is the only part of a key restore that accesses the target. */
 import { KeySource } from '../../../backup/read/key-source.js';
-import { KeyReaderFailure } from '../../../backup/restore-keys.js';
-import type { KeyPart } from '../../../backup/restore-keys.js';
-import { createPrivateDirectory } from '../../../platform/private-folder.js';
+import { KeyReaderFailure, type KeyPart } from '../../../backup/restore-keys.js';
+import { createPrivateDirectory } from '../../../platform/private-directory.js';
 import type { FromKeyReader, ToKeyReader } from './key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */

@@ -3,8 +3,7 @@
  * per request, so it is never more than one batch ahead of the consumer.
  */
 import type { SelectedSource, KeyReaderTask } from '../../../backup/read/key-source.js';
-import { KeyReaderFailure } from '../../../backup/restore-keys.js';
-import type { KeyPart } from '../../../backup/restore-keys.js';
+import { KeyReaderFailure, type KeyPart } from '../../../backup/restore-keys.js';
 import { startChild } from '../supervisor.js';
 
 export type ToKeyReader = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };

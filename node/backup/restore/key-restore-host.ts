@@ -4,21 +4,25 @@
  * and the next controller resumes from the reported progress.
  */
 import { sanitizeReason } from '../../../core/backup/backup-message.js';
-import { maxSampleKeys, emptyKeyRestoreCounts } from '../../../core/backup/key-restore-message.js';
-import type {
-  KeyRestoreCommand,
-  KeyRestoreReport,
-  KeyRestoreTask,
+import {
+  maxSampleKeys,
+  emptyKeyRestoreCounts,
+  type KeyRestoreCommand,
+  type KeyRestoreReport,
+  type KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
-import { parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
+import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { KeyReader } from './key-reader.js';
-import { KeyReaderFailure, restoreKeys } from '../../../backup/restore-keys.js';
-import type { KeyPart, RestoredRow } from '../../../backup/restore-keys.js';
+import {
+  KeyReaderFailure,
+  restoreKeys,
+  type KeyPart,
+  type RestoredRow,
+} from '../../../backup/restore-keys.js';
 import { SystemClock } from '../../../platform/time/clock.js';
-import { parseImportRow, describeRowError } from '../../service/import/import-row.js';
-import type { ImportRow } from '../../service/import/import-row.js';
+import { parseImportRow, describeRowError, type ImportRow } from '../../service/import/import-row.js';
 import { RowWriter } from '../../service/import/row-writer.js';
 import type { KeyRestoreHandler, KvBackend } from '../../ports.js';
 
@@ -90,7 +94,8 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
         return { counts: { ...writer.counts, ownerless: ownerless.length }, samples: writer.samples };
       },
       onProgress({ counts, samples }, done) {
-        const encode = (keys: readonly string[]) => keys.slice(0, maxSampleKeys).map((key) => Buffer.from(key));
+        const encode = (keys: readonly string[]) =>
+          keys.slice(0, maxSampleKeys).map((key) => Buffer.from(key));
         const changed = encode([...samples.created, ...samples.replaced]);
         hosted.report = { ...hosted.report, done, counts, changed, kept: encode(samples.kept) };
       },
@@ -150,7 +155,9 @@ function importRowOf(row: RestoredRow, limits: Limits): ImportRow {
     );
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new Error(`${describeRowError({ ...row }, error)}. Keys restored before it remain.`, { cause: error });
+    throw new Error(`${describeRowError({ ...row }, error)}. Keys restored before it remain.`, {
+      cause: error,
+    });
   }
 }
 

@@ -4,11 +4,9 @@
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
-import { formatRecoveryPoint } from '../../../core/backup/restorable.js';
-import { parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
-import type { RestoreSpec } from '../../../core/backup/wanted-restore.js';
-import { missingPartitions, missingPartitionsWarning } from '../../../core/backup/manifest.js';
-import type { Manifest } from '../../../core/backup/manifest.js';
+import { formatRecoveryPoint } from '../../../core/backup/recovery-window.js';
+import { parseRestoreSpec, type RestoreSpec } from '../../../core/backup/restore-spec.js';
+import { missingPartitions, missingPartitionsWarning, type Manifest } from '../../../core/backup/manifest.js';
 import type { FoundBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { randomId } from '../../../platform/random.js';
@@ -18,8 +16,7 @@ import { openTarget } from '../../../backup/targets/open-target.js';
 import { PointInTimeReader } from '../../../backup/read/point-in-time.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { describeError } from '../../storage/storage-error.js';
-import { buildLocalStore } from './build-local-store.js';
-import type { RestoredPartition } from './build-local-store.js';
+import { buildLocalStore, type RestoredPartition } from './build-local-store.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
 
 export interface LoaderTask {
@@ -69,7 +66,12 @@ async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
 }
 
 /** Builds the local store and returns its ID. */
-async function load(target: BackupTarget, order: RestoreCommand, task: LoaderTask, send: Send): Promise<string> {
+async function load(
+  target: BackupTarget,
+  order: RestoreCommand,
+  task: LoaderTask,
+  send: Send,
+): Promise<string> {
   const { wanted: text, dataDir, clusterId, limits } = task;
   const store = new RestoreStagingDirectory(dataDir);
   const files = path.join(store.folder, 'files');

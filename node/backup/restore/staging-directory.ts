@@ -25,10 +25,13 @@ import {
   writeSync,
 } from 'node:fs';
 import path from 'node:path';
-import { isSameRestoreCommand } from '../../../core/backup/restore-message.js';
-import type { FoundBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
-import { syncDirectory } from '../../storage/put-aside.js';
-import { LocalStoreDirectory } from '../../storage/store-folder.js';
+import {
+  isSameRestoreCommand,
+  type FoundBackup,
+  type RestoreCommand,
+} from '../../../core/backup/restore-message.js';
+import { syncDirectory } from '../../storage/quarantine.js';
+import { LocalStoreDirectory } from '../../storage/local-store-directory.js';
 
 export interface StartedRestore {
   /** A `RestoreSpec` as JSON. */

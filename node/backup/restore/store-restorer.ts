@@ -2,16 +2,19 @@
  * Restores a worker's local store from a backup. Starts the loader process, tracks its progress, and restarts
  * the worker on the restored local store once the ring lists it.
  */
-import { isPermanentFailure, isSameRestoreCommand, formatPermanentFailure } from '../../../core/backup/restore-message.js';
-import type { RestoreCommand, RestoreState } from '../../../core/backup/restore-message.js';
+import {
+  isPermanentFailure,
+  isSameRestoreCommand,
+  formatPermanentFailure,
+  type RestoreCommand,
+  type RestoreState,
+} from '../../../core/backup/restore-message.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
-import { hostsAnyReplica } from '../../../core/ring/ring-record.js';
-import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { hostsAnyReplica, type RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, Restorer } from '../../ports.js';
 import type { LoaderTask, LoaderReport } from './loader.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
-import { startChild } from '../supervisor.js';
-import type { Child } from '../supervisor.js';
+import { startChild, type Child } from '../supervisor.js';
 
 export interface RestorerOptions {
   worker: string;

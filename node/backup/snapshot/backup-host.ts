@@ -4,8 +4,7 @@
  */
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import { BackupSession } from './backup-session.js';
-import type { BackupWriterProcess, BackupReplicas } from './backup-session.js';
+import { BackupSession, type BackupWriterProcess, type BackupReplicas } from './backup-session.js';
 import type { BackupLocation, BackupWriterReport } from './backup-ipc.js';
 import { startChild as startProgram } from '../supervisor.js';
 
@@ -16,7 +15,10 @@ export interface BackupSupervisorOptions {
   report: (controller: string, report: BackupReport) => void;
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
-  startChild?: (told: (message: BackupWriterReport) => void, ended: (reason: string) => void) => BackupWriterProcess;
+  startChild?: (
+    told: (message: BackupWriterReport) => void,
+    ended: (reason: string) => void,
+  ) => BackupWriterProcess;
 }
 
 interface Hosted {

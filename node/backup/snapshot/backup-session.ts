@@ -3,13 +3,16 @@
  * assigned partitions to the child process and forwards the child's reports to the controller. If a log is
  * compacted before its entries were sent, the partition is reported as lost so that it is read again.
  */
-import type { BackupCommand, BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import {
+  sanitizeReason,
+  type BackupCommand,
+  type BackupCommandOf,
+  type BackupReport,
+} from '../../../core/backup/backup-message.js';
 import { epochAt } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { CommittedFeed } from '../committed-feed.js';
-import type { FeedReplicas } from '../committed-feed.js';
+import { CommittedFeed, type FeedReplicas } from '../committed-feed.js';
 
 /** The worker's replicas, as needed by a backup session. */
 export interface BackupReplicas extends FeedReplicas {

@@ -4,16 +4,14 @@
  * memory at a time.
  */
 import path from 'node:path';
-import type { BackupReport } from '../../../core/backup/backup-message.js';
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { sanitizeReason, type BackupReport } from '../../../core/backup/backup-message.js';
 import type { BackupFile } from '../../../core/backup/manifest.js';
-import { backupDirectory, partitionFileName, tailFileName } from '../../../core/backup/names.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import { isRuleEnabled } from '../../../core/rules.js';
+import { backupDirectory, partitionFileName, tailFileName } from '../../../core/backup/target-layout.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { unpackGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { targetFileBytes } from '../data-file-builder.js';
-import type { SealedFile } from '../data-file-builder.js';
+import { targetFileBytes, type SealedFile } from '../data-file-builder.js';
 import { writeDataFile } from '../../../backup/format/data-files.js';
 import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
@@ -172,7 +170,12 @@ export class BackupWriter {
     return reading;
   }
 
-  private begin({ partition, turn, epoch, afterSeq }: Extract<BackupWriterCommand, { type: 'following' }>): void {
+  private begin({
+    partition,
+    turn,
+    epoch,
+    afterSeq,
+  }: Extract<BackupWriterCommand, { type: 'following' }>): void {
     const reading = this.readings.get(partition);
     if (reading === undefined) return;
     Object.assign(reading, { turn, epoch, afterSeq, through: afterSeq });

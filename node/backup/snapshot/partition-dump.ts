@@ -10,10 +10,8 @@
  */
 import Database from 'better-sqlite3';
 import { StorageError, toStorageError } from '../../storage/storage-error.js';
-import { parseBlock } from '../../storage/table/reply-blocks.js';
-import type { IdempotencyRow } from '../../storage/table/reply-blocks.js';
-import { DataFileBuilder } from '../data-file-builder.js';
-import type { SealedFile } from '../data-file-builder.js';
+import { parseBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
+import { DataFileBuilder, type SealedFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
 import { hasValidChecksum, BulkRowReader, sliceBytes } from '../../../backup/format/bulk-row-reader.js';
 
@@ -132,7 +130,8 @@ function sliceCopier(
     }
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
-      if (!hasValidChecksum(partition, row)) throw new CorruptPartitionError(`a row of partition ${partition} is damaged`);
+      if (!hasValidChecksum(partition, row))
+        throw new CorruptPartitionError(`a row of partition ${partition} is damaged`);
     return isAll ? null : (lastKey.get(file.rows) ?? null);
   };
 }

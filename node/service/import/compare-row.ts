@@ -1,15 +1,22 @@
 /** Compares a row of an import or a key restore with the current state of its key. */
 import { Buffer } from 'node:buffer';
 import { defaultLimits } from '../../../core/limits.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { expiryRecordKey, expiringKeyBytesMax, parseExpiryRecord } from '../../../core/protocol/expiry.js';
-import type { ExpiryRecord } from '../../../core/protocol/expiry.js';
-import { isRuleEnabled } from '../../../core/rules.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import {
+  expiryRecordKey,
+  expiringKeyBytesMax,
+  parseExpiryRecord,
+  type ExpiryRecord,
+} from '../../../core/protocol/model/expiry.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { KvBackend } from '../../ports.js';
-import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from '../store-operations.js';
+import {
+  defaultOperationFields,
+  decodeTransactionOutcome,
+  transactionOperation,
+} from '../store-operations.js';
 import { matchesVersionList } from '../versions.js';
-import { ifAbsent, unconditional } from '../write.js';
-import type { Put } from '../write.js';
+import { ifAbsent, unconditional, type Put } from '../write.js';
 
 type Comparison =
   /** `write` is conditional on the version that was compared. */

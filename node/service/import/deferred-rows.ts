@@ -1,7 +1,6 @@
 /** Holds the dependent rows of an import whose owner has not been stored yet. */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { ownerOfRow } from './import-row.js';
-import type { ImportRow } from './import-row.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { ownerOfRow, type ImportRow } from './import-row.js';
 
 const bytesMax = 32 * 1024 * 1024;
 /** The approximate memory of a row, in addition to its key and value. */

@@ -4,20 +4,16 @@
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import type { RequiredPermission } from '../../../core/access/rights.js';
-import { KvorumError } from '../../../core/errors.js';
-import type { ErrorCode } from '../../../core/errors.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
+import { KvorumError, type ErrorCode } from '../../../core/errors.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { thresholds } from '../../../core/thresholds.js';
 import { quoted } from '../json-validation.js';
-import { ifAbsent, permissionsOfWrite } from '../write.js';
-import type { Write } from '../write.js';
+import { ifAbsent, permissionsOfWrite, type Write } from '../write.js';
 import { DeferredRows } from './deferred-rows.js';
-import { parseImportRow, describeRowError } from './import-row.js';
-import type { ImportRow } from './import-row.js';
+import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
-import { RowWriter } from './row-writer.js';
-import type { RowWriterOptions } from './row-writer.js';
+import { RowWriter, type RowWriterOptions } from './row-writer.js';
 
 export interface ImportSettings extends Pick<RowWriterOptions, 'existing' | 'isDryRun'> {
   /** Accepts a file without a trailer. */
@@ -186,7 +182,9 @@ export class ImportFile {
     try {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
     } catch (error) {
-      throw error instanceof KvorumError ? this.failure('invalid-import', describeRowError(fields, error)) : error;
+      throw error instanceof KvorumError
+        ? this.failure('invalid-import', describeRowError(fields, error))
+        : error;
     }
     const { write } = row;
     const isPlainPut =

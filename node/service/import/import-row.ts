@@ -5,10 +5,9 @@ import type { Limits } from '../../../core/limits.js';
 import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoted, validate } from '../json-validation.js';
 import { withCurrentNames } from '../legacy-names.js';
-import { malformedBody } from '../row-form.js';
+import { malformedBody } from '../json-fields.js';
 import { deleteSchema, putSchema, toDelete, toPut } from '../write-fields.js';
-import { checkExpiringKey, checkPut, ttlSecondsMax } from '../write.js';
-import type { Put, Write } from '../write.js';
+import { checkExpiringKey, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
 
 export interface ImportRow {
   write: Write;
@@ -65,7 +64,8 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
 }
 
 function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
-  if (!hasHashTag(put.key)) throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
+  if (!hasHashTag(put.key))
+    throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
   checkExpiringKey(put.key, where);
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBody(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);

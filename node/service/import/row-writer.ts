@@ -3,16 +3,14 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { KeyOrderedRun, readWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
-import { recordNoOpWrite } from '../repeatable-write.js';
-import { toStoreOperation, toWriteResult } from '../store-operations.js';
-import type { WriteResult } from '../store-operations.js';
+import { recordNoOpWrite } from '../no-op-write.js';
+import { toStoreOperation, toWriteResult, type WriteResult } from '../store-operations.js';
 import type { Write } from '../write.js';
 import { compareWithCurrentValue } from './compare-row.js';
-import { ownerOfRow } from './import-row.js';
-import type { ImportRow } from './import-row.js';
+import { ownerOfRow, type ImportRow } from './import-row.js';
 
 /**
  * - `written`: stored without a comparison.

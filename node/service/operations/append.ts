@@ -1,11 +1,16 @@
 /** Appends a job to a queue. */
-import type { RequiredPermission } from '../../../core/access/rights.js';
-import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
+import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
-import { defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
+import {
+  defaultOperationFields,
+  runTransaction,
+  unexpectedResult,
+  type AppliedWrite,
+  type TransactionFailure,
+} from '../store-operations.js';
 
 export interface Append {
   type: 'append';

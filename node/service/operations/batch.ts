@@ -1,17 +1,13 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { KeyOrderedRun, readWeight } from '../../coordinator/batch.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { KeyOrderedRun, readWeight } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext, Tagged } from '../operation.js';
-import { recordNoOpWrite } from '../repeatable-write.js';
-import { malformedBody } from '../row-form.js';
-import { deleteKey } from './delete.js';
-import type { DeleteCommand } from './delete.js';
-import { get } from './get.js';
-import type { GetCommand, GetResult } from './get.js';
-import { put } from './put.js';
-import type { PutCommand, PutResult } from './put.js';
-import { renew } from './renew.js';
-import type { RenewCommand } from './renew.js';
+import { recordNoOpWrite } from '../no-op-write.js';
+import { malformedBody } from '../json-fields.js';
+import { deleteKey, type DeleteCommand } from './delete.js';
+import { get, type GetCommand, type GetResult } from './get.js';
+import { put, type PutCommand, type PutResult } from './put.js';
+import { renew, type RenewCommand } from './renew.js';
 
 export const batchItemsMax = 1_000;
 /** Limits the request body, and the total size of the returned values. */

@@ -1,14 +1,18 @@
 /** Claims the first available job of a queue, and optionally waits for one. */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
-import { encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
-import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
-import type { TransactionRow } from '../../../core/protocol/transaction.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
+import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
+import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import type { WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
-import { defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
+import {
+  defaultOperationFields,
+  runTransaction,
+  unexpectedResult,
+  type AppliedWrite,
+  type TransactionFailure,
+} from '../store-operations.js';
 import { release } from './release.js';
 
 export interface ClaimCommand {

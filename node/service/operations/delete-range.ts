@@ -4,17 +4,19 @@
  *
  * Owners are deleted last. Otherwise the cascade would remove their dependent keys without counting them.
  */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import type { KeyRange } from '../../../core/protocol/key-range.js';
-import type { RangeQuery } from '../../../core/protocol/range-query.js';
-import { maxRangeBoundBytes } from '../../../core/protocol/range-read.js';
-import type { RangeRow } from '../../../core/protocol/range-read.js';
-import { allDependentRecordsRange, dependentsMarkerKey, dependentRecordRange } from '../../../core/protocol/ties.js';
-import { KeyOrderedRun } from '../../coordinator/batch.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import type { KeyRange } from '../../../core/protocol/model/key-range.js';
+import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
+import { maxRangeBoundBytes, type RangeRow } from '../../../core/protocol/messages/range-read.js';
+import {
+  allDependentRecordsRange,
+  dependentsMarkerKey,
+  dependentRecordRange,
+} from '../../../core/protocol/model/dependent-keys.js';
+import { KeyOrderedRun } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
-import { deleteKey } from './delete.js';
-import type { DeleteCommand } from './delete.js';
+import { deleteKey, type DeleteCommand } from './delete.js';
 import { rangeQuery } from './list.js';
 
 export interface DeleteRangeCommand {
@@ -69,7 +71,8 @@ class RangeDeletion {
       store.list(ownersQuery(first.key, last.key), (found) => {
         if (found.type !== 'found') return this.stop(found);
         const marks = new Set(found.rows.map(({ key }) => toKeyString(key)));
-        const isOwner = ({ key }: RangeRow) => marks.size > 0 && marks.has(toKeyString(dependentsMarkerKey(key)));
+        const isOwner = ({ key }: RangeRow) =>
+          marks.size > 0 && marks.has(toKeyString(dependentsMarkerKey(key)));
         this.postponed.push(...page.rows.filter(isOwner));
         this.deleteRows(
           page.rows.filter((row) => !isOwner(row)),
@@ -128,7 +131,11 @@ function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
     end: dependentRecordRange(last).end.subarray(0, maxRangeBoundBytes),
   };
   // The delimiter collapses the internal rows of one owner.
-  return { ...rangeQuery(range, 2 * pageRows, 'keys'), prefix: allDependentRecordsRange.start, delimiter: Uint8Array.of(0) };
+  return {
+    ...rangeQuery(range, 2 * pageRows, 'keys'),
+    prefix: allDependentRecordsRange.start,
+    delimiter: Uint8Array.of(0),
+  };
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {

@@ -1,9 +1,7 @@
 /** Deletes one key. */
 import type { Operation } from '../operation.js';
-import { toStoreOperation, toWriteResult } from '../store-operations.js';
-import type { WriteResult } from '../store-operations.js';
-import { permissionsOfWrite } from '../write.js';
-import type { Delete } from '../write.js';
+import { toStoreOperation, toWriteResult, type WriteResult } from '../store-operations.js';
+import { permissionsOfWrite, type Delete } from '../write.js';
 
 export interface DeleteCommand extends Delete {
   /** Empty if the request has none. */

@@ -1,9 +1,9 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
 import { Buffer } from 'node:buffer';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { positionAfterKey } from '../../../core/protocol/key-range.js';
-import type { NotApplied } from '../../../core/protocol/operation.js';
-import type { RangeQuery } from '../../../core/protocol/range-query.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { positionAfterKey } from '../../../core/protocol/model/key-range.js';
+import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import {
   concurrentReadsMax,
   listWithExpiry,
@@ -11,8 +11,9 @@ import {
   createPageReader,
   ReadFailure,
   readRemainingTtl,
+  type ExpiringRow,
+  type PageReader,
 } from '../list-with-expiry.js';
-import type { ExpiringRow, PageReader } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../versions.js';
@@ -100,7 +101,9 @@ async function readOwners(
   const remaining = [...owners];
   while (remaining.length > 0) {
     const group = remaining.splice(0, concurrentReadsMax);
-    await Promise.all(group.map(async ([name, owner]) => times.set(name, await readRemainingTtl(store, owner))));
+    await Promise.all(
+      group.map(async ([name, owner]) => times.set(name, await readRemainingTtl(store, owner))),
+    );
   }
   return times;
 }

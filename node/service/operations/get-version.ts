@@ -1,9 +1,8 @@
 /** Reads the value that a key had in a specific version. */
-import type { Row, Version } from '../../../core/protocol/operation.js';
+import type { Row, Version } from '../../../core/protocol/model/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { matchesVersionList } from '../versions.js';
-import { applyConditions } from './get.js';
-import type { ReadConditions, ReadResult } from './get.js';
+import { applyConditions, type ReadConditions, type ReadResult } from './get.js';
 
 export interface GetVersionCommand extends ReadConditions {
   type: 'getVersion';
@@ -46,7 +45,8 @@ function readIfCurrent(
   const { key, version } = command;
   store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
-    const isCurrent = outcome.type === 'found' && matchesVersionList({ versions: [version] }, outcome.row.version);
+    const isCurrent =
+      outcome.type === 'found' && matchesVersionList({ versions: [version] }, outcome.row.version);
     done(isCurrent ? found(command, outcome.row) : { type: 'noValue', cause: 'compacted' });
   });
 }

@@ -5,13 +5,15 @@ import type {
   Row,
   Version,
   WriteOutcome,
-} from '../../../core/protocol/operation.js';
-import { KeyWait } from '../key-wait.js';
-import type { WaitResult } from '../key-wait.js';
+} from '../../../core/protocol/model/operation.js';
+import { KeyWait, type WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { defaultOperationFields, decodeTransactionOutcome, transactionOperation } from '../store-operations.js';
-import { matchesVersionList } from '../versions.js';
-import type { VersionList } from '../versions.js';
+import {
+  defaultOperationFields,
+  decodeTransactionOutcome,
+  transactionOperation,
+} from '../store-operations.js';
+import { matchesVersionList, type VersionList } from '../versions.js';
 import { validationError } from '../write.js';
 
 export interface ReadConditions {

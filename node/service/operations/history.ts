@@ -1,8 +1,12 @@
 /** Lists the versions of a key that the log still contains, latest first. */
-import { expiryRecordKey, expiringKeyBytesMax } from '../../../core/protocol/expiry.js';
-import type { HistoryQuery, HistoryResult, HistoricalVersion } from '../../../core/protocol/history.js';
-import type { NotApplied } from '../../../core/protocol/operation.js';
-import { KeyOrderedRun } from '../../coordinator/batch.js';
+import { expiryRecordKey, expiringKeyBytesMax } from '../../../core/protocol/model/expiry.js';
+import type {
+  HistoryQuery,
+  HistoryResult,
+  HistoricalVersion,
+} from '../../../core/protocol/messages/history.js';
+import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import { KeyOrderedRun } from '../../cluster/coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { formatVersion } from '../versions.js';
 

@@ -1,11 +1,16 @@
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
-import type { RequiredPermission } from '../../../core/access/rights.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation } from '../operation.js';
-import { toTransactionConditions, defaultOperationFields, runTransaction, unexpectedResult } from '../store-operations.js';
-import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
-import { checkExpiringKey, checkTransactionalCondition } from '../write.js';
-import type { Condition } from '../write.js';
+import {
+  toTransactionConditions,
+  defaultOperationFields,
+  runTransaction,
+  unexpectedResult,
+  type AppliedWrite,
+  type TransactionFailure,
+} from '../store-operations.js';
+import { checkExpiringKey, checkTransactionalCondition, type Condition } from '../write.js';
 
 export interface Increment {
   type: 'increment';

@@ -1,9 +1,8 @@
 /** Lists or counts the keys in a range. */
-import type { KeyRange } from '../../../core/protocol/key-range.js';
-import type { NotApplied } from '../../../core/protocol/operation.js';
-import type { RangeQuery } from '../../../core/protocol/range-query.js';
-import { lastKeyOf, listWithExpiry, createPageReader } from '../list-with-expiry.js';
-import type { ExpiringPage } from '../list-with-expiry.js';
+import type { KeyRange } from '../../../core/protocol/model/key-range.js';
+import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
+import { lastKeyOf, listWithExpiry, createPageReader, type ExpiringPage } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
 import { validationError } from '../write.js';
 

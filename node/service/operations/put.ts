@@ -1,12 +1,9 @@
 /** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
-import { isRuleEnabled } from '../../../core/rules.js';
-import { KeyWait } from '../key-wait.js';
-import type { WaitResult } from '../key-wait.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import { KeyWait, type WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { toStoreOperation, toWriteResult } from '../store-operations.js';
-import type { AppliedWrite, WriteResult } from '../store-operations.js';
-import { checkPut, validationError, isIfAbsent, permissionsOfWrite } from '../write.js';
-import type { Put } from '../write.js';
+import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
+import { checkPut, validationError, isIfAbsent, permissionsOfWrite, type Put } from '../write.js';
 import { renew } from './renew.js';
 
 export interface PutCommand extends Put {

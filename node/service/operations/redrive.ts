@@ -1,8 +1,14 @@
 /** Moves one dead-lettered job back to its queue. */
-import { originalJobKey } from '../../../core/protocol/queue.js';
+import { originalJobKey } from '../../../core/protocol/model/queue.js';
 import type { Operation } from '../operation.js';
-import { toEvaluation, defaultOperationFields, transactionOperation, unexpectedResult } from '../store-operations.js';
-import type { AppliedWrite, StoreFailure } from '../store-operations.js';
+import {
+  toEvaluation,
+  defaultOperationFields,
+  transactionOperation,
+  unexpectedResult,
+  type AppliedWrite,
+  type StoreFailure,
+} from '../store-operations.js';
 import { validationError } from '../write.js';
 
 export interface RedriveCommand {
@@ -20,7 +26,11 @@ export type RedriveResult =
 function targetOf(key: Uint8Array): Uint8Array {
   const original = originalJobKey(key);
   if (original !== null) return original;
-  throw validationError('malformed-key', null, 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
+  throw validationError(
+    'malformed-key',
+    null,
+    'key must be a key in a dead-letter queue, which is QUEUE~dead/',
+  );
 }
 
 export const redrive: Operation<RedriveCommand, RedriveResult> = {

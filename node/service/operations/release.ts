@@ -1,12 +1,16 @@
 /** Ends the claim on a job without completing it. */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import type { Version } from '../../../core/protocol/operation.js';
-import { originalJobKey } from '../../../core/protocol/queue.js';
-import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/retry-policy.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { originalJobKey } from '../../../core/protocol/model/queue.js';
+import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation } from '../operation.js';
-import { defaultOperationFields, runTransaction } from '../store-operations.js';
-import type { AppliedWrite, TransactionFailure } from '../store-operations.js';
+import {
+  defaultOperationFields,
+  runTransaction,
+  type AppliedWrite,
+  type TransactionFailure,
+} from '../store-operations.js';
 import { checkExpiringKey, validationError } from '../write.js';
 
 export interface ReleaseCommand {

@@ -1,11 +1,16 @@
 /** Extends the TTL of a key or the claim of a job. It changes neither the value nor the version. */
-import type { Version, WriteOutcome } from '../../../core/protocol/operation.js';
+import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation } from '../operation.js';
-import { keyTransaction, defaultOperationFields, decodeTransactionOutcome } from '../store-operations.js';
-import type { AppliedWrite, PreconditionFailed, StoreFailure } from '../store-operations.js';
+import {
+  keyTransaction,
+  defaultOperationFields,
+  decodeTransactionOutcome,
+  type AppliedWrite,
+  type PreconditionFailed,
+  type StoreFailure,
+} from '../store-operations.js';
 import { matchesVersionList } from '../versions.js';
-import { checkExpiringKey } from '../write.js';
-import type { Condition } from '../write.js';
+import { checkExpiringKey, type Condition } from '../write.js';
 
 export interface RenewCommand {
   type: 'renew';
@@ -49,7 +54,9 @@ function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResul
   const current = rows[0]?.version ?? null;
   if (outcome.type !== 'applied') {
     const failure = { type: 'preconditionFailed', current } as const;
-    return matchesVersionList(conditionOf(command), current) ? { ...failure, cause: 'nothingToRenew' } : failure;
+    return matchesVersionList(conditionOf(command), current)
+      ? { ...failure, cause: 'nothingToRenew' }
+      : failure;
   }
   // A 0.2.0 primary reports no remaining TTL, and does not store the result for a value above 64 KiB.
   const [claimMs = -1, ttlMs = command.ttlMs] = numbers;

@@ -1,26 +1,36 @@
 /** Applies writes to keys of one `{tag}` atomically, if all conditions are met. */
 import { Buffer } from 'node:buffer';
-import type { RequiredPermission } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { transactionFormat, transactionItemsMax } from '../../../core/protocol/transaction.js';
-import type {
-  Transaction,
-  TransactionOperation,
-  TransactionRow,
-} from '../../../core/protocol/transaction.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import {
+  transactionFormat,
+  transactionItemsMax,
+  type Transaction,
+  type TransactionOperation,
+  type TransactionRow,
+} from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation } from '../operation.js';
 import { checkQueue } from '../queue-fields.js';
-import { malformedBody } from '../row-form.js';
-import { toTransactionConditions, defaultOperationFields, operationsOfPut, runTransaction } from '../store-operations.js';
-import type { AppliedWrite, CommittedTransaction, TransactionFailure } from '../store-operations.js';
-import { checkPut, permissionsOfWrite } from '../write.js';
-import type { Write } from '../write.js';
-import { operationsOfAppend, permissionsOfAppend } from './append.js';
-import type { Append } from './append.js';
-import { checkIncrement, operationsOfIncrement, permissionsOfIncrement } from './increment.js';
-import type { Increment } from './increment.js';
+import { malformedBody } from '../json-fields.js';
+import {
+  toTransactionConditions,
+  defaultOperationFields,
+  operationsOfPut,
+  runTransaction,
+  type AppliedWrite,
+  type CommittedTransaction,
+  type TransactionFailure,
+} from '../store-operations.js';
+import { checkPut, permissionsOfWrite, type Write } from '../write.js';
+import { operationsOfAppend, permissionsOfAppend, type Append } from './append.js';
+import {
+  checkIncrement,
+  operationsOfIncrement,
+  permissionsOfIncrement,
+  type Increment,
+} from './increment.js';
 
 export type TransactionWrite = Write | Increment | Append;
 
@@ -105,7 +115,10 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const [first] = keys;
   if (first === undefined) throw malformedBody('the body', 'it names no key');
   const tag = hashTagOf(first);
-  if (new Set(keys.map(toKeyString)).size > 1 && (tag === null || !keys.every((key) => hashTagOf(key) === tag)))
+  if (
+    new Set(keys.map(toKeyString)).size > 1 &&
+    (tag === null || !keys.every((key) => hashTagOf(key) === tag))
+  )
     throw new KvorumError(
       'hash-tag-mismatch',
       'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',

@@ -1,8 +1,8 @@
 /** A long poll: returns the first changes after a cursor, or none when its time is up, and the next cursor. */
 import { thresholds } from '../../../core/thresholds.js';
 import type { Watch, WatchSink } from '../../ports.js';
-import type { Change } from '../../watch/change.js';
-import { formatCursor } from '../../watch/cursor.js';
+import type { Change } from '../../cluster/watch/change.js';
+import { formatCursor } from '../../cluster/watch/cursor.js';
 import type { WatchScope } from './watch-command.js';
 
 export type PollResult =

@@ -5,11 +5,10 @@
  *
  * With `isInitial`, a compacted history leads back to `starting`, after a reset.
  */
-import type { RangeRow } from '../../../core/protocol/range-read.js';
+import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { Watch, WatchSink } from '../../ports.js';
-import type { Change } from '../../watch/change.js';
-import { formatCursor } from '../../watch/cursor.js';
-import type { Positions } from '../../watch/cursor.js';
+import type { Change } from '../../cluster/watch/change.js';
+import { formatCursor, type Positions } from '../../cluster/watch/cursor.js';
 import { InitialListing } from './initial-listing.js';
 import type { WatchScope } from './watch-command.js';
 

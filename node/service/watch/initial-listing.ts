@@ -2,14 +2,18 @@
  * Lists the existing keys of a watch while its changes are paused. The listing is newer than the watch's
  * positions, so it also records which of the following changes it already includes.
  */
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { positionAfterKey, remainingRange, rangeOfPrefix } from '../../../core/protocol/key-range.js';
-import type { KeyRange } from '../../../core/protocol/key-range.js';
-import type { RangeRow } from '../../../core/protocol/range-read.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import {
+  positionAfterKey,
+  remainingRange,
+  rangeOfPrefix,
+  type KeyRange,
+} from '../../../core/protocol/model/key-range.js';
+import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/thresholds.js';
-import type { Change } from '../../watch/change.js';
-import type { Positions } from '../../watch/cursor.js';
+import type { Change } from '../../cluster/watch/change.js';
+import type { Positions } from '../../cluster/watch/cursor.js';
 import { rangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 
@@ -90,7 +94,8 @@ export class InitialListing {
       if (result.type !== 'found') return this.retry();
       this.failingSince = Infinity;
       this.ranges.shift();
-      if (result.next !== null) this.ranges.unshift({ range: remainingRange(range, result.next, false), prefix });
+      if (result.next !== null)
+        this.ranges.unshift({ range: remainingRange(range, result.next, false), prefix });
       for (const row of result.rows) this.record(row);
       if (result.rows.length > 0 && !this.sink.rows(result.rows)) this.isPaused = true;
       this.readPage();

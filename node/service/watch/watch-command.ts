@@ -1,13 +1,12 @@
 /** The command that starts a watch, its permissions, and its resolution against the ring. */
-import type { RequiredPermission } from '../../../core/access/rights.js';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
-import { rangeOfPrefix } from '../../../core/protocol/key-range.js';
+import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, KvBackend, Timers } from '../../ports.js';
-import { parseCursor } from '../../watch/cursor.js';
-import type { Positions } from '../../watch/cursor.js';
-import type { WatchTarget } from '../../watch/watch-index.js';
+import { parseCursor, type Positions } from '../../cluster/watch/cursor.js';
+import type { WatchTarget } from '../../cluster/watch/watch-index.js';
 
 export interface WatchCommand {
   type: 'watch';
@@ -56,7 +55,9 @@ export function resolveWatch(
   ring: RingRecord | null,
 ): Omit<WatchScope, 'store' | 'clock' | 'timers'> {
   if (call.isInitial && call.waitMs !== null)
-    throw invalidWatchError('initial cannot be combined with wait; get a cursor with wait=0, then list the keys');
+    throw invalidWatchError(
+      'initial cannot be combined with wait; get a cursor with wait=0, then list the keys',
+    );
   if (ring === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   const { clusterId, partitionCount } = ring;
   const partitions = partitionsOf(call, partitionCount);

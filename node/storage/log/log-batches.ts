@@ -2,7 +2,7 @@
  * Queue of log commands waiting for the disk, grouped in submission order into batches of one transaction
  * each.
  */
-import type { LogCommand, LogResult } from '../../../core/protocol/log-command.js';
+import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
 
 export interface LogBatch {
   commands: LogCommand[];

@@ -15,8 +15,8 @@
  * identified even if an entry is corrupt.
  */
 import { assert } from '../../../core/assert.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protocol/big-endian.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protocol/wire/big-endian.js';
 import { checksum, continueChecksum } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 
@@ -75,7 +75,10 @@ function itemAt(index: number): number {
 }
 
 function sumOf(block: Uint8Array, items: number): number {
-  return continueChecksum(block.subarray(blockBytes - items * itemBytes), checksum(block.subarray(0, checksumAt)));
+  return continueChecksum(
+    block.subarray(blockBytes - items * itemBytes),
+    checksum(block.subarray(0, checksumAt)),
+  );
 }
 
 function setHead(block: Uint8Array, head: BlockHeader): void {
@@ -305,7 +308,9 @@ export function markItemsTruncated(block: Uint8Array, record: number, partition:
 
 /** Concatenates the entry bytes of the blocks. */
 function bytesOf(blocks: readonly Uint8Array[]): Uint8Array {
-  const parts = blocks.map((block) => block.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(block, 14)));
+  const parts = blocks.map((block) =>
+    block.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(block, 14)),
+  );
   const [only] = parts;
   return parts.length === 1 && only !== undefined ? only : Buffer.concat(parts);
 }

@@ -2,7 +2,11 @@
  * Converts the log file's metadata rows between objects and column tuples. The last column of each row is a
  * checksum of the others.
  */
-import type { AcknowledgedPosition, EpochStart, PeerBoot } from '../../../core/protocol/log-command.js';
+import type {
+  AcknowledgedPosition,
+  EpochStart,
+  PeerBoot,
+} from '../../../core/protocol/messages/log-command.js';
 import { fieldsChecksum } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 

@@ -11,27 +11,32 @@ import path from 'node:path';
 import { syncWal } from './log-sync.js';
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import { parseEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult, RecoveredLocalStore } from '../../../core/protocol/log-command.js';
+import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import type {
+  LogCommand,
+  LogResult,
+  RecoveredLocalStore,
+} from '../../../core/protocol/messages/log-command.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { executeLogCommand } from './log-rules.js';
-import type { LogReplica } from './log-rules.js';
+import { executeLogCommand, type LogReplica } from './log-commands.js';
 import { currentEntriesView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
 import type { RecordLocation } from './log-slots.js';
-import { encodeStoreRow } from './log-columns.js';
-import type { StoreRow } from './log-columns.js';
-import { emptyLogRows } from './log-rows.js';
-import type { LogRows } from './log-rows.js';
-import { assertOwnedByWorker } from './log-owner.js';
+import { encodeStoreRow, type StoreRow } from './log-columns.js';
+import { emptyLogRows, type LogRows } from './log-rows.js';
+import { assertOwnedByWorker } from './log-identity.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
-import { applicationIds, migrate, refreshView } from '../schema-migration.js';
-import type { Migration } from '../schema-migration.js';
+import { applicationIds, migrate, refreshView, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
-import { FileLockedError, ForeignStoreError, StorageError, isDiskFullError, toOpenError } from '../storage-error.js';
+import {
+  FileLockedError,
+  ForeignStoreError,
+  StorageError,
+  isDiskFullError,
+  toOpenError,
+} from '../storage-error.js';
 import { isLockError, toStorageError } from '../storage-error.js';
 import { setWalSizeLimit } from '../wal-size.js';
 

@@ -23,7 +23,14 @@ export type LogWriterReply =
   | { type: 'checkpointed'; isAll: boolean };
 
 export type LogReaderRequest =
-  | { type: 'read'; id: number; partition: number; fromSeq: number; places: RecordLocation[]; bytesMax: number }
+  | {
+      type: 'read';
+      id: number;
+      partition: number;
+      fromSeq: number;
+      places: RecordLocation[];
+      bytesMax: number;
+    }
   /** Checkpoints as much of the WAL as possible without blocking commits. */
   | { type: 'checkpoint' };
 

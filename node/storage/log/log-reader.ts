@@ -9,7 +9,7 @@ import { packEntries } from '../entry-batch.js';
 import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-messages.js';
 import { LogRecordReader } from './log-record-reader.js';
 import { isDiskFullError, isLockError } from '../storage-error.js';
-import { failureMessage } from '../storage-worker.js';
+import { failureMessage } from '../storage-thread.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true });

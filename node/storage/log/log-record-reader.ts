@@ -2,13 +2,16 @@
  * Reads entries from log records and verifies their checksums. Used by both `LogFile` and the reader thread.
  */
 import type Database from 'better-sqlite3';
-import { parseEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import { checksum } from '../../../platform/checksum.js';
-import { readEntryBytes, readBlockHeader, readBlockItems } from './log-block.js';
-import type { BlockHeader, BlockItem } from './log-block.js';
-import { missingSlot } from './log-slots.js';
-import type { RecordLocation } from './log-slots.js';
+import {
+  readEntryBytes,
+  readBlockHeader,
+  readBlockItems,
+  type BlockHeader,
+  type BlockItem,
+} from './log-block.js';
+import { missingSlot, type RecordLocation } from './log-slots.js';
 import { StorageError } from '../storage-error.js';
 
 interface FoundRecord {

@@ -5,7 +5,7 @@
  */
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
-import type { OwnerColumns, BootColumns } from './log-owner.js';
+import type { OwnerColumns, BootColumns } from './log-identity.js';
 
 /** A block to insert into a new slot, or to write over an existing one. */
 export interface SlotRow {

@@ -9,7 +9,7 @@
  * still has their pages cached. The free list exists only in memory, and is rebuilt on opening.
  */
 import { assert } from '../../../core/assert.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
 import { BlockBuilder, markItemsTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
 import type { SlotRow } from './log-rows.js';
 

@@ -3,24 +3,24 @@
  * changes this state first and collects the rows to write. Call `keep` once they are written, or `revert` if
  * the write failed.
  */
-import { isRuleEnabled } from '../../../core/rules.js';
-import { highestEntryFormat } from '../../../core/protocol/entry.js';
-import { encodedRingDataFormat } from '../../../core/protocol/ring-payload.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { PeerBoot, BootRecord } from '../../../core/protocol/log-command.js';
-import type { LogReplica, LogTransaction } from './log-rules.js';
-import { encodePeerBootRow, encodeReplicaRow, encodeStoreRow } from './log-columns.js';
-import { encodeOwnerRow, encodeBootRow } from './log-owner.js';
-import type { OwnerRow } from './log-owner.js';
-import type { ReplicaRow, StoreRow } from './log-columns.js';
-import { emptyLogRows } from './log-rows.js';
-import type { LogRows } from './log-rows.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import { highestEntryFormat, type Entry } from '../../../core/protocol/wire/entry.js';
+import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
+import type { PeerBoot, BootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { LogReplica, LogTransaction } from './log-commands.js';
+import {
+  encodePeerBootRow,
+  encodeReplicaRow,
+  encodeStoreRow,
+  type ReplicaRow,
+  type StoreRow,
+} from './log-columns.js';
+import { encodeOwnerRow, encodeBootRow, type OwnerRow } from './log-identity.js';
+import { emptyLogRows, type LogRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
-import { EntryIndex } from './entry-places.js';
-import { readEntryBytes, readBlockHeader, readBlockItems } from './log-block.js';
-import type { BlockItem } from './log-block.js';
-import { LogSlots, missingSlot } from './log-slots.js';
-import type { RecordLocation } from './log-slots.js';
+import { EntryIndex } from './entry-index.js';
+import { readEntryBytes, readBlockHeader, readBlockItems, type BlockItem } from './log-block.js';
+import { LogSlots, missingSlot, type RecordLocation } from './log-slots.js';
 import { DataLossError } from '../storage-error.js';
 
 /**
@@ -134,7 +134,8 @@ export class LogState implements LogTransaction {
       if (piece === 0) this.slots.foundBlock(record, head.items);
       if (records.get(record)?.[piece] !== undefined)
         throw new DataLossError(`two blocks of the log are piece ${piece} of record ${record}`);
-      const isNeeded = pieces > 1 || readBlockItems(block, head).some((item) => this.owner(record, item) !== null);
+      const isNeeded =
+        pieces > 1 || readBlockItems(block, head).some((item) => this.owner(record, item) !== null);
       if (!isNeeded) {
         this.slots.found(record, [slot], 0);
       } else if (piece === 0) {
@@ -326,7 +327,8 @@ export class LogState implements LogTransaction {
   finish(): LogRows {
     this.slots.write();
     for (const replica of this.saved.keys()) {
-      if (this.replicas.get(replica.partition) === replica) this.rows.replicas.push(encodeReplicaRow(replica));
+      if (this.replicas.get(replica.partition) === replica)
+        this.rows.replicas.push(encodeReplicaRow(replica));
     }
     if (this.storeChanged) this.rows.store = encodeStoreRow(this.storeRow);
     if (this.ownerBefore !== null) this.rows.owner = encodeOwnerRow(this.ownerRow);

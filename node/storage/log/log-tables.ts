@@ -1,13 +1,20 @@
 /** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import type { PeerBoot } from '../../../core/protocol/log-command.js';
-import { maxTrackedLocalStores } from '../../../core/replication/state/peer-memory.js';
-import { decodePeerBootRow, decodeReplicaRow, decodeStoreRow } from './log-columns.js';
-import type { PeerColumns, ReplicaColumns, ReplicaRow, StoreColumns, StoreRow } from './log-columns.js';
-import { LogIdentity } from './log-owner.js';
-import { isEmpty } from './log-rows.js';
-import type { LogRows } from './log-rows.js';
+import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
+import { maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
+import {
+  decodePeerBootRow,
+  decodeReplicaRow,
+  decodeStoreRow,
+  type PeerColumns,
+  type ReplicaColumns,
+  type ReplicaRow,
+  type StoreColumns,
+  type StoreRow,
+} from './log-columns.js';
+import { LogIdentity } from './log-identity.js';
+import { isEmpty, type LogRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';

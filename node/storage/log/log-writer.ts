@@ -15,7 +15,7 @@ import { LogTables } from './log-tables.js';
 import type { LogRows } from './log-rows.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { FileLockedError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
-import { failureMessage } from '../storage-worker.js';
+import { failureMessage } from '../storage-thread.js';
 
 interface CheckpointRow {
   busy: number;

@@ -11,12 +11,11 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import { encodedRingDataFormat } from '../../../core/protocol/ring-payload.js';
+import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
 import { obsoleteFormatMessage, oldestFormat } from '../../../core/ring/data-format.js';
 import { applicationIds } from '../schema-migration.js';
 import { ForeignStoreError, DataLossError, isCorruptionError, toOpenError } from '../storage-error.js';
-import { decodeStoreRow } from './log-columns.js';
-import type { StoreColumns } from './log-columns.js';
+import { decodeStoreRow, type StoreColumns } from './log-columns.js';
 
 /** The schema of a log that has stored a ring of the oldest supported format. */
 const oldestSchema = 4;

@@ -9,33 +9,33 @@
 import { Buffer } from 'node:buffer';
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
-import type { EntryChange } from '../../../core/protocol/entry-changes.js';
-import { entryContent, highestEntryFormat, isMultiKeyEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { Row } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+import { entryChanges, entryResult, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import {
+  entryContent,
+  highestEntryFormat,
+  isMultiKeyEntry,
+  type Entry,
+} from '../../../core/protocol/wire/entry.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { oldestFormat } from '../../../core/ring/data-format.js';
-import { isRuleEnabled } from '../../../core/rules.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, syncAll } from '../log/log-file.js';
-import { applicationIds, migrate, migrateForDataFormat } from '../schema-migration.js';
-import type { Migration } from '../schema-migration.js';
+import { applicationIds, migrate, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { isDiskFullError, isLockError, toOpenError, toStorageError } from '../storage-error.js';
-import { IdempotencyRecords, toIdempotencyRow } from './remembered-replies.js';
-import type { IdempotencyRow } from './reply-blocks.js';
-import { migrateIdempotencyRows } from './reply-conversion.js';
-import { PartitionSnapshotReader } from './table-copy.js';
+import { IdempotencyRecords, toIdempotencyRow } from './idempotency-records.js';
+import type { IdempotencyRow } from './idempotency-blocks.js';
+import { migrateIdempotencyRows } from './idempotency-migration.js';
+import { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableReader } from './table-reader.js';
-import { parseChunk, toIdempotencyRecord } from './table-row.js';
-import type { SnapshotRecord } from './table-row.js';
-import { freePageBytes, enableIncrementalVacuum } from './table-room.js';
+import { parseChunk, toIdempotencyRecord, type SnapshotRecord } from './table-row.js';
+import { freePageBytes, enableIncrementalVacuum } from './table-vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
-import { TableSlots } from './table-slots.js';
-import type { TableReplica, TableStage } from './table-slots.js';
+import { TableSlots, type TableReplica, type TableStage } from './table-slots.js';
 import { setWalSizeLimit } from '../wal-size.js';
 
 export interface TableFileOptions {
@@ -166,7 +166,8 @@ export class TableFile {
       else for (const entry of entries) held.push(entry);
     }
     const fits = this.transact('applying', () => {
-      for (const entries of merged.values()) this.prepareFor(Math.max(dataFormat, highestEntryFormat(entries)));
+      for (const entries of merged.values())
+        this.prepareFor(Math.max(dataFormat, highestEntryFormat(entries)));
       const replicas = [...merged.keys()].map((partition) => this.slots.replicaOf(partition));
       replicas.sort((a, b) => a.slot - b.slot);
       for (const replica of replicas) this.applyTo(replica, merged.get(replica.partition) ?? []);
@@ -346,7 +347,8 @@ export class TableFile {
       if (isLockError(error) && !this.database.inTransaction) throw toStorageError(doing, error);
       this.failed = true;
       if (this.database.inTransaction) this.database.exec('ROLLBACK');
-      if (!isDiskFullError(error)) throw error instanceof AssertionError ? error : toStorageError(doing, error);
+      if (!isDiskFullError(error))
+        throw error instanceof AssertionError ? error : toStorageError(doing, error);
       this.slots.load();
       this.replies.takenBack();
       this.format = oldestFormat;
@@ -368,7 +370,8 @@ export class TableFile {
     try {
       this.database.pragma('wal_checkpoint(PASSIVE)');
     } catch (error) {
-      if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('moving the write-ahead log', error);
+      if (!isDiskFullError(error) && !isLockError(error))
+        throw toStorageError('moving the write-ahead log', error);
     }
   }
 

@@ -1,8 +1,8 @@
 /** Range scans of the table in key order, using the index on (slot, key). */
 import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
-import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/key-range.js';
-import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/range-read.js';
+import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';
+import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/messages/range-read.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { RowColumns } from './table-row.js';
 

@@ -3,11 +3,11 @@
  * verified before its value is returned.
  */
 import type Database from 'better-sqlite3';
-import type { Row } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
-import { IdempotencyReader } from './reply-reader.js';
+import { IdempotencyReader } from './idempotency-reader.js';
 import { TableRangeScanner } from './table-range.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 

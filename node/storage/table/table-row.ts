@@ -11,11 +11,15 @@ import {
   stringEnum,
   WireError,
   boolean,
-} from '../../../core/protocol/wire.js';
-import { resultBytesMax } from '../../../core/protocol/entry-changes.js';
-import type { Codec, Decoded } from '../../../core/protocol/wire.js';
-import { idempotencyRecordChecksum, rowChecksum } from '../../../platform/row-checksum.js';
-import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
+  type Codec,
+  type Decoded,
+} from '../../../core/protocol/wire/wire.js';
+import { resultBytesMax } from '../../../core/protocol/wire/entry-changes.js';
+import {
+  idempotencyRecordChecksum,
+  rowChecksum,
+  type StoredIdempotencyRecord,
+} from '../../../platform/row-checksum.js';
 
 /** The result of selecting key, epoch, seq, content_type, checksum and value. */
 export type RowColumns = [
@@ -59,7 +63,9 @@ export type SnapshotRecord = Decoded<typeof record>;
 export const snapshotRecordCodec: Codec<SnapshotRecord> = record;
 
 /** Converts a snapshot record that is not a row to an idempotency record. */
-export function toIdempotencyRecord(record: Exclude<SnapshotRecord, { type: 'row' }>): StoredIdempotencyRecord {
+export function toIdempotencyRecord(
+  record: Exclude<SnapshotRecord, { type: 'row' }>,
+): StoredIdempotencyRecord {
   if (record.type === 'reply') return record;
   return { ...record, result: Buffer.from(record.result).toString('latin1') };
 }
@@ -72,7 +78,9 @@ export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): 
     while (reader.left > 0) {
       const record = snapshotRecordCodec.read(reader);
       const sum =
-        record.type === 'row' ? rowChecksum(partition, record) : idempotencyRecordChecksum(partition, toIdempotencyRecord(record));
+        record.type === 'row'
+          ? rowChecksum(partition, record)
+          : idempotencyRecordChecksum(partition, toIdempotencyRecord(record));
       if (sum !== record.checksum || record.seq > atSeq) return null;
       records.push(record);
     }

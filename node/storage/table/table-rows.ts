@@ -1,8 +1,7 @@
 /** Statements that write and delete the table's rows. */
 import type Database from 'better-sqlite3';
-import type { EntryChange } from '../../../core/protocol/entry-changes.js';
-import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { StoredRow } from '../../../platform/row-checksum.js';
+import type { EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import { rowChecksum, type StoredRow } from '../../../platform/row-checksum.js';
 
 export class TableRows {
   private readonly upsert;

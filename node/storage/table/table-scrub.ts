@@ -4,7 +4,7 @@
  */
 import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
-import { isValidBlock } from './reply-blocks.js';
+import { isValidBlock } from './idempotency-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [

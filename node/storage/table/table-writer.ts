@@ -4,19 +4,17 @@
  */
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import { parentPort, workerData } from 'node:worker_threads';
-import type { MessagePort } from 'node:worker_threads';
+import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { unpackGroups } from '../entry-batch.js';
-import { StorageStats } from '../storage-measurements.js';
+import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
-import { failureMessage } from '../storage-worker.js';
-import type { PartitionSnapshotReader } from './table-copy.js';
+import { failureMessage } from '../storage-thread.js';
+import type { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableFile } from './table-file.js';
 import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
-import { TableVacuum } from './table-room.js';
-import type { DiskCapacity } from './table-room.js';
+import { TableVacuum, type DiskCapacity } from './table-vacuum.js';
 import { TableScrub } from './table-scrub.js';
 
 /** Free disk space below which the WAL is checkpointed after every write. */

@@ -1,10 +1,9 @@
 /** Builds the statuses that report access policy propagation, for KvorumAccess and KvorumCluster objects. */
-import { epochsMax } from '../../../core/ring/epoch-values.js';
-import { parseIssuers } from '../../../platform/access/access-rules.js';
+import { epochsMax } from '../../../core/ring/epoch-bounds.js';
+import { parseIssuers } from '../../../platform/access/compiled-policy.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
-import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
-import type { ApiObject, Condition } from '../api/api-objects.js';
-import { nameOf, uidOf } from '../api/api-objects.js';
+import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
+import { nameOf, uidOf, type ApiObject, type Condition } from '../api/api-objects.js';
 import type { ReportedPolicyVersion } from '../controller-host.js';
 import { asObject, isFields, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
@@ -49,7 +48,10 @@ function isIssuer(value: unknown): boolean {
 }
 
 /** Counts the workers whose access policy is at `version` or later. `isWhole` is true if all of them are. */
-export function countEnforcingWorkers(held: readonly ReportedPolicyVersion[], version: number): { text: string; isWhole: boolean } {
+export function countEnforcingWorkers(
+  held: readonly ReportedPolicyVersion[],
+  version: number,
+): { text: string; isWhole: boolean } {
   const count = held.filter(({ access }) => access !== null && access.version >= version).length;
   return { text: `${count}/${held.length}`, isWhole: count === held.length && count > 0 };
 }

@@ -3,14 +3,13 @@
  * the keys of each OpenID Connect issuer that a KvorumAccess references. Keys are refreshed periodically in
  * the background, so that a slow issuer never delays a revocation.
  */
-import { isFields } from '../../../platform/access/document-fields.js';
+import { isFields } from '../../../platform/access/field-validation.js';
 import { parsePublicKeys } from '../../../platform/access/public-keys.js';
-import type { PublicKey, TokenIssuer } from '../../../platform/access/signed-tokens.js';
+import type { PublicKey, TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { defaultAudience } from '../../../platform/access/access-schema.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { Timers } from '../../ports.js';
-import { describeApiFailure } from '../api/api-transport.js';
-import type { ApiTransport } from '../api/api-transport.js';
+import { describeApiFailure, type ApiTransport } from '../api/api-transport.js';
 
 export interface IssuerKeyFetcherOptions {
   transport: ApiTransport;

@@ -4,10 +4,15 @@
  * not used because it drops unknown fields, and its roughly one thousand modules double the operator's memory
  * use.
  */
-import { IsomorphicFetchHttpLibrary, RequestContext, Watch } from '@kubernetes/client-node';
-import type { KubeConfig } from '@kubernetes/client-node';
-import { toApiResponse } from './api-transport.js';
-import type { ApiResponse, ApiRequest, ApiTransport, WatchEvent, WatchHandler } from './api-transport.js';
+import { IsomorphicFetchHttpLibrary, RequestContext, Watch, type KubeConfig } from '@kubernetes/client-node';
+import {
+  toApiResponse,
+  type ApiResponse,
+  type ApiRequest,
+  type ApiTransport,
+  type WatchEvent,
+  type WatchHandler,
+} from './api-transport.js';
 
 const requestTimeoutMs = 10_000;
 /**

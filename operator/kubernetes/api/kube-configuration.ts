@@ -2,8 +2,7 @@
  * Loads the API server address, credentials and namespace from KUBECONFIG or ~/.kube/config, falling back to
  * the pod's service account.
  */
-import { KubeConfig } from '@kubernetes/client-node';
-import type { RequestContext } from '@kubernetes/client-node';
+import { KubeConfig, type RequestContext } from '@kubernetes/client-node';
 
 const poolMs = 60_000;
 

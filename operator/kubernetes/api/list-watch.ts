@@ -12,9 +12,8 @@
  * backs off for up to 30 seconds after watches without events, which would delay detecting the loss of a pod.
  */
 import { itemsOf, nameOf, type ApiList, type ApiObject } from './api-objects.js';
-import { describeApiFailure } from './api-transport.js';
+import { describeApiFailure, type ApiTransport, type WatchEvent } from './api-transport.js';
 import type { Timers } from '../../ports.js';
-import type { ApiTransport, WatchEvent } from './api-transport.js';
 
 export interface ListWatchOptions {
   path: string;

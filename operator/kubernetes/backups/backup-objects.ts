@@ -1,10 +1,8 @@
 /** Parses KvorumBackup and KvorumBackupSchedule objects and applies their defaults. */
 import type { z } from 'zod';
-import { emptyRetentionCounts } from '../../../core/backup/retention.js';
-import type { RetentionCounts } from '../../../core/backup/retention.js';
+import { emptyRetentionCounts, type RetentionCounts } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
-import type { ApiObject } from '../api/api-objects.js';
-import { nameOf, uidOf } from '../api/api-objects.js';
+import { nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import {
   backupSpec,

@@ -1,13 +1,20 @@
 /** Pure planning functions for a cluster's backups: ordering, scheduling, retention and status. */
-import type { BackupProgress } from '../../../core/backup/backup-run.js';
-import { isBackupId } from '../../../core/backup/names.js';
-import { mergeRetentionPolicies } from '../../../core/backup/retention.js';
-import type { BackupGroup, RetentionPolicy } from '../../../core/backup/retention.js';
-import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/backup-times.js';
+import type { BackupProgress } from '../../../core/backup/backup-machine.js';
+import { isBackupId } from '../../../core/backup/target-layout.js';
+import {
+  mergeRetentionPolicies,
+  type BackupGroup,
+  type RetentionPolicy,
+} from '../../../core/backup/retention.js';
+import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
 import type { Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
-import { isBackupFinished } from './backup-objects.js';
-import type { BackupStatus, KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
+import {
+  isBackupFinished,
+  type BackupStatus,
+  type KvorumBackup,
+  type KvorumBackupSchedule,
+} from './backup-objects.js';
 
 /** Scheduled times that were missed by more than this are skipped instead of being run late. */
 const missedMsMax = 3_600_000;
@@ -76,7 +83,10 @@ export function mostFrequentSchedule(
 }
 
 /** Returns the scheduled KvorumBackup objects to delete: those whose backup has expired, and old failures. */
-export function obsoleteBackupObjects(backups: readonly KvorumBackup[], expired: readonly string[]): KvorumBackup[] {
+export function obsoleteBackupObjects(
+  backups: readonly KvorumBackup[],
+  expired: readonly string[],
+): KvorumBackup[] {
   const own = backups.filter((backup) => backup.schedule !== '' && isBackupFinished(backup));
   const gone = own.filter(({ status }) => expired.includes(status.id ?? ''));
   const failed = own.filter(({ status }) => status.phase === 'Failed');

@@ -2,14 +2,11 @@
  * Builds the test restore Job, which runs the same code as `kvorum verify --restore`, and parses its result.
  */
 import type { V1Job } from '@kubernetes/client-node';
-import { formatTarget } from '../../../core/backup/target-spec.js';
+import { formatTarget, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
-import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { Json, Pod } from '../api/api-objects.js';
-import { backupCredentialMounts, decryptionKeyMounts } from '../objects/backup-volume.js';
-import type { PodMounts } from '../objects/backup-volume.js';
-import { clusterIdOf, parseQuantity } from '../objects/cluster-spec.js';
-import type { KvorumCluster } from '../objects/cluster-spec.js';
+import { backupCredentialMounts, decryptionKeyMounts, type PodMounts } from '../objects/backup-volume.js';
+import { clusterIdOf, parseQuantity, type KvorumCluster } from '../objects/cluster-spec.js';
 import { containerSecurityContext, podSecurityContext } from '../objects/desired-pod.js';
 import { commonLabels } from '../objects/object-names.js';
 import { asObject } from '../objects/untrusted-fields.js';
@@ -53,7 +50,11 @@ export function testRestoreJob(
   { name, backup, target, identity }: TestedBackup,
 ): Job {
   const { spec } = cluster;
-  const parts = [backupCredentialMounts(spec.backup.secret), decryptionKeyMounts(identity), claimAccessParts(cluster, target)];
+  const parts = [
+    backupCredentialMounts(spec.backup.secret),
+    decryptionKeyMounts(identity),
+    claimAccessParts(cluster, target),
+  ];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
   const variables = withDeprecatedVariables({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
@@ -83,6 +84,7 @@ export function testRestoreJob(
               name: 'test',
               image: spec.image,
               imagePullPolicy: spec.imagePullPolicy,
+              // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
               command: ['node', 'dist/launcher/test-restore.js'],
               args: [...chosen, '--scratch', scratch, '--report', '/dev/termination-log'],
               env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),

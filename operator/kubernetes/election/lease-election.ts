@@ -11,10 +11,9 @@
  * concurrently as long as their clocks advance at the same rate.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
-import { describeApiFailure, isNotFound } from '../api/api-transport.js';
+import { describeApiFailure, isNotFound, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
 import type { Timers } from '../../ports.js';
-import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
-import { fieldManager } from '../field-owner.js';
+import { fieldManager } from '../field-manager.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 
 export interface LeaseElectionOptions {

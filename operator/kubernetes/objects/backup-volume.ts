@@ -1,7 +1,6 @@
 /** Converts the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import { withEncryptionRecipients } from '../../../core/backup/target-spec.js';
-import type { TargetSpec } from '../../../core/backup/target-spec.js';
+import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
 import type { BackupLocation } from '../schemas/cluster-backup.js';

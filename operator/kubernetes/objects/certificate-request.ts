@@ -1,7 +1,6 @@
 /** The host names of a cluster's serving certificate, and the cert-manager Certificate that requests it. */
 import { isIP } from 'node:net';
-import { ownerReference } from './cluster-spec.js';
-import type { KvorumCluster } from './cluster-spec.js';
+import { ownerReference, type KvorumCluster } from './cluster-spec.js';
 import { commonLabels, objectNames } from './object-names.js';
 
 /**

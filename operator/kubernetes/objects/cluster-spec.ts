@@ -3,19 +3,20 @@
  * CRD may have allowed, are reported in `problems`, and such a spec is not applied.
  */
 import type { V1Affinity, V1ResourceRequirements, V1Toleration } from '@kubernetes/client-node';
-import { defaultLimits, validateLimits } from '../../../core/limits.js';
-import type { Limits } from '../../../core/limits.js';
+import { defaultLimits, validateLimits, type Limits } from '../../../core/limits.js';
 import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { backupSettings } from '../../../platform/configuration/backup-settings.js';
 import { parseDurationMs } from '../../../platform/configuration/setting.js';
-import type { ApiObject, Json, OwnerReference } from '../api/api-objects.js';
-import { nameOf, uidOf } from '../api/api-objects.js';
+import { nameOf, uidOf, type ApiObject, type Json, type OwnerReference } from '../api/api-objects.js';
 import { kvorumGroup, kvorumVersion } from '../api/resource-paths.js';
-import { clusterSpec, clusterStatus } from '../schemas/cluster.js';
-import type { ClusterSpecFields, ClusterStatusFields } from '../schemas/cluster.js';
-import { parseFields } from '../schemas/parse-fields.js';
-import type { ParsedFields } from '../schemas/parse-fields.js';
+import {
+  clusterSpec,
+  clusterStatus,
+  type ClusterSpecFields,
+  type ClusterStatusFields,
+} from '../schemas/cluster.js';
+import { parseFields, type ParsedFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames } from './object-names.js';
@@ -31,7 +32,7 @@ export interface KvorumCluster {
   namespace: string;
   name: string;
   uid: string;
-  /** Deployment ID of the ring store (see `core/protocol/run-id.ts`); '' if it is unknown. */
+  /** Deployment ID of the ring store (see `core/protocol/model/boot-id.ts`); '' if it is unknown. */
   home: string;
   generation: number;
   /** Whether the object is being deleted, in which case it must no longer be reconciled. */

@@ -1,8 +1,7 @@
 /** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
 import type { ApiObject, Json } from '../api/api-objects.js';
-import { clientSecurityModes, ownerReference } from './cluster-spec.js';
-import type { KvorumCluster } from './cluster-spec.js';
+import { clientSecurityModes, ownerReference, type KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
 import { dataVolume, commonLabels, objectNames, opsPort, workerSelector } from './object-names.js';

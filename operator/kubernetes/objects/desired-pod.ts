@@ -12,11 +12,9 @@ import type {
 import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
-import type { ClusterSpec, KvorumCluster } from './cluster-spec.js';
-import { backupCredentialMounts, decryptionKeyMounts } from './backup-volume.js';
-import type { PodMounts } from './backup-volume.js';
-import { buildClientPortConfig } from './client-entry.js';
-import { clusterIdOf } from './cluster-spec.js';
+import { backupCredentialMounts, decryptionKeyMounts, type PodMounts } from './backup-volume.js';
+import { buildClientPortConfig } from './client-port-config.js';
+import { clusterIdOf, type ClusterSpec, type KvorumCluster } from './cluster-spec.js';
 import {
   clientPort,
   dataVolume,

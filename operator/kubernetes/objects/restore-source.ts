@@ -3,7 +3,7 @@
  * need to read it. Pods reference these only until the cluster has been created. Afterwards the PVC and the
  * Secrets may be deleted, and the field may remain in the spec.
  */
-import { formatRestoreSpec } from '../../../core/backup/wanted-restore.js';
+import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';

@@ -10,11 +10,9 @@
  * Its ConfigMap may be writable by users who cannot write the KvorumCluster, so the record adds fields to an
  * object with the marker only if `status.schema.pruned` confirms that some were lost.
  */
-import { uidOf } from '../api/api-objects.js';
-import type { ApiObject } from '../api/api-objects.js';
+import { uidOf, type ApiObject } from '../api/api-objects.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
-import { asObject, isFields, limitDepth } from './untrusted-fields.js';
-import type { Fields } from './untrusted-fields.js';
+import { asObject, isFields, limitDepth, type Fields } from './untrusted-fields.js';
 
 export interface SpecRecord {
   /** The UID of the KvorumCluster that `spec` was read from. */

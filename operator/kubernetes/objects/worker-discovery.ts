@@ -8,7 +8,7 @@ import type { ExpectedWorker } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
 import { clientSecurityModes } from './cluster-spec.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
-import type { ObservedCluster, ObservedState } from './observation.js';
+import type { ObservedCluster, ObservedState } from './observed-state.js';
 
 /** The desired state of a worker: stay, restart or be removed. */
 export type DesiredWorkerState = ExpectedWorker['wish'];
@@ -51,7 +51,11 @@ export function expectedWorkers(
 function zonesOf({ zones, cluster, controller }: ObservedState): (pod: Pod | null) => string | null {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));
   const { replicationFactor: chosen, workers } = cluster.spec;
-  const copies = desiredReplicationFactor({ chosen, workers, before: controller?.ring?.replicationFactor ?? 0 });
+  const copies = desiredReplicationFactor({
+    chosen,
+    workers,
+    before: controller?.ring?.replicationFactor ?? 0,
+  });
   const byZone = distinct.size >= Math.max(2, copies);
   return (pod) => {
     const node = pod?.spec?.nodeName ?? '';

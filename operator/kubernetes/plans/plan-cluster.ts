@@ -6,25 +6,27 @@
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
 import { nameOf } from '../api/api-objects.js';
-import { desiredPodDisruptionBudget, desiredServices, desiredStatefulSet } from '../objects/desired-objects.js';
-import type { DesiredObject } from '../objects/desired-objects.js';
+import {
+  desiredPodDisruptionBudget,
+  desiredServices,
+  desiredStatefulSet,
+  type DesiredObject,
+} from '../objects/desired-objects.js';
 import { ordinalOf, workerName } from '../objects/object-names.js';
-import { reportedPartitionCounts, observeCluster } from '../objects/observation.js';
-import type { ObservedCluster, ObservedState } from '../objects/observation.js';
-import { planBackupPvcServers } from './plan-claims.js';
+import {
+  reportedPartitionCounts,
+  observeCluster,
+  type ObservedCluster,
+  type ObservedState,
+} from '../objects/observed-state.js';
+import { planBackupPvcServers } from './plan-backup-pvcs.js';
 import { planRestore } from './plan-restore.js';
-import { planRollout } from './plan-rollout.js';
-import type { RolloutPlan } from './plan-rollout.js';
-import { planScale } from './plan-scale.js';
-import type { ScalePlan } from './plan-scale.js';
-import { planLostVolumes } from './plan-lost-volumes.js';
-import type { LostVolume } from './plan-lost-volumes.js';
-import { planNotReadyPods } from './plan-withdrawals.js';
-import type { NotReadyMark } from './plan-withdrawals.js';
-import { planVolumeExpansion, unlabeledPvcs } from './plan-volumes.js';
-import type { VolumeExpansion } from './plan-volumes.js';
-import { expectedWorkers } from '../objects/worker-discovery.js';
-import type { DesiredWorkerState } from '../objects/worker-discovery.js';
+import { planRollout, type RolloutPlan } from './plan-rollout.js';
+import { planScale, type ScalePlan } from './plan-scale.js';
+import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
+import { planNotReadyPods, type NotReadyMark } from './plan-pod-readiness.js';
+import { planVolumeExpansion, unlabeledPvcs, type VolumeExpansion } from './plan-volume-expansion.js';
+import { expectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
 
 export interface ClusterPlan {
   view: ObservedCluster;

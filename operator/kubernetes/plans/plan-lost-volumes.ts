@@ -4,10 +4,9 @@
  * replicas are rebuilt from the other workers. This is done only if every partition has a quorum without the
  * old volume.
  */
-import type { NodeSelectorTerm, Volume, VolumeClaim } from '../api/api-objects.js';
-import { nameOf, uidOf } from '../api/api-objects.js';
+import { nameOf, uidOf, type NodeSelectorTerm, type Volume, type VolumeClaim } from '../api/api-objects.js';
 import { workerPvcName } from '../objects/object-names.js';
-import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observation.js';
+import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observed-state.js';
 
 export interface LostVolume {
   worker: string;

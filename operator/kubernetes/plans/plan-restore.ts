@@ -3,9 +3,8 @@
  * been created. While it is unknown whether a ring exists, the template is left unchanged, because each
  * change restarts all pods.
  */
-import type { ObservedState } from '../objects/observation.js';
-import { mountsRestoreSecrets } from '../objects/restore-source.js';
-import type { RestoreSource } from '../objects/restore-source.js';
+import type { ObservedState } from '../objects/observed-state.js';
+import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
 
 export function planRestore({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
   const { restore } = cluster.spec;

@@ -13,9 +13,14 @@
  */
 import { describeRestartBlocker } from '../../../core/control/status/restart-safety.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { podFailureReason } from '../objects/pod-trouble.js';
-import { parseRestartAnnotation } from '../objects/observation.js';
-import type { ObservedCluster, ObservedState, RestartTarget, ObservedWorker } from '../objects/observation.js';
+import { podFailureReason } from '../objects/pod-failure-reason.js';
+import {
+  parseRestartAnnotation,
+  type ObservedCluster,
+  type ObservedState,
+  type RestartTarget,
+  type ObservedWorker,
+} from '../objects/observed-state.js';
 
 export type RolloutStep =
   | { type: 'mark'; mark: RestartTarget; id: WorkerId }
@@ -170,7 +175,11 @@ function isDown({ podReady, withdrawn, terminating, worker }: ObservedWorker): b
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
-function whatKeeps(worker: ObservedWorker, view: ObservedCluster, members: readonly ObservedWorker[]): string {
+function whatKeeps(
+  worker: ObservedWorker,
+  view: ObservedCluster,
+  members: readonly ObservedWorker[],
+): string {
   const missing = whatIsMissing(view, without(worker, members));
   if (missing !== '') return missing;
   const primaries = worker.worker?.primaries ?? 0;

@@ -5,8 +5,12 @@
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
 import { dataVolume, ordinalOf, workerName } from '../objects/object-names.js';
-import { replicaHostOrdinals, observeCluster } from '../objects/observation.js';
-import type { ObservedCluster, ObservedState } from '../objects/observation.js';
+import {
+  replicaHostOrdinals,
+  observeCluster,
+  type ObservedCluster,
+  type ObservedState,
+} from '../objects/observed-state.js';
 
 export interface ScalePlan {
   /** The desired number of workers; never less than the replication factor. */
@@ -18,13 +22,17 @@ export interface ScalePlan {
   leaving: WorkerId[];
 }
 
-export function planScale(observation: ObservedState, view: ObservedCluster = observeCluster(observation)): ScalePlan {
+export function planScale(
+  observation: ObservedState,
+  view: ObservedCluster = observeCluster(observation),
+): ScalePlan {
   const { cluster, controller, statefulSet } = observation;
   const { names, currentReplicas } = view;
   const wanted = Math.max(cluster.spec.workers, controller?.ring?.replicationFactor ?? 1);
   const ring = controller?.ring ?? null;
   let needed = wanted;
-  if (ring !== null) for (const ordinal of replicaHostOrdinals(names, ring)) needed = Math.max(needed, ordinal + 1);
+  if (ring !== null)
+    for (const ordinal of replicaHostOrdinals(names, ring)) needed = Math.max(needed, ordinal + 1);
   // Without a ring, any worker may have replicas: keep all existing ones, and start one for every existing
   // PVC.
   else needed = Math.max(needed, currentReplicas, statefulSet === null ? volumeCount(observation, view) : 0);

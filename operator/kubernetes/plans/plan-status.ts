@@ -2,13 +2,11 @@
  * Builds the status of a KvorumCluster: a phase, a message that describes what it is waiting for, and
  * conditions. Everything except the conditions' transition times is derived from the current observation.
  */
-import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
-import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
+import { emptyPartitionCounts, type PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { Condition } from '../api/api-objects.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
-import { summarizeStatus } from './status-text.js';
-import type { StatusSummary, StatusSummaryInput } from './status-text.js';
-import { reportedPartitionCounts } from '../objects/observation.js';
+import { summarizeStatus, type StatusSummary, type StatusSummaryInput } from './status-conditions.js';
+import { reportedPartitionCounts } from '../objects/observed-state.js';
 import { formatLabelSelector, workerSelector } from '../objects/object-names.js';
 import { asObject, limitDepth } from '../objects/untrusted-fields.js';
 

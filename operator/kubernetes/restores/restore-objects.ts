@@ -1,14 +1,11 @@
 /** Parses KvorumRestore objects and builds their status. */
 import type { z } from 'zod';
 import { formatRestoreSummary } from '../../../platform/restore-summary.js';
-import { initialKeyRestoreProgress } from '../../backup/key-restores.js';
-import type { KeyRestoreProgress } from '../../backup/key-restores.js';
-import type { ApiObject, Condition } from '../api/api-objects.js';
-import { nameOf, uidOf } from '../api/api-objects.js';
+import { initialKeyRestoreProgress, type KeyRestoreProgress } from '../../backup/key-restore-runner.js';
+import { nameOf, uidOf, type ApiObject, type Condition } from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
-import { parseFields } from '../schemas/parse-fields.js';
-import type { StatusUpdate } from '../schemas/parse-fields.js';
+import { parseFields, type StatusUpdate } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 
 export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
@@ -136,7 +133,11 @@ function noneText(prefix: string): string {
 }
 
 /** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */
-export function rejectedRestoreStatus({ status }: KvorumRestore, message: string, wallMs: number): RestoreStatus {
+export function rejectedRestoreStatus(
+  { status }: KvorumRestore,
+  message: string,
+  wallMs: number,
+): RestoreStatus {
   const now = timeText(wallMs);
   const conditions = [condition(status, 'Failed', message, now)];
   return { ...status, phase: 'Failed', message, completedAt: now, conditions };

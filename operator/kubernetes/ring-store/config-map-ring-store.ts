@@ -2,16 +2,20 @@
  * A `RingStore` that persists the ring in a ConfigMap. The revision is the ConfigMap's resourceVersion, and
  * compare-and-swap is an update that is conditional on it. Reads always go to the API server.
  */
-import type { RingMetadata } from '../../../core/ring/ring-notes.js';
+import type { RingMetadata } from '../../../core/ring/ring-metadata.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../ports.js';
 import type { ConfigMap, OwnerReference } from '../api/api-objects.js';
-import { describeApiFailure, isNotFound, parseStatusDetails } from '../api/api-transport.js';
-import type { ApiResponse, ApiTransport } from '../api/api-transport.js';
-import { fieldManager } from '../field-owner.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  parseStatusDetails,
+  type ApiResponse,
+  type ApiTransport,
+} from '../api/api-transport.js';
+import { fieldManager } from '../field-manager.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
-import { decodeRingContents, encodeRingContents } from './ring-encoding.js';
-import type { DecodedRing } from './ring-encoding.js';
+import { decodeRingContents, encodeRingContents, type DecodedRing } from './ring-encoding.js';
 
 export interface ConfigMapRingStoreOptions {
   transport: ApiTransport;

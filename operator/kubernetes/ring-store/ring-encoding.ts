@@ -4,8 +4,7 @@
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { parseRing, toPersistedRing } from '../../../core/ring/ring-json.js';
-import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
-import type { RingMetadata } from '../../../core/ring/ring-notes.js';
+import { parseRingMetadata, type RingMetadata } from '../../../core/ring/ring-metadata.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { ConfigMap } from '../api/api-objects.js';
 

@@ -3,8 +3,7 @@
  * against the installed CRD, which can be newer than this operator or edited by hand.
  */
 import type { z } from 'zod';
-import { asObject, isFields, limitDepth } from '../objects/untrusted-fields.js';
-import type { Fields } from '../objects/untrusted-fields.js';
+import { asObject, isFields, limitDepth, type Fields } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
   /** The valid fields. An invalid field is absent or has its default. */

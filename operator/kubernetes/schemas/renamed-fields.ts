@@ -5,8 +5,7 @@
  * accepts both as Helm values. A renamed field must have no default in the CRD, because the API server would
  * add it to existing objects and thereby override the previous name.
  */
-import { asObject, limitDepth } from '../objects/untrusted-fields.js';
-import type { Fields } from '../objects/untrusted-fields.js';
+import { asObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
 
 interface Rename {
   /** The path of the field, using current names. A parent must be listed before its children. */

@@ -7,15 +7,20 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parse } from 'yaml';
-import { generateAgeKeyPair } from '../../../platform/age.js';
-import { blockText, classifiedBlocks, inlineCode, withValues } from '../../support/backup-page.js';
-import type { BlockId, ExampleValues } from '../../support/backup-page.js';
+import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
+import {
+  blockText,
+  classifiedBlocks,
+  inlineCode,
+  withValues,
+  type BlockId,
+  type ExampleValues,
+} from '../../support/backup-page.js';
 import { repositoryRoot } from '../../support/code-blocks.js';
 import { helmProgram } from '../../support/machine.js';
 import { pause, run, waitFor } from '../commands.js';
 import { deployS3 } from '../s3-pod.js';
-import { imageValues, openEntry } from '../trial.js';
-import type { Trial } from '../trial.js';
+import { imageValues, openEntry, type Trial } from '../trial.js';
 import { backUp } from './backup-place.js';
 import { removeCluster } from './everything-burns.js';
 import { recorded } from './installation.js';

@@ -4,11 +4,10 @@
  */
 import { readFile } from 'node:fs/promises';
 import { pause, waitFor } from '../commands.js';
-import { isReady } from '../kubernetes.js';
-import type { Kubernetes, PodView } from '../kubernetes.js';
+import { isReady, type Kubernetes, type PodView } from '../kubernetes.js';
 import type { Action, Trial } from '../trial.js';
 
-const clientsFile = 'bench/programs/misbehaving-clients.mjs';
+const clientsFile = 'tools/bench/programs/misbehaving-clients.mjs';
 const podName = 'careless';
 /** Duration of one run of the misbehaving clients. They are restarted until the rollout is complete. */
 const spellSeconds = 30;

@@ -5,8 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { pause, waitFor } from '../commands.js';
-import { Kubernetes } from '../kubernetes.js';
-import type { PodView } from '../kubernetes.js';
+import { Kubernetes, type PodView } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
 const strangerFile = 'test/support/stranger.mjs';

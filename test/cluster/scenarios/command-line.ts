@@ -5,11 +5,10 @@
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect, watch } from '@kvorum/client';
-import type { Collection } from '@kvorum/client';
+import { connect, watch, type Collection } from '@kvorum/client';
 import { findCluster } from '../../../cli/connection/kubernetes/cluster-discovery.js';
-import { clientCases, runCase } from '../../client/cases.js';
-import { exportedRows } from '../../client/exported-rows.js';
+import { clientCases, runCase } from '../../system/client/cases.js';
+import { exportedRows } from '../../system/client/exported-rows.js';
 import { pause, run } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { recorded } from './installation.js';
@@ -77,7 +76,7 @@ async function pasteLines(namespace: string, release: string): Promise<number> {
   if (lines.length === 0) throw new Error(`${page} has no lines to paste`);
   const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-bin-'));
   try {
-    await symlink(path.resolve('scripts/kubectl-kvorum.mjs'), path.join(folder, 'kubectl-kvorum'));
+    await symlink(path.resolve('tools/scripts/kubectl-kvorum.mjs'), path.join(folder, 'kubectl-kvorum'));
     const environment = { PATH: `${folder}:${process.env.PATH ?? ''}` };
     const place = `--namespace ${namespace} --cluster ${release} `;
     for (const line of lines) {

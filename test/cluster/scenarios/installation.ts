@@ -5,8 +5,7 @@ import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { helm, pause, run, waitFor } from '../commands.js';
 import type { Kubernetes } from '../kubernetes.js';
-import { newRow } from '../trial.js';
-import type { Row, Trial } from '../trial.js';
+import { newRow, type Row, type Trial } from '../trial.js';
 
 const installTimeoutMs = 180_000;
 const installPromiseMs = 90_000;

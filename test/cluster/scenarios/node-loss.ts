@@ -1,11 +1,9 @@
 /** Scenarios for node failures: power loss, network partition, and permanent loss. */
 import { inflict, pause, waitFor } from '../commands.js';
 import { someWorker, victimNode, waitForNode } from '../faulted-nodes.js';
-import type { LoadCall } from '../history-of-load.js';
-import { isGood } from '../history-of-load.js';
+import { isGood, type LoadCall } from '../history-of-load.js';
 import { Load } from '../load.js';
-import { operatorLossMsMax } from '../trial.js';
-import type { Trial } from '../trial.js';
+import { operatorLossMsMax, type Trial } from '../trial.js';
 
 const nodeLossMsMax = 5_000;
 const downMs = 40_000;

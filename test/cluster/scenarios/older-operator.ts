@@ -2,8 +2,7 @@
 import { crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { pause, waitFor } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
-import { Trial } from '../trial.js';
-import type { Row } from '../trial.js';
+import { Trial, type Row } from '../trial.js';
 import { backUp, backupPlace } from './backup-place.js';
 import { recorded } from './installation.js';
 

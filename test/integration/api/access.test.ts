@@ -2,10 +2,13 @@
  * Tests authentication and authorization in one worker's API: accepted tokens, error messages and revocation.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import type { AccessGrant } from '../../../platform/access/access-document.js';
-import { compileFilePolicy } from '../../../platform/access/access-rules.js';
-import { isInternalAuthorization, internalAuthorizationHeader } from '../../../platform/access/own-token.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import type { AccessGrant } from '../../../platform/access/policy-parser.js';
+import { compileFilePolicy } from '../../../platform/access/compiled-policy.js';
+import {
+  isInternalAuthorization,
+  internalAuthorizationHeader,
+} from '../../../platform/access/internal-token.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { checkReply, kvPath, problemIn } from './contract.js';
@@ -34,7 +37,10 @@ const grants: AccessGrant[] = [
 let gate: PolicyAuthorizer;
 let api: RunningApi;
 beforeEach(async () => {
-  gate = new PolicyAuthorizer({ isOwn: (authorization) => isInternalAuthorization(keys, authorization), audit });
+  gate = new PolicyAuthorizer({
+    isOwn: (authorization) => isInternalAuthorization(keys, authorization),
+    audit,
+  });
   gate.adopt(compileFilePolicy(grants));
   api = await new RunningApi({}, { gate }).start();
 });
@@ -131,7 +137,10 @@ describe('a worker with access control', () => {
 });
 
 it('a worker without an access policy rejects all requests', async () => {
-  const closed = await new RunningApi({}, { gate: new PolicyAuthorizer({ isOwn: () => true, audit }) }).start();
+  const closed = await new RunningApi(
+    {},
+    { gate: new PolicyAuthorizer({ isOwn: () => true, audit }) },
+  ).start();
   const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
   expect(problem).toMatchObject({ status: 503, code: 'policy-not-loaded', retryable: true });
   await closed.stop();

@@ -3,7 +3,7 @@
  * retry.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import type { NotAppliedReason } from '../../../core/protocol/operation.js';
+import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
 import { kvPath, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';
 

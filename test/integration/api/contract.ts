@@ -1,8 +1,7 @@
 /** Validates real responses against the OpenAPI specification: status, media type, headers and body. */
 import { expect } from '@jest/globals';
-import { Ajv2020 } from 'ajv/dist/2020.js';
-import type { ValidateFunction } from 'ajv/dist/2020.js';
-import { openApiDocument } from '../../../node/api/contract/openapi.js';
+import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
+import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
 
 interface HeaderObject {
   required?: boolean;

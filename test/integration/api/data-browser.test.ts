@@ -13,7 +13,9 @@ describe('the data browser', () => {
   it('serves the document, its styles and every imported module, including packages', async () => {
     const document = await (await api.fetch('/ui/')).text();
     const named = [...document.matchAll(/(?:href|src)="([^"]+)"/g)].map(([, name = '']) => name);
-    expect(named).toEqual(expect.arrayContaining(['base.css', 'data.css', 'icon.svg', 'page/data/main.js']));
+    expect(named).toEqual(
+      expect.arrayContaining(['base.css', 'data.css', 'icon.svg', 'ui/data-browser/main.js']),
+    );
     expect(named).toEqual(expect.arrayContaining(['packages/preact.js', 'packages/preact-signals.js']));
     for (const name of named) {
       const response = await api.fetch(`/ui/${name}`);
@@ -34,9 +36,9 @@ describe('the data browser', () => {
     expect(response.headers.get('x-content-type-options')).toBe('nosniff');
     for (const path of [
       'package.json',
-      'page/data',
-      'page/data/main.tsx',
-      'page/data/..%2f..%2fnode/main.js',
+      'ui/data-browser',
+      'ui/data-browser/main.tsx',
+      'ui/data-browser/..%2f..%2fnode/main.js',
     ])
       expect([path, (await api.fetch(`/ui/${path}`)).status]).toEqual([path, 404]);
     expect((await api.fetch('/ui/', { method: 'POST' })).status).toBe(405);

@@ -4,10 +4,9 @@
  */
 import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';
-import { dataRoutes } from '../../../node/api/data-routes.js';
-import type { DataRoute } from '../../../node/api/data-routes.js';
-import type { Endpoint } from '../../../node/api/endpoint.js';
-import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/reply.js';
+import { dataRoutes, type DataRoute } from '../../../node/rest/data-routes.js';
+import type { Endpoint } from '../../../node/rest/endpoint.js';
+import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 

@@ -1,11 +1,11 @@
 /** Exports and listings with expiry times, including keys that change while they are read. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { connect, exportKeys, importKeys } from '../../../client/index.js';
-import type { ExportRow } from '../../../client/export-format.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { expiryRecordKey } from '../../../core/protocol/expiry.js';
-import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { connect, exportKeys, importKeys } from '../../../client/src/index.js';
+import type { ExportRow } from '../../../client/src/operations/export-format.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { checkReply } from './contract.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';

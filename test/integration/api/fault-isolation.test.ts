@@ -4,15 +4,15 @@
  */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { AssertionError } from '../../../core/assert.js';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import { BatchEndpoint } from '../../../node/api/batch/batch-endpoint.js';
-import { BodyReader } from '../../../node/api/http/body-intake.js';
-import { KvEndpoint } from '../../../node/api/kv-endpoint.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import { BatchEndpoint } from '../../../node/rest/routes/batch-endpoint.js';
+import { BodyReader } from '../../../node/rest/server/body-reader.js';
+import { KvEndpoint } from '../../../node/rest/routes/kv-endpoint.js';
 import { NdjsonLines } from '../../../node/service/import/ndjson-lines.js';
-import { Permissions } from '../../../core/access/rights.js';
-import type { AccessGrant } from '../../../platform/access/access-document.js';
-import { JwtVerifier } from '../../../platform/access/signed-tokens.js';
-import { OriginGuard } from '../../../platform/http/browser-guard.js';
+import { Permissions } from '../../../core/access/permissions.js';
+import type { AccessGrant } from '../../../platform/access/policy-parser.js';
+import { JwtVerifier } from '../../../platform/access/jwt-verifier.js';
+import { OriginGuard } from '../../../platform/http/origin-guard.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { TokenMaker } from '../../support/token-maker.js';
 import { until } from '../../support/until.js';

@@ -1,7 +1,12 @@
 /** Imports through `/v1/import` and through the client, which must agree on the file format. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { connect, importKeys, verifyExport } from '../../../client/index.js';
-import type { Fetch, ImportOptions } from '../../../client/index.js';
+import {
+  connect,
+  importKeys,
+  verifyExport,
+  type Fetch,
+  type ImportOptions,
+} from '../../../client/src/index.js';
 import { setThresholds } from '../../../core/thresholds.js';
 import { checkReply, problemIn } from './contract.js';
 import { RunningApi } from './running-api.js';

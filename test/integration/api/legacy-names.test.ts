@@ -1,6 +1,6 @@
 /** Requests, export files and responses that use the names of release 0.2.0. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { bytes, connect, exportKeys, importKeys, list, verifyExport } from '../../../client/index.js';
+import { bytes, connect, exportKeys, importKeys, list, verifyExport } from '../../../client/src/index.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 

@@ -11,27 +11,29 @@ import type {
   Version,
   WriteOperation,
   WriteOutcome,
-} from '../../../core/protocol/operation.js';
-import { encodeEntry } from '../../../core/protocol/entry.js';
-import type { Entry, EntryContent } from '../../../core/protocol/entry.js';
-import { parseExpiryRecord } from '../../../core/protocol/expiry.js';
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
-import { recordIdScope } from '../../../core/protocol/idempotency.js';
-import { claimKey, belongsToQueue } from '../../../core/protocol/queue.js';
-import { decodeTransaction } from '../../../core/protocol/transaction.js';
-import { evaluateTransaction, encodeEvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
-import { QueueCache } from '../../../core/replication/state/free-jobs.js';
+} from '../../../core/protocol/model/operation.js';
+import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
+import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import { claimKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
+import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
+import {
+  evaluateTransaction,
+  encodeEvaluatedTransaction,
+} from '../../../core/replication/primary/transactions.js';
+import { QueueCache } from '../../../core/replication/state/unclaimed-jobs.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import type { RangeQuery, RangeResult } from '../../../core/protocol/range-query.js';
-import { scanHistory } from '../../../node/history/look-back.js';
-import { recordIdOf } from '../../../node/idempotency-lookup.js';
-import { LocalPageReader } from '../../../node/coordinator/ranges/partitions-page.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
+import { scanHistory } from '../../../node/cluster/history/history-scan.js';
+import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
-import type { Positions } from '../../../node/watch/cursor.js';
+import type { Positions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ringOf } from '../../support/ring-of.js';
-import { EventLoopBudget } from '../../../node/turn-budget.js';
+import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 
 interface Remembered {

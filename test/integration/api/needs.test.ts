@@ -5,16 +5,15 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { Permissions, accessVerbs } from '../../../core/access/rights.js';
-import type { AccessVerb } from '../../../core/access/rights.js';
+import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
-import { dataKeyOf } from '../../../core/protocol/expiry.js';
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/history.js';
-import type { AuthContext } from '../../../node/api/access/gate.js';
-import { requiredPermissions } from '../../../node/api/access/needs.js';
-import type { ApiRequest } from '../../../node/api/calls.js';
+import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
+import { requiredPermissions } from '../../../node/rest/auth/required-permissions.js';
+import type { ApiRequest } from '../../../node/rest/request-types.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
-import type { Change } from '../../../node/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { keyPatternRange } from '../../../platform/access/key-pattern.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
@@ -161,7 +160,10 @@ const item = versioned.chain(([one, version]) =>
 );
 /** Request generators by type. The omitted types do not themselves read or change keys. */
 // `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
-const asked: Record<Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive'>, fc.Arbitrary<Asked>> = {
+const asked: Record<
+  Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive'>,
+  fc.Arbitrary<Asked>
+> = {
   get: fc
     .tuple(
       conditioned,

@@ -1,7 +1,7 @@
 /** Tests job queues over real sockets. Responses are validated against the OpenAPI specification. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { once } from 'node:events';
-import { Change } from '../../../node/watch/change.js';
+import { Change } from '../../../node/cluster/watch/change.js';
 import { checkReply, kvPath, problemIn } from './contract.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';

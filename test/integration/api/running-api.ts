@@ -1,16 +1,13 @@
 /** Runs the HTTP API on an in-memory store and an ephemeral port, with helpers for fetch and raw sockets. */
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { defaultLimits } from '../../../core/limits.js';
-import type { Limits } from '../../../core/limits.js';
+import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { createApi } from '../../../node/api/api.js';
-import type { Api, ApiOptions } from '../../../node/api/api.js';
-import { readActivity } from '../../../node/status/activity.js';
-import { explainKey, buildStatusResponse } from '../../../node/status/status-view.js';
-import { LatencyHistory } from '../../../core/snapshot/latency-history.js';
+import { createApi, type Api, type ApiOptions } from '../../../node/rest/api.js';
+import { readActivity } from '../../../node/telemetry/status/activity.js';
+import { explainKey, buildStatusResponse } from '../../../node/telemetry/status/status-view.js';
+import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';

@@ -1,9 +1,9 @@
 /** Tests authentication with Kubernetes ServiceAccount tokens in one worker's API. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import type { AccessGrant } from '../../../platform/access/access-document.js';
-import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
-import type { RateLimits } from '../../../platform/access/subject-limits.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import type { AccessGrant } from '../../../platform/access/policy-parser.js';
+import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js';
+import type { RateLimits } from '../../../platform/access/rate-limits.js';
 import { TokenMaker } from '../../support/token-maker.js';
 import { RunningApi } from './running-api.js';
 

@@ -2,8 +2,7 @@
 import { once } from 'node:events';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { RunningApi } from './running-api.js';
-import type { RawConnection } from './running-api.js';
+import { RunningApi, type RawConnection } from './running-api.js';
 
 let api: RunningApi;
 

@@ -2,18 +2,16 @@
  * Tests TLS and plaintext on the same port in each TLS mode, handshake failures, access with the cluster key,
  * and the loopback bypass.
  */
-import { request } from 'node:https';
-import type { RequestOptions } from 'node:https';
+import { request, type RequestOptions } from 'node:https';
 import { connect } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
-import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { connect as connectSecurely, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { once } from 'node:events';
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import { ClientTls } from '../../../node/api/http/client-tls.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
-import { fetchFromProcess } from '../../../platform/http/ask-process.js';
-import { LoopbackBypass } from '../../../platform/http/pod-door.js';
+import { fetchFromProcess } from '../../../platform/http/internal-client.js';
+import { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateFolder } from '../../support/certificates.js';

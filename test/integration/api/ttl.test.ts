@@ -1,6 +1,6 @@
 /** TTLs, renewals and retries on every write path. Each response is checked against the OpenAPI document. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { checkReply, kvPath } from './contract.js';
 import { RunningApi } from './running-api.js';
 

@@ -3,13 +3,13 @@
  * are validated against the specification.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openApi30Document } from '../../../node/api/contract/openapi30.js';
-import { dataRoutes } from '../../../node/api/data-routes.js';
-import { openApiDocument } from '../../../node/api/contract/openapi.js';
+import { openApi30Document } from '../../../node/rest/openapi/openapi30.js';
+import { dataRoutes } from '../../../node/rest/data-routes.js';
+import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { checkReply, problemIn } from './contract.js';
-import { registerGatewayMetrics } from '../../../node/api/api-metrics.js';
-import { timeSlotAt, slotMs } from '../../../core/snapshot/latency-history.js';
-import type { Activity } from '../../../node/status/activity.js';
+import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
+import { timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
+import type { Activity } from '../../../node/telemetry/status/activity.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { RunningApi } from './running-api.js';
 

@@ -2,8 +2,8 @@
  * Tests watch streams and long polls over real sockets. The tests deliver the store's watch events by hand.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { Change } from '../../../node/watch/change.js';
-import { formatCursor, parseCursor } from '../../../node/watch/cursor.js';
+import { Change } from '../../../node/cluster/watch/change.js';
+import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
 import { checkReply, problemIn } from './contract.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';

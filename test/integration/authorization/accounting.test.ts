@@ -1,10 +1,9 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { encodeTransactionResult } from '../../../core/protocol/transaction.js';
-import { rejectionResponse } from '../../../node/api/transactions/transaction-reply.js';
+import { encodeTransactionResult } from '../../../core/protocol/model/transaction.js';
+import { rejectionResponse } from '../../../node/rest/routes/transaction-response.js';
 import { toEvaluation } from '../../../node/service/store-operations.js';
-import { admin, SecuredApi, serialize, until } from './secured-api.js';
-import type { HttpRequest } from './secured-api.js';
+import { admin, SecuredApi, serialize, until, type HttpRequest } from './secured-api.js';
 
 jest.setTimeout(60_000);
 

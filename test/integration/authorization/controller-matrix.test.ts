@@ -1,14 +1,13 @@
 /** The controller's authorization matrix, in local mode and in Kubernetes mode. */
 import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { ClientTls } from '../../../node/api/http/client-tls.js';
+import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import { createBackupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
 import type { BackupRoutesOptions } from '../../../operator/backup/backup-routes.js';
-import { StatusPage } from '../../../operator/page/live-page.js';
-import { createStatusServer } from '../../../operator/status-server.js';
-import type { StatusSource } from '../../../operator/status-server.js';
+import { StatusPage } from '../../../operator/status-page/status-page.js';
+import { createStatusServer, type StatusSource } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import { createWriteAccessProof } from '../../../platform/access/folder-proof.js';
+import { createWriteAccessProof } from '../../../platform/access/write-access-challenge.js';
 import { listenOn } from '../../../platform/listen.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
@@ -19,8 +18,7 @@ import path from 'node:path';
 import { ringOf } from '../../support/ring-of.js';
 import { RunningApi } from '../api/running-api.js';
 import { methods, routesWithoutEntry } from './express-routes.js';
-import { admin, callers, SecuredApi, send } from './secured-api.js';
-import type { HttpRequest } from './secured-api.js';
+import { admin, callers, SecuredApi, send, type HttpRequest } from './secured-api.js';
 import { testKeys } from '../../support/cluster-keys.js';
 
 const get = (...targets: string[]) => targets.map((target): HttpRequest => ({ method: 'GET', target }));
@@ -110,7 +108,8 @@ describe.each([
 describe.each(['the configured target', 'a directory'])('a backup to %s', (destination) => {
   async function attempt(workers: string[], token: string | null) {
     workerUrls = workers;
-    const named = destination === 'a directory' ? { folder, proof: (await createWriteAccessProof(folder)).text } : {};
+    const named =
+      destination === 'a directory' ? { folder, proof: (await createWriteAccessProof(folder)).text } : {};
     const before = backupsStarted;
     const { status } = await send(local.port, { ...startBackup, body: JSON.stringify(named) }, token);
     return { status, started: backupsStarted - before };

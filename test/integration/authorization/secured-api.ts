@@ -1,20 +1,19 @@
 /** A worker's API with access control, canary data, and one token for each set of permissions. */
 import { once } from 'node:events';
-import { Agent, request } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import { Agent, request, type IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { AccessVerb } from '../../../core/access/rights.js';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import { ClientTls } from '../../../node/api/http/client-tls.js';
+import type { AccessVerb } from '../../../core/access/permissions.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
-import { Change } from '../../../node/watch/change.js';
-import type { AccessGrant } from '../../../platform/access/access-document.js';
+import { Change } from '../../../node/cluster/watch/change.js';
+import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import type { AuditRecord } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
-import type { RateLimits } from '../../../platform/access/subject-limits.js';
+import type { RateLimits } from '../../../platform/access/rate-limits.js';
 import { testKeys } from '../../support/cluster-keys.js';
 import { MemoryStore } from '../api/memory-store.js';
 import { RunningApi } from '../api/running-api.js';
@@ -62,7 +61,12 @@ export function leaksIn(response: string, granted: readonly Permission[] | null)
   return canaries.flatMap((canary) => canary.exec(response)?.[0] ?? []);
 }
 
-function grantOf(name: string, token: string, rules: AccessGrant['rules'], limits: AccessGrant['limits'] = null): AccessGrant {
+function grantOf(
+  name: string,
+  token: string,
+  rules: AccessGrant['rules'],
+  limits: AccessGrant['limits'] = null,
+): AccessGrant {
   return { name, subjects: [{ tokenSha256: hashToken(token) }], rules, limits };
 }
 

@@ -4,14 +4,11 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { openApiDocument } from '../../../node/api/contract/openapi.js';
-import { createStatusApp } from '../../../node/api/status-routes.js';
-import type { StatusAppOptions } from '../../../node/api/status-routes.js';
+import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
+import { createStatusApp, type StatusAppOptions } from '../../../node/rest/routes/status-routes.js';
 import { methods, pathOf, routesWithoutEntry } from './express-routes.js';
-import { admin, callers, leaksIn, SecuredApi, serialize, until } from './secured-api.js';
-import type { Caller } from './secured-api.js';
-import { entries } from './worker-entries.js';
-import type { Entry } from './worker-entries.js';
+import { admin, callers, leaksIn, SecuredApi, serialize, until, type Caller } from './secured-api.js';
+import { entries, type Entry } from './worker-entries.js';
 
 jest.setTimeout(120_000);
 

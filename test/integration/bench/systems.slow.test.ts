@@ -3,18 +3,16 @@
  * their protocols itself, so a bug in it would invalidate the comparison.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { Harness } from '../../../bench/harness/harness.js';
-import { retry } from '../../../bench/harness/helpers.js';
-import { Keyspace } from '../../../bench/harness/keyspace.js';
-import { api } from '../../../bench/scenarios/api.js';
-import { throughput } from '../../../bench/scenarios/throughput.js';
-import type { Measurement } from '../../../bench/scenarios/throughput.js';
-import { etcd } from '../../../bench/systems/etcd.js';
-import { kvorum, kvorumTls } from '../../../bench/systems/kvorum.js';
-import { redis } from '../../../bench/systems/redis.js';
-import { installedVersion } from '../../../bench/systems/system.js';
-import type { RunningSystem } from '../../../bench/systems/system.js';
-import { freePorts } from '../../process/free-ports.js';
+import { Harness } from '../../../tools/bench/harness/harness.js';
+import { retry } from '../../../tools/bench/harness/helpers.js';
+import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
+import { api } from '../../../tools/bench/scenarios/api.js';
+import { throughput, type Measurement } from '../../../tools/bench/scenarios/throughput.js';
+import { etcd } from '../../../tools/bench/systems/etcd.js';
+import { kvorum, kvorumTls } from '../../../tools/bench/systems/kvorum.js';
+import { redis } from '../../../tools/bench/systems/redis.js';
+import { installedVersion, type RunningSystem } from '../../../tools/bench/systems/system.js';
+import { freePorts } from '../../system/process/free-ports.js';
 import { itWith } from '../../support/needs.js';
 
 jest.setTimeout(600_000);

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { Ajv } from 'ajv';
 import { parse, parseAllDocuments } from 'yaml';
-import { parseGrant } from '../../../platform/access/access-document.js';
+import { parseGrant } from '../../../platform/access/policy-parser.js';
 import { helmProgram } from '../../support/machine.js';
 import { describeWith } from '../../support/needs.js';
 

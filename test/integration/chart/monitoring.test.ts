@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { parse, parseAllDocuments, stringify } from 'yaml';
-import type { Rule, RulesFile } from '../../../monitoring/rules-file.js';
+import type { Rule, RulesFile } from '../../../tools/monitoring/rules-file.js';
 import { helmProgram } from '../../support/machine.js';
 import { describeWith, itWith } from '../../support/needs.js';
 

@@ -1,7 +1,6 @@
 /** Tests how the operator turns KvorumAccess objects into the access policy that every worker enforces. */
 import { expect, it, jest } from '@jest/globals';
-import { parsePolicy } from '../../../platform/access/access-rules.js';
-import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
+import { parsePolicy, type CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 
 jest.setTimeout(120_000);

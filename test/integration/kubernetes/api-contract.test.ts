@@ -1,15 +1,19 @@
 /** Contract tests for the API server behavior that the operator relies on, using the production transport. */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, ConfigMap, Lease } from '../../../operator/kubernetes/api/api-objects.js';
-import { isNotFound, parseStatusDetails } from '../../../operator/kubernetes/api/api-transport.js';
-import type { ApiResponse, ContentType } from '../../../operator/kubernetes/api/api-transport.js';
+import {
+  isNotFound,
+  parseStatusDetails,
+  type ApiResponse,
+  type ContentType,
+} from '../../../operator/kubernetes/api/api-transport.js';
 import { ConfigMapRingStore } from '../../../operator/kubernetes/ring-store/config-map-ring-store.js';
 import {
   desiredPodDisruptionBudget,
   desiredServices,
   desiredStatefulSet,
+  type DesiredObject,
 } from '../../../operator/kubernetes/objects/desired-objects.js';
-import type { DesiredObject } from '../../../operator/kubernetes/objects/desired-objects.js';
 import { LeaseElection } from '../../../operator/kubernetes/election/lease-election.js';
 import { ListWatch } from '../../../operator/kubernetes/api/list-watch.js';
 import { collectionPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
@@ -17,8 +21,7 @@ import { SystemTimers } from '../../../operator/system-timers.js';
 import type { RingLoadOutcome, Revision, RingUpdateOutcome } from '../../../operator/ports.js';
 import { ringOf } from '../../support/ring-of.js';
 import { clusterOf } from '../../support/cluster-of.js';
-import { targets } from './api-targets.js';
-import type { Target } from './api-targets.js';
+import { targets, type Target } from './api-targets.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
@@ -246,7 +249,9 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
     const load = () => new Promise<RingLoadOutcome>((resolve) => store.load(resolve));
     const swap = (expected: Revision | null, version: number) =>
-      new Promise<RingUpdateOutcome>((resolve) => store.swap(expected, ringOf(version, 1, 'a'), notes, resolve));
+      new Promise<RingUpdateOutcome>((resolve) =>
+        store.swap(expected, ringOf(version, 1, 'a'), notes, resolve),
+      );
     expect(await load()).toEqual({ status: 'absent' });
     expect(await swap('12345', 1)).toEqual({ status: 'conflict' });
     const first = await swap(null, 1);

@@ -1,15 +1,14 @@
 /** Tests how the operator reconciles KvorumBackup and KvorumBackupSchedule objects. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-run.js';
+import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-machine.js';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { BackupRunner, BackupRequest, BackupListing } from '../../../operator/backup/backups.js';
-import { BackupReconciler } from '../../../operator/kubernetes/backups/backup-keeper.js';
+import type { BackupRunner, BackupRequest, BackupListing } from '../../../operator/backup/backup-runner.js';
+import { BackupReconciler } from '../../../operator/kubernetes/backups/backup-reconciler.js';
 import type { BackupStatus } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
-import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
+import { MemoryTransport, type TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { EventQueue } from './virtual-time.js';
 
 const startOfTime = Date.parse('2026-01-01T00:00:00Z');

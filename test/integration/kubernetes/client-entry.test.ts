@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
-import { parsePolicy } from '../../../platform/access/access-rules.js';
+import { parsePolicy } from '../../../platform/access/compiled-policy.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 

@@ -3,13 +3,15 @@ import { describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';
-import { applyCrd, customResources } from '../../../operator/kubernetes/custom-resource-definition.js';
+import {
+  applyCrd,
+  customResources,
+  type CustomResource,
+} from '../../../operator/kubernetes/custom-resource-definition.js';
 import { revisionAnnotation, crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
-import type { CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { definitionCollection, schemaOf } from '../../support/fake-api/fake-pruning.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
-import { definitions } from './model-cluster.js';
-import type { ModelCluster } from './model-cluster.js';
+import { definitions, type ModelCluster } from './model-cluster.js';
 import { conditionOf, create, grantAccess, killOperators, kvorumApi } from './secured-model.js';
 import { newModel, policyOf, stored, until } from './secured-model.js';
 

@@ -12,8 +12,7 @@ import {
   objectPath,
 } from '../../../operator/kubernetes/api/resource-paths.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { realCluster, targets } from './api-targets.js';
-import type { Target } from './api-targets.js';
+import { realCluster, targets, type Target } from './api-targets.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);

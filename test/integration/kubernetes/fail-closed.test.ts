@@ -3,7 +3,7 @@ import { describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restore-job.js';
-import { desiredPvcServerObjects } from '../../../operator/kubernetes/objects/backup-claims.js';
+import { desiredPvcServerObjects } from '../../../operator/kubernetes/objects/backup-pvc-servers.js';
 import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { clusterOf } from '../../support/cluster-of.js';
@@ -239,7 +239,11 @@ describe('an invalid value is reported and never replaced by a weaker default', 
 
 it('auxiliary pods require the cluster key even if clients are not authenticated', () => {
   const cluster = clusterOf({ ...open, backup });
-  const [, server] = desiredPvcServerObjects(cluster, { name: 'kv-backups', claimName: 'backups', replicas: 1 });
+  const [, server] = desiredPvcServerObjects(cluster, {
+    name: 'kv-backups',
+    claimName: 'backups',
+    replicas: 1,
+  });
   const target = cluster.spec.backup.target ?? { folder: '' };
   const job = testRestoreJob(cluster, { name: 'test', backup: 'a', target, identity: '' });
   for (const pod of [(server?.body as StatefulSet).spec?.template?.spec, job.spec?.template?.spec]) {

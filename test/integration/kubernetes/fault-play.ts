@@ -3,8 +3,7 @@ import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { ModelCluster } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
-import { unfinished } from './scenarios.js';
-import type { Scenario } from './scenarios.js';
+import { unfinished, type Scenario } from './scenarios.js';
 
 const withinMs = 180_000;
 

@@ -1,6 +1,6 @@
 /** A running operator survives every JSON type in every field of the objects that users can edit. */
 import { expect, it, jest } from '@jest/globals';
-import { restartAnnotation } from '../../../operator/kubernetes/objects/observation.js';
+import { restartAnnotation } from '../../../operator/kubernetes/objects/observed-state.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleOf } from '../../support/custom-resource-examples.js';
 import { hostileValues, jsonMutations } from '../../support/json-mutations.js';

@@ -1,14 +1,14 @@
 /** Tests KvorumRestore reconciliation with the real operator components and scripted worker reports. */
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { emptyKeyRestoreCounts } from '../../../core/backup/key-restore-message.js';
-import type {
-  KeyRestoreCommand,
-  KeyRestoreReport,
-  KeyRestoreTask,
+import {
+  emptyKeyRestoreCounts,
+  type KeyRestoreCommand,
+  type KeyRestoreReport,
+  type KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
-import { KeyRestoreRunner } from '../../../operator/backup/key-restores.js';
-import { RestoreReconciler } from '../../../operator/kubernetes/restores/restore-keeper.js';
+import { KeyRestoreRunner } from '../../../operator/backup/key-restore-runner.js';
+import { RestoreReconciler } from '../../../operator/kubernetes/restores/restore-reconciler.js';
 import type { RestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
@@ -158,7 +158,12 @@ describe('KvorumRestore', () => {
     operator.report({ done: 3 });
     await reached(() => statusOf('one')?.progress === '3/8');
     const changed = [Buffer.from('users/1')];
-    operator.report({ state: 'done', done: 8, counts: { ...emptyKeyRestoreCounts, created: 2, equal: 1 }, changed });
+    operator.report({
+      state: 'done',
+      done: 8,
+      counts: { ...emptyKeyRestoreCounts, created: 2, equal: 1 },
+      changed,
+    });
     await reached(() => statusOf('one')?.phase === 'Done');
     const text = '2 keys restored, such as "users/1"; 1 key unchanged';
     expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });

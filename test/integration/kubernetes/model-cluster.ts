@@ -4,9 +4,9 @@
  */
 import type { ConfigMap, Pod } from '../../../operator/kubernetes/api/api-objects.js';
 import { defaultLimits } from '../../../core/limits.js';
-import type { SerializedPolicy } from '../../../core/protocol/access-copy.js';
-import type { WorkerReport, ControlRequest } from '../../../core/protocol/control-message.js';
-import { encodeRing } from '../../../core/protocol/ring-payload.js';
+import type { SerializedPolicy } from '../../../core/protocol/messages/access-policy-message.js';
+import type { WorkerReport, ControlRequest } from '../../../core/protocol/messages/control-message.js';
+import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { ClosableWorkerConnections } from '../../../operator/kubernetes/controller-host.js';
 import { readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
@@ -17,8 +17,7 @@ import type { ControllerInbox } from '../../../operator/ports.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { FakeWorkloads } from '../../support/fake-api/fake-workloads.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
-import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
-import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
+import { MemoryTransport, type TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { FakeWorker } from '../../unit/control/fake-worker.js';
 import type { WorkerDependencies } from '../../unit/control/fake-cluster.js';
 import { EventQueue } from './virtual-time.js';

@@ -1,10 +1,8 @@
 /** Tests each of the operator's user-facing tasks on a model cluster. */
 import { describe, expect, it, jest } from '@jest/globals';
 import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
-import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
-import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
-import { ModelCluster } from './model-cluster.js';
-import type { OperatorProcess } from './model-cluster.js';
+import { isPodReady, type VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
+import { ModelCluster, type OperatorProcess } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 import { unfinished } from './scenarios.js';
 
@@ -354,7 +352,9 @@ describe('operator', () => {
     cluster.createCluster({ workers: 4 });
     cluster.startOperator();
     await reached(cluster, () => cluster.condition('Ready') === 'True' && cluster.pods().length === 4);
-    expect(cluster.ring()?.epochCounter).toBeGreaterThanOrEqual((ring?.epochCounter ?? 0) + maxUnobservedEpochs);
+    expect(cluster.ring()?.epochCounter).toBeGreaterThanOrEqual(
+      (ring?.epochCounter ?? 0) + maxUnobservedEpochs,
+    );
     expect(cluster.lostWrites()).toEqual([]);
   });
 

@@ -3,10 +3,9 @@
  * unreachable one.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { watchProcessExit } from '../../../operator/links/process-watch.js';
+import { watchProcessExit } from '../../../operator/network/process-exit-detector.js';
 
 const host = '127.0.0.1';
 const open = new Set<Socket>();

@@ -3,11 +3,14 @@
  * two in-sync voters, a worker removed from the StatefulSet must have no replicas, and a new ring
  * configuration requires an in-sync majority.
  */
-import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
+import { isTerminating, type StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { Change } from '../../support/fake-api/fake-api-server.js';
-import { commitQuorum, hasIdentity } from '../../../core/ring/ring-record.js';
-import type { ReplicaIdentity, RingRecord } from '../../../core/ring/ring-record.js';
+import {
+  commitQuorum,
+  hasIdentity,
+  type ReplicaIdentity,
+  type RingRecord,
+} from '../../../core/ring/ring-record.js';
 import type { ModelCluster } from './model-cluster.js';
 
 export class SafetyChecker {

@@ -1,6 +1,5 @@
 /** Helpers for tests of a model cluster whose workers receive access policies. */
-import { parsePolicy } from '../../../platform/access/access-rules.js';
-import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
+import { parsePolicy, type CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
 

@@ -2,9 +2,9 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import type { Job } from '../../../operator/kubernetes/backups/test-restore-job.js';
-import { TestRestoreReconciler } from '../../../operator/kubernetes/backups/test-restores.js';
+import { TestRestoreReconciler } from '../../../operator/kubernetes/backups/test-restore-reconciler.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
 import { EventQueue } from './virtual-time.js';

@@ -4,7 +4,7 @@
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../system/process/free-ports.js';
 import { StartedLauncher, temporaryFolder, until } from './started-launcher.js';
 
 jest.setTimeout(240_000);

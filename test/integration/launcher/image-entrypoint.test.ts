@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 
-const script = path.resolve(import.meta.dirname, '../../../../launcher/image-entrypoint.sh');
+const script = path.resolve(import.meta.dirname, '../../../../cli/local/image-entrypoint.sh');
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-entrypoint-'));
 
 beforeAll(() => {

@@ -7,7 +7,7 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { freePorts } from '../../process/free-ports.js';
+import { freePorts } from '../../system/process/free-ports.js';
 import { isRunning, StartedLauncher, temporaryFolder, until } from './started-launcher.js';
 import { testKeyText } from '../../support/cluster-keys.js';
 
@@ -144,7 +144,7 @@ describe('every entry point', () => {
     });
 
   const programs: [string, string[]][] = [
-    ['launcher/main.js', []],
+    ['cli/local/main.js', []],
     ['node/main.js', ['--id', 'w', '--cluster-id', 'c']],
     ['operator/main.js', ['--cluster-id', 'c', '--workers', 'w@127.0.0.1:1:2']],
   ];
@@ -175,7 +175,7 @@ describe('every entry point', () => {
   });
 
   it('prints help, and exits with code 2 on invalid options', () => {
-    for (const program of ['launcher/main.js', 'node/main.js', 'operator/main.js']) {
+    for (const program of ['cli/local/main.js', 'node/main.js', 'operator/main.js']) {
       const help = run(program, ['--help']);
       expect(help.status).toBe(0);
       expect(help.stdout).toContain('--replacement-delay <TIME>');
@@ -189,6 +189,6 @@ describe('every entry point', () => {
     }
     expect(run('node/main.js', []).stderr).toContain('--id must be given');
     expect(run('operator/main.js', []).stderr).toContain('--workers must name at least one worker');
-    expect(run('launcher/main.js', ['--partitions', '100']).stderr).toContain('must be a power of two');
+    expect(run('cli/local/main.js', ['--partitions', '100']).stderr).toContain('must be a power of two');
   });
 });

@@ -1,11 +1,10 @@
 /** Runs the launcher (`npm start`) directly as a child process, on dedicated ports. */
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { ChildProcess } from 'node:child_process';
 
-const program = path.resolve(import.meta.dirname, '../../../launcher/main.js');
+const program = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
 const host = '127.0.0.1';
 
 export interface StatusOfCluster {

@@ -1,15 +1,14 @@
 /** Tests the controller's connections to workers over real sockets. */
-import { createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { workerReportCodec } from '../../../core/protocol/control-message.js';
-import { helloCodec } from '../../../core/protocol/peer-message.js';
-import { encode } from '../../../core/protocol/wire.js';
-import { TcpWorkerConnections } from '../../../operator/links/tcp-links.js';
+import { workerReportCodec, type WorkerReport } from '../../../core/protocol/messages/control-message.js';
+import { helloCodec } from '../../../core/protocol/messages/peer-message.js';
+import { encode } from '../../../core/protocol/wire/wire.js';
+import { TcpWorkerConnections } from '../../../operator/network/tcp-worker-connections.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { accept } from '../../../platform/stream/carrier.js';
+import { accept } from '../../../platform/stream/transport.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
 import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
@@ -24,7 +23,6 @@ import {
   startWorker,
   until,
 } from '../peers/peer-fixture.js';
-import type { WorkerReport } from '../../../core/protocol/control-message.js';
 import { testKeys } from '../../support/cluster-keys.js';
 
 afterEach(closeAll);

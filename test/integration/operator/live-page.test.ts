@@ -2,17 +2,15 @@
  * Tests the status page over real sockets: its static files, its event stream, and its limits on excess or
  * slow viewers.
  */
-import { connect } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import type { Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import type { ClusterSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
-import { applySnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
-import type { SnapshotDelta } from '../../../core/snapshot/snapshot-delta.js';
+import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
+import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
-import { SnapshotFeed } from '../../../operator/page/snapshot-feed.js';
-import { SseClients } from '../../../operator/page/viewers.js';
-import { ActivityPoller } from '../../../operator/page/worker-activities.js';
+import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { SseClients } from '../../../operator/status-page/sse-clients.js';
+import { ActivityPoller } from '../../../operator/status-page/activity-poller.js';
 import { createStatusServer } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
@@ -153,7 +151,7 @@ describe('the static files of the status page', () => {
     const document = await (await fetch(`${url}/`)).text();
     const named = [...document.matchAll(/(?:href|src)="(page\/[^"]+)"/g)].map(([, name = '']) => name);
     expect(named).toEqual(
-      expect.arrayContaining(['page/base.css', 'page/live.css', 'page/icon.svg', 'page/page/live/main.js']),
+      expect.arrayContaining(['page/base.css', 'page/live.css', 'page/icon.svg', 'page/ui/status/main.js']),
     );
     expect(named).toContain('page/core/ring/hash.js');
     for (const name of named) {
@@ -187,7 +185,7 @@ describe('the static files of the status page', () => {
   });
 
   it('are the only files that are served', async () => {
-    for (const path of ['page', 'page/', 'page/page/tsconfig.json', 'page/..%2f..%2fpackage.json']) {
+    for (const path of ['page', 'page/', 'page/ui/tsconfig.json', 'page/..%2f..%2fpackage.json']) {
       expect([path, (await fetch(`${url}/${path}`)).status]).toEqual([path, 404]);
     }
     const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');

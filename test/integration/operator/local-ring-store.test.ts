@@ -44,7 +44,11 @@ function load(store: LocalRingStore): Promise<RingLoadOutcome> {
   return new Promise((resolve) => store.load(resolve));
 }
 
-function swap(store: LocalRingStore, expected: string | null, record: RingRecord): Promise<RingUpdateOutcome> {
+function swap(
+  store: LocalRingStore,
+  expected: string | null,
+  record: RingRecord,
+): Promise<RingUpdateOutcome> {
   return new Promise((resolve) => store.swap(expected, record, notes, resolve));
 }
 

@@ -1,22 +1,24 @@
 /** Stub workers that consist only of the peer port and an inbox that records incoming messages. */
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { defaultLimits } from '../../../core/limits.js';
-import { protocolVersion } from '../../../core/protocol/peer-message.js';
-import { TcpControllers } from '../../../node/peers/tcp-controllers.js';
-import { TcpListener } from '../../../node/peers/tcp-listener.js';
-import { TcpPeers } from '../../../node/peers/tcp-peers.js';
+import {
+  protocolVersion,
+  type Hello,
+  type PeerMessage,
+} from '../../../core/protocol/messages/peer-message.js';
+import { TcpControllers } from '../../../node/cluster/peers/tcp-controllers.js';
+import { TcpListener } from '../../../node/cluster/peers/tcp-listener.js';
+import { TcpPeers } from '../../../node/cluster/peers/tcp-peers.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { dial as dialWithKey } from '../../../platform/stream/carrier.js';
+import { dial as dialWithKey } from '../../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
-import type { Socket } from 'node:net';
-import type { ControlRequest } from '../../../core/protocol/control-message.js';
-import type { PeerBoot } from '../../../core/protocol/log-command.js';
-import type { Hello, PeerMessage } from '../../../core/protocol/peer-message.js';
+import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
+import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
 import type { Member } from '../../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../../../node/ports.js';
 import { testKeys } from '../../support/cluster-keys.js';

@@ -1,12 +1,25 @@
 /** Tests peer connections over real sockets: handshakes, reconnects, limits and malformed input. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { helloCodec, protocolVersion } from '../../../core/protocol/peer-message.js';
-import { peerFrameCodec } from '../../../core/protocol/peer-codec.js';
-import { encode } from '../../../core/protocol/wire.js';
+import {
+  helloCodec,
+  protocolVersion,
+  type Hello,
+  type PeerMessage,
+} from '../../../core/protocol/messages/peer-message.js';
+import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
+import { encode } from '../../../core/protocol/wire/wire.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
-import { closeAll, dial, framed, helloOf, join, members, startWorker, until } from './peer-fixture.js';
-import type { Hello, PeerMessage } from '../../../core/protocol/peer-message.js';
-import type { StartedWorker } from './peer-fixture.js';
+import {
+  closeAll,
+  dial,
+  framed,
+  helloOf,
+  join,
+  members,
+  startWorker,
+  until,
+  type StartedWorker,
+} from './peer-fixture.js';
 
 afterEach(closeAll);
 

@@ -1,7 +1,6 @@
 /** The applications of one seed, their faults, and the internal thresholds of the workers. */
-import { defaultThresholds } from '../../../core/thresholds.js';
-import type { Thresholds } from '../../../core/thresholds.js';
-import type { Mix, Processes } from '../../workloads/workloads.js';
+import { defaultThresholds, type Thresholds } from '../../../core/thresholds.js';
+import type { Mix, Processes } from '../../support/workloads/workloads.js';
 import type { Random } from '../random.js';
 
 export interface ApplicationProfile extends Mix {

@@ -1,7 +1,6 @@
 /** Runs the shared workloads on the real client against the simulated cluster, and injects client-side faults. */
-import { findViolations } from '../../workloads/checkers/index.js';
-import { Workloads } from '../../workloads/workloads.js';
-import type { Environment } from '../../workloads/workloads.js';
+import { findViolations } from '../../support/workloads/checkers/index.js';
+import { Workloads, type Environment } from '../../support/workloads/workloads.js';
 import type { Random } from '../random.js';
 import { SimulationFailure } from '../scheduler.js';
 import type { World } from '../world.js';

@@ -1,5 +1,5 @@
 /** A simulated host that runs one application. It can be paused, suspended and disconnected. */
-import type { History } from '../../workloads/history.js';
+import type { History } from '../../support/workloads/history.js';
 import { Machine } from '../machine.js';
 import type { Random } from '../random.js';
 import type { World } from '../world.js';

@@ -2,7 +2,7 @@
  * Mutations of `@kvorum/client`. The published package has no mutation switches, so each is applied from
  * outside: by replacing a method, or by changing what the clocks of the application show.
  */
-import { RetryBudget } from '../../../client/retry-budget.js';
+import { RetryBudget } from '../../../client/src/transport/retry-budget.js';
 
 export const clientMutations = [
   /** The retry budget no longer refills over time. */

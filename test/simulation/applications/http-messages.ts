@@ -1,5 +1,5 @@
 /** The client side of HTTP/1.1, as far as the simulated `fetch` needs it. */
-import type { FetchInit } from '../../../client/fetch.js';
+import type { FetchInit } from '../../../client/src/transport/fetch.js';
 
 /** Returns the bytes of a request. Each request uses its own connection. */
 export function formatRequest(host: string, target: string, { method, headers, body }: FetchInit): Buffer {

@@ -1,11 +1,10 @@
 /** The network between applications and workers: an in-memory `fetch`, and the faults that it injects. */
-import type { Fetch, FetchInit } from '../../../client/fetch.js';
+import type { Fetch, FetchInit } from '../../../client/src/transport/fetch.js';
 import type { Random } from '../random.js';
 import type { WorkerRun } from '../worker-node.js';
 import type { World } from '../world.js';
 import type { ClientHost } from './client-host.js';
-import { Exchange } from './exchange.js';
-import type { ResponseFault } from './exchange.js';
+import { Exchange, type ResponseFault } from './exchange.js';
 import { formatRequest } from './http-messages.js';
 
 const responseFaults: ResponseFault[] = ['reset', 'reset', 'reset', 'bad gateway', 'silence'];

@@ -1,9 +1,8 @@
 /** The real HTTP server, routes and service of one simulated worker process. */
 import type { Duplex } from 'node:stream';
 import { partitionOf } from '../../../core/ring/hash.js';
-import { LatencyHistory } from '../../../core/snapshot/latency-history.js';
-import { createApi } from '../../../node/api/api.js';
-import type { Api } from '../../../node/api/api.js';
+import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js';
+import { createApi, type Api } from '../../../node/rest/api.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import type { Logger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';

@@ -3,9 +3,8 @@
  * equal tables and equal logs where they overlap.
  */
 import type { LogView, TableView } from '../storage/storage-engine.js';
-import type { Finding, HistoryCall } from './history.js';
-import { compareVersions, mergeTries, versionText } from './history.js';
-import type { Version } from '../../../core/protocol/operation.js';
+import { compareVersions, mergeTries, versionText, type Finding, type HistoryCall } from './history.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
 
 export interface FinalReplica {
   worker: string;

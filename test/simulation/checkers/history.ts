@@ -3,7 +3,7 @@
  * is unique, so it identifies the request that wrote it.
  */
 import { present } from '../present.js';
-import type { Precondition, Version } from '../../../core/protocol/operation.js';
+import type { Precondition, Version } from '../../../core/protocol/model/operation.js';
 
 export type WriteResult =
   /** `created` is undefined if the client does not report it. */

@@ -4,8 +4,15 @@
  * Versions serve only to identify values that clients have seen. Exceeding the step limit is a failure.
  */
 import { present } from '../present.js';
-import type { Finding, HistoryCall, WriteCall } from './history.js';
-import { byKey, isLinearizable, mergeTries, versionText } from './history.js';
+import {
+  byKey,
+  isLinearizable,
+  mergeTries,
+  versionText,
+  type Finding,
+  type HistoryCall,
+  type WriteCall,
+} from './history.js';
 
 /** The value of the key; null if absent. */
 type State = string | null;

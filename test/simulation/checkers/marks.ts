@@ -2,9 +2,8 @@
  * Checks consistent cuts across partitions: a cut that includes a write must include every write that was
  * acknowledged before that write started.
  */
-import type { ConsistentCut } from '../../../core/backup/mark.js';
-import { mergeTries, versionText } from './history.js';
-import type { Finding, HistoryCall } from './history.js';
+import type { ConsistentCut } from '../../../core/backup/consistent-cut.js';
+import { mergeTries, versionText, type Finding, type HistoryCall } from './history.js';
 
 interface Applied {
   name: string;

@@ -2,7 +2,7 @@
  * Evaluates a write precondition against the current version (null if the key is absent), independently of
  * the implementation under test.
  */
-import type { Precondition, Version } from '../../../core/protocol/operation.js';
+import type { Precondition, Version } from '../../../core/protocol/model/operation.js';
 
 export function preconditionMatches(precondition: Precondition, current: Version | null): boolean {
   const { type, versions } = precondition;

@@ -4,12 +4,14 @@
  * act on them.
  */
 import { present } from '../present.js';
-import { entryContent } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { EpochStart } from '../../../core/protocol/log-command.js';
-import type { Version } from '../../../core/protocol/operation.js';
-import { isDataLossConfirmed } from '../../../core/ring/ring-record.js';
-import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
+import { entryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import type { EpochStart } from '../../../core/protocol/messages/log-command.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import {
+  isDataLossConfirmed,
+  type PartitionRecord,
+  type RingRecord,
+} from '../../../core/ring/ring-record.js';
 import { SimulationFailure } from '../scheduler.js';
 import type { LogView } from '../storage/storage-engine.js';
 import { checkRingChange } from './ring-invariants.js';

@@ -2,9 +2,18 @@
  * Checks reads with relaxed consistency: an eventual read returns only committed values, and a read with a
  * minimum version returns nothing older than that version.
  */
-import type { Version } from '../../../core/protocol/operation.js';
-import type { Finding, HistoryCall, ReadCall, WriteCall } from './history.js';
-import { byKey, compareVersions, isLinearizable, mergeTries, versionText } from './history.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import {
+  byKey,
+  compareVersions,
+  isLinearizable,
+  mergeTries,
+  versionText,
+  type Finding,
+  type HistoryCall,
+  type ReadCall,
+  type WriteCall,
+} from './history.js';
 
 /** Checks all reads. `isCommitted` reports whether a version was committed by the end of the run. */
 export function checkRelaxedReads(

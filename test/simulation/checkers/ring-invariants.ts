@@ -1,6 +1,10 @@
 /** Checks that each change from one ring version to the next is valid. */
-import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { hasIdentity, isDataLossConfirmed } from '../../../core/ring/ring-record.js';
+import {
+  hasIdentity,
+  isDataLossConfirmed,
+  type PartitionRecord,
+  type RingRecord,
+} from '../../../core/ring/ring-record.js';
 import type { Finding } from './history.js';
 
 export function checkRingChange(before: RingRecord | null, after: RingRecord): Finding {

@@ -2,8 +2,8 @@
  * Validates the messages that a worker sends against its disk at that moment. A promise, position or
  * acknowledgement that is not yet durable is a bug that otherwise only a crash would expose.
  */
-import type { WorkerReport } from '../../../core/protocol/control-message.js';
-import type { PeerMessage } from '../../../core/protocol/peer-message.js';
+import type { WorkerReport } from '../../../core/protocol/messages/control-message.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { LogView } from '../storage/storage-engine.js';
 import { fail } from './protocol-invariants.js';
 

@@ -9,9 +9,17 @@
  */
 import { present } from '../present.js';
 import { preconditionMatches } from './precondition.js';
-import type { Finding, HistoryCall, WriteCall } from './history.js';
-import { byKey, compareVersions, isLinearizable, mergeTries, versionText } from './history.js';
-import type { Version } from '../../../core/protocol/operation.js';
+import {
+  byKey,
+  compareVersions,
+  isLinearizable,
+  mergeTries,
+  versionText,
+  type Finding,
+  type HistoryCall,
+  type WriteCall,
+} from './history.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
 
 const beginning: Version = { epoch: 0, seq: 0 };
 

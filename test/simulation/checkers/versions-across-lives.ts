@@ -2,9 +2,8 @@
  * Checks that a version is never assigned to two values, even across restores. Otherwise a client holding the
  * version of a lost value would conclude that the key is unchanged.
  */
-import type { Version } from '../../../core/protocol/operation.js';
-import type { Finding, HistoryCall } from './history.js';
-import { versionText } from './history.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { versionText, type Finding, type HistoryCall } from './history.js';
 
 /**
  * Compares `history` with `lost`, the calls made after the point in time to which the cluster was restored.

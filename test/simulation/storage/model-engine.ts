@@ -5,25 +5,24 @@
 import { present } from '../present.js';
 import { AssertionError } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   LogCommand,
   LogResult,
   RecoveredReplica,
   RecoveredLocalStore,
-} from '../../../core/protocol/log-command.js';
-import { isRuleEnabled } from '../../../core/rules.js';
-import type { Row } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import { recordIdScope } from '../../../core/protocol/idempotency.js';
+} from '../../../core/protocol/messages/log-command.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { Random } from '../random.js';
-import type { StartingBoot } from '../../../node/storage/store-recovery.js';
-import type { LogReplica } from '../../../node/storage/log/log-rules.js';
+import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
+import type { LogReplica } from '../../../node/storage/log/log-commands.js';
 import { ModelLog } from './model-log.js';
 import { readModelRange } from './model-range.js';
 import { valueText } from './value-text.js';
-import type { ModelReply, ModelRow, ModelTablePartition, ModelTableState } from './model-table.js';
 import {
   adoptStage,
   applyEntry,
@@ -34,6 +33,10 @@ import {
   partitionOfTable,
   stageChunk,
   tableBytes,
+  type ModelReply,
+  type ModelRow,
+  type ModelTablePartition,
+  type ModelTableState,
 } from './model-table.js';
 import type {
   Ending,
@@ -216,7 +219,10 @@ export class ModelEngine implements StorageEngine {
     }
     const found = partitionOfTable(this.table, partition);
     if (found.copyNumber !== copyNumber) {
-      if (found.stage?.number === copyNumber && (found.stage.complete || !isRuleEnabled('snapshot-before-log'))) {
+      if (
+        found.stage?.number === copyNumber &&
+        (found.stage.complete || !isRuleEnabled('snapshot-before-log'))
+      ) {
         adoptStage(found, copyNumber);
       } else if (isRuleEnabled('snapshot-before-log')) {
         return `the table lacks copy ${copyNumber}`;

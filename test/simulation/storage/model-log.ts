@@ -3,15 +3,23 @@
  * transaction is durable on completion, as with `synchronous=FULL`. The simulated disk decides the outcome of
  * a commit in flight at a crash.
  */
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult, PeerBoot, BootRecord } from '../../../core/protocol/log-command.js';
-import { PeerBootHistory } from '../../../core/replication/state/peer-memory.js';
-import { maxRecordedBoots } from '../../../node/storage/log/log-owner.js';
-import type { StartingBoot } from '../../../node/storage/store-recovery.js';
-import { executeLogCommand } from '../../../node/storage/log/log-rules.js';
-import type { LogReplica, LogTransaction } from '../../../node/storage/log/log-rules.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type {
+  LogCommand,
+  LogResult,
+  PeerBoot,
+  BootRecord,
+} from '../../../core/protocol/messages/log-command.js';
+import { PeerBootHistory } from '../../../core/replication/state/peer-boot-history.js';
+import { maxRecordedBoots } from '../../../node/storage/log/log-identity.js';
+import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
+import {
+  executeLogCommand,
+  type LogReplica,
+  type LogTransaction,
+} from '../../../node/storage/log/log-commands.js';
 import type { ReplicaRow } from '../../../node/storage/log/log-columns.js';
-import { EntryIndex } from '../../../node/storage/log/entry-places.js';
+import { EntryIndex } from '../../../node/storage/log/entry-index.js';
 
 interface StoredReplica {
   row: LogReplica;
@@ -42,7 +50,9 @@ export class ModelLog implements LogTransaction {
   startRun({ worker, runId }: StartingBoot): void {
     this.worker = worker;
     this.bootCount += 1;
-    this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(-maxRecordedBoots);
+    this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(
+      -maxRecordedBoots,
+    );
   }
 
   /** Returns an independent copy of the log. */

@@ -1,6 +1,6 @@
 /** A minimal implementation of range reads on the model table, in byte order. */
-import { positionAfterKey } from '../../../core/protocol/key-range.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+import { positionAfterKey } from '../../../core/protocol/model/key-range.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import { rangePredicate } from '../../../core/replication/primary/range-merge.js';
 import type { ModelRow } from './model-table.js';
 

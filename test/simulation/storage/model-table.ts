@@ -4,10 +4,9 @@
  * cache.
  */
 import { present } from '../present.js';
-import { entryChanges, entryResult } from '../../../core/protocol/entry-changes.js';
-import { entryContent, isMultiKeyEntry } from '../../../core/protocol/entry.js';
-import { recordIdScope } from '../../../core/protocol/idempotency.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import { entryChanges, entryResult } from '../../../core/protocol/wire/entry-changes.js';
+import { entryContent, isMultiKeyEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import type { Limits } from '../../../core/limits.js';
 import {
   boolean,
@@ -21,7 +20,7 @@ import {
   ascii,
   u32,
   WireError,
-} from '../../../core/protocol/wire.js';
+} from '../../../core/protocol/wire/wire.js';
 import { idempotencyRetentionMs } from '../../../core/replication/state/log-time.js';
 import type { IdempotencyRecord } from '../../../node/ports.js';
 import type { StagedChunk } from './storage-engine.js';

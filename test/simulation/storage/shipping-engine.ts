@@ -5,20 +5,19 @@
 import Database from 'better-sqlite3';
 import { assert } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/log-command.js';
-import type { Row } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { DataLossError, ForeignStoreError } from '../../../node/storage/storage-error.js';
-import { recoverLocalStore } from '../../../node/storage/store-recovery.js';
-import type { StartingBoot } from '../../../node/storage/store-recovery.js';
-import type { PartitionSnapshotReader } from '../../../node/storage/table/table-copy.js';
+import { recoverLocalStore, type StartingBoot } from '../../../node/storage/crash-recovery.js';
+import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { freePageBytes } from '../../../node/storage/table/table-room.js';
+import { freePageBytes } from '../../../node/storage/table/table-vacuum.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
-import { spoilEntry } from '../../storage/entries.js';
+import { spoilEntry } from '../../integration/storage/entries.js';
 import type { Random } from '../random.js';
 import type {
   Ending,

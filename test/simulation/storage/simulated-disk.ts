@@ -5,8 +5,8 @@
  * Commits run one at a time, each including all waiting commands (group commit). At a crash, the commit in
  * flight is applied either fully or not at all.
  */
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/log-command.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Log, Table } from '../../../node/ports.js';
 import type { Coverage } from '../coverage.js';

@@ -3,17 +3,17 @@
  * files. It has two implementations: the production code on in-memory SQLite, and a faster JavaScript model
  * that can lose part of its page cache.
  */
-import type { Entry } from '../../../core/protocol/entry.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   EpochStart,
   LogCommand,
   LogResult,
   RecoveredLocalStore,
-} from '../../../core/protocol/log-command.js';
-import type { Row } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
+} from '../../../core/protocol/messages/log-command.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
-import type { StartingBoot } from '../../../node/storage/store-recovery.js';
+import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
 
 export interface StagedChunk {

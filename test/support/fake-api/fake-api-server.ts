@@ -3,12 +3,18 @@
  * watches with bookmarks and 410 Gone. It keeps the full change history, so that a test can serve stale state
  * to an operator.
  */
-import { applyPatch, failure, isObject, mergePatch, sameJson } from './fake-objects.js';
-import type { ApiAnswer, StoredObject } from './fake-objects.js';
+import {
+  applyPatch,
+  failure,
+  isObject,
+  mergePatch,
+  sameJson,
+  type ApiAnswer,
+  type StoredObject,
+} from './fake-objects.js';
 import { immutableProblem } from './fake-validation.js';
 import { definitionCollection, pruned } from './fake-pruning.js';
-import { parsePath, selects } from './fake-paths.js';
-import type { ObjectPath } from './fake-paths.js';
+import { parsePath, selects, type ObjectPath } from './fake-paths.js';
 
 export interface FakeRequest {
   method: string;

@@ -1,6 +1,5 @@
 /** Pruning of custom resources: the API server removes the fields that the installed CRD does not define. */
-import { isObject } from './fake-objects.js';
-import type { StoredObject } from './fake-objects.js';
+import { isObject, type StoredObject } from './fake-objects.js';
 
 export const definitionCollection = 'apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 

@@ -1,6 +1,5 @@
 /** Validation of the fake API server: rejects forbidden updates to StatefulSets and PVCs. */
-import { isObject, sameJson } from './fake-objects.js';
-import type { StoredObject } from './fake-objects.js';
+import { isObject, sameJson, type StoredObject } from './fake-objects.js';
 
 export interface Refusal {
   status: number;

@@ -4,8 +4,7 @@
  * Terminating.
  */
 import type { Pod, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { canonical } from './fake-objects.js';
-import type { StoredObject } from './fake-objects.js';
+import { canonical, type StoredObject } from './fake-objects.js';
 import type { Change, FakeApiServer } from './fake-api-server.js';
 import type { VirtualTime } from './memory-transport.js';
 

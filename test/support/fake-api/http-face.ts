@@ -5,8 +5,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { KubeConfig } from '@kubernetes/client-node';
 import { PooledKubeConfig } from '../../../operator/kubernetes/api/kube-configuration.js';
-import { shown } from './fake-api-server.js';
-import type { Change, FakeApiServer } from './fake-api-server.js';
+import { shown, type Change, type FakeApiServer } from './fake-api-server.js';
 import { failure } from './fake-objects.js';
 import { parsePath, selects } from './fake-paths.js';
 

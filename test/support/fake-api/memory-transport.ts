@@ -2,16 +2,15 @@
  * In-memory transport between one operator and the fake API server, in virtual time. It can inject faults:
  * connection failures, stale reads, dropped watch events, and an operator crash before or after any write.
  */
-import { toApiResponse } from '../../../operator/kubernetes/api/api-transport.js';
-import type {
-  ApiResponse,
-  ApiRequest,
-  ApiTransport,
-  WatchEvent,
-  WatchHandler,
+import {
+  toApiResponse,
+  type ApiResponse,
+  type ApiRequest,
+  type ApiTransport,
+  type WatchEvent,
+  type WatchHandler,
 } from '../../../operator/kubernetes/api/api-transport.js';
-import { shown } from './fake-api-server.js';
-import type { Change, FakeApiServer } from './fake-api-server.js';
+import { shown, type Change, type FakeApiServer } from './fake-api-server.js';
 import { failure } from './fake-objects.js';
 import { parsePath, selects } from './fake-paths.js';
 

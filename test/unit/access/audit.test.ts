@@ -4,12 +4,11 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import type { KvorumError } from '../../../core/errors.js';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import type { AuthContext } from '../../../node/api/access/gate.js';
-import type { ApiRequest } from '../../../node/api/calls.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
+import type { ApiRequest } from '../../../node/rest/request-types.js';
 import { getCommand } from '../../../node/service/operations/get.js';
-import { AuditLog } from '../../../platform/access/audit-log.js';
-import type { AuditLevel } from '../../../platform/access/audit-log.js';
+import { AuditLog, type AuditLevel } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 

@@ -1,6 +1,6 @@
 /** Checks that no accepted key pattern gives two namespaces access to the same key. */
 import { expect, it } from '@jest/globals';
-import { parseAccessObjects } from '../../../operator/kubernetes/access/compile-access.js';
+import { parseAccessObjects } from '../../../operator/kubernetes/access/compile-policy.js';
 import { namespacePlaceholder, validateKeyPattern } from '../../../platform/access/key-pattern.js';
 
 const pieces = ['', namespacePlaceholder, 'a', '1', '-', '/', '.', 'A', '{', '}'];
@@ -18,7 +18,11 @@ it('keeps namespaces apart under every accepted pattern, also under two with the
     .map((suffix) => namespacePlaceholder + suffix)
     .filter((one) => validateKeyPattern(one) === '');
   const expanded = namespaces.flatMap((namespace) =>
-    accepted.map((pattern) => ({ namespace, pattern, keys: pattern.replaceAll(namespacePlaceholder, namespace) })),
+    accepted.map((pattern) => ({
+      namespace,
+      pattern,
+      keys: pattern.replaceAll(namespacePlaceholder, namespace),
+    })),
   );
   const shared = expanded.find((one) =>
     expanded.some((other) => one.namespace !== other.namespace && overlap(one.keys, other.keys)),

@@ -3,15 +3,21 @@
  */
 import { beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';
-import { PolicyAuthorizer } from '../../../node/api/access/access-gate.js';
-import { compileAccessPolicy, parseAccessObjects } from '../../../operator/kubernetes/access/compile-access.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import {
+  compileAccessPolicy,
+  parseAccessObjects,
+} from '../../../operator/kubernetes/access/compile-policy.js';
 import { IssuerKeyFetcher } from '../../../operator/kubernetes/access/issuer-keys.js';
 import type { ApiTransport } from '../../../operator/kubernetes/api/api-transport.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import { AccessDocumentError, parseDocuments } from '../../../platform/access/access-document.js';
-import { parsePolicy, compileFilePolicy } from '../../../platform/access/access-rules.js';
-import type { CompiledPolicy } from '../../../platform/access/access-rules.js';
-import type { TokenIssuer } from '../../../platform/access/signed-tokens.js';
+import { AccessDocumentError, parseDocuments } from '../../../platform/access/policy-parser.js';
+import {
+  parsePolicy,
+  compileFilePolicy,
+  type CompiledPolicy,
+} from '../../../platform/access/compiled-policy.js';
+import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { failedMutations } from '../../support/json-mutations.js';
 import { TokenMaker } from '../../support/token-maker.js';

@@ -1,6 +1,6 @@
 /** Tests rate limits: tokens refill over time, and at most one second's worth accumulates. */
 import { expect, it } from '@jest/globals';
-import { ClientRateLimiter } from '../../../node/api/access/token-bucket.js';
+import { ClientRateLimiter } from '../../../node/rest/auth/token-bucket.js';
 
 it('limits each worker to its share, and blocks until an overdraft is repaid', () => {
   let now = 0;

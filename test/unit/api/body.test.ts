@@ -2,8 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { ChunkedBody, SizedBody } from '../../../node/api/http/body.js';
-import type { Body } from '../../../node/api/http/body.js';
+import { ChunkedBody, SizedBody, type Body } from '../../../node/rest/server/body.js';
 
 const tooLarge = () => new KvorumError('value-too-large', 'too large');
 

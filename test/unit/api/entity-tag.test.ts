@@ -1,7 +1,7 @@
 /** Tests entity tags (RFC 9110) and the preconditions that use them. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { parseTagCondition, writePrecondition } from '../../../node/api/entity-tag.js';
+import { parseTagCondition, writePrecondition } from '../../../node/rest/entity-tag.js';
 import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/versions.js';
 
 describe('versions', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { FailureLog } from '../../../node/api/request-identity.js';
+import { FailureLog } from '../../../node/rest/request-id.js';
 
 it('logs at most ten failed requests per second, and counts the suppressed ones', () => {
   const told: unknown[] = [];

@@ -1,7 +1,7 @@
 /** Tests the decoding and validation of keys and query strings in request targets. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { parseKey, parseQuery, splitTarget } from '../../../node/api/key-path.js';
+import { parseKey, parseQuery, splitTarget } from '../../../node/rest/key-path.js';
 
 const keyOf = (encoded: string) => parseKey(`/v1/kv/${encoded}`, 1_024).toString('utf8');
 

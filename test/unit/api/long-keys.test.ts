@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { parseHead } from '../../../node/api/http/parse-head.js';
-import { splitTarget } from '../../../node/api/key-path.js';
-import { parseKeyCommand } from '../../../node/api/kv-call.js';
+import { parseHead } from '../../../node/rest/server/parse-head.js';
+import { splitTarget } from '../../../node/rest/key-path.js';
+import { parseKeyCommand } from '../../../node/rest/routes/kv-request.js';
 
 it('reads and deletes keys that exceed the current length limit, but does not write them', () => {
   const limits = { ...defaultLimits, maxKeyBytes: 100 };

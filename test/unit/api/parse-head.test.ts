@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { parseHead } from '../../../node/api/http/parse-head.js';
+import { parseHead } from '../../../node/rest/server/parse-head.js';
 
 const lines = (...parts: string[]) => parseHead(parts.join('\r\n'), 64);
 const get = 'GET /v1/kv/a HTTP/1.1';

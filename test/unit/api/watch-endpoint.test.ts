@@ -1,11 +1,10 @@
 /** Tests the keepalives on an idle watch stream, with and without backpressure from the client. */
 import { expect, it, jest } from '@jest/globals';
-import type { HttpResponse } from '../../../platform/http/reply.js';
-import { WatchEndpoint } from '../../../node/api/watch/watch-endpoint.js';
+import type { HttpResponse } from '../../../platform/http/response.js';
+import { WatchEndpoint } from '../../../node/rest/routes/watch-endpoint.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
-import { KvService } from '../../../node/service/kv-service.js';
-import type { KvServiceOptions } from '../../../node/service/kv-service.js';
-import { Change } from '../../../node/watch/change.js';
+import { KvService, type KvServiceOptions } from '../../../node/service/kv-service.js';
+import { Change } from '../../../node/cluster/watch/change.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 

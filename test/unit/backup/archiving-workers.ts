@@ -3,12 +3,11 @@
  * files are modeled as log positions, so that a test can check whether a backup is complete.
  */
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
-import type { AddressedBackupCommand } from '../../../core/backup/backup-run.js';
-import { parseManifest } from '../../../core/backup/manifest.js';
-import type { BackupFile, Manifest } from '../../../core/backup/manifest.js';
-import type { SourceSelectionInput } from '../../../core/backup/sources.js';
+import type { AddressedBackupCommand } from '../../../core/backup/backup-machine.js';
+import { parseManifest, type BackupFile, type Manifest } from '../../../core/backup/manifest.js';
+import type { SourceSelectionInput } from '../../../core/backup/source-selection.js';
 import { recordContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { ReplicaReport } from '../../../core/protocol/control-message.js';
+import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 
 const epoch = 5;
@@ -157,6 +156,9 @@ export class StoredPositions {
   }
 }
 
-export function deliver(workers: ReadonlyMap<WorkerId, ArchivingWorker>, orders: readonly AddressedBackupCommand[]): void {
+export function deliver(
+  workers: ReadonlyMap<WorkerId, ArchivingWorker>,
+  orders: readonly AddressedBackupCommand[],
+): void {
   for (const { worker, order } of orders) workers.get(worker)?.take(order);
 }

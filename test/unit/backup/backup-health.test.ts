@@ -1,10 +1,10 @@
 /** Tests the backup health status that is shown to users. */
 import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
-import type { BackupProgress } from '../../../core/backup/backup-run.js';
+import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import { backupHealth } from '../../../operator/backup/backup-health.js';
-import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
-import { LogArchiveStats } from '../../../operator/metrics/log-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
+import { LogArchiveStats } from '../../../operator/metrics/log-archive-stats.js';
 
 const dayMs = 86_400_000;
 const startMs = Date.UTC(2026, 0, 1);

@@ -1,10 +1,14 @@
 import { describe, expect, it } from '@jest/globals';
-import { selectRecoveryPoint, selectTimelineScope } from '../../../core/backup/choose-backup.js';
-import type { StoredBackup, RecoveryTarget } from '../../../core/backup/choose-backup.js';
-import type { RestorePoint } from '../../../core/backup/log-mark.js';
+import {
+  selectRecoveryPoint,
+  selectTimelineScope,
+  type StoredBackup,
+  type RecoveryTarget,
+} from '../../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { groupByTimeline } from '../../../core/backup/timelines.js';
-import { formatRestoreSpec, parseRestoreSpec } from '../../../core/backup/wanted-restore.js';
+import { formatRestoreSpec, parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { latestFormat } from '../../../core/ring/data-format.js';
 
 /** The contents of one timeline directory, by time in seconds. */

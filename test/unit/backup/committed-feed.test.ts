@@ -1,10 +1,10 @@
 /** Tests how `CommittedFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
-import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/history.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/messages/history.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { CommittedFeed } from '../../../node/backup/committed-feed.js';
 import { unpackGroups } from '../../../node/storage/entry-batch.js';
-import { entry } from '../../storage/entries.js';
+import { entry } from '../../integration/storage/entries.js';
 
 const valueBytes = 100_000;
 
@@ -22,7 +22,11 @@ class BusyLogs {
     });
   }
 
-  readPast(partition: number, { fromSeq, bytesMax }: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
+  readPast(
+    partition: number,
+    { fromSeq, bytesMax }: HistoryRead,
+    done: (outcome: HistoryReadOutcome) => void,
+  ): void {
     this.reads += 1;
     const lastSeq = this.lengths[partition] ?? 0;
     const count = Math.min(lastSeq - fromSeq + 1, Math.floor(bytesMax / valueBytes));

@@ -1,8 +1,8 @@
 /** Checks that restoring keys does not overwrite concurrent client writes. */
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { ReadOperation, ReadOutcome } from '../../../core/protocol/operation.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import type { ReadOperation, ReadOutcome } from '../../../core/protocol/model/operation.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { parseImportRow } from '../../../node/service/import/import-row.js';
 import { RowWriter } from '../../../node/service/import/row-writer.js';
 import { SystemClock } from '../../../platform/time/clock.js';

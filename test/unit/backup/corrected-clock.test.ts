@@ -1,11 +1,11 @@
 /** Checks that scheduled backups continue after a clock that was far ahead is corrected. */
 import { expect, it } from '@jest/globals';
-import type { BackupProgress } from '../../../core/backup/backup-run.js';
+import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import { emptyRetentionCounts } from '../../../core/backup/retention.js';
-import { BackupScheduler } from '../../../operator/backup/scheduled-backups.js';
+import { BackupScheduler } from '../../../operator/backup/backup-scheduler.js';
 import type { KvorumBackupSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import { nextDueTime } from '../../../operator/kubernetes/backups/plan-backups.js';
-import { BackupStats } from '../../../operator/metrics/backup-measurements.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 const hourMs = 3_600_000;

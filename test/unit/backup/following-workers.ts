@@ -2,10 +2,14 @@
  * Fake workers that archive their logs, and the target that they write to. Entries are modeled as sequence
  * numbers, so that a test can check that each restore point is fully covered by files.
  */
-import { parseRestorePoint } from '../../../core/backup/log-mark.js';
-import type { RestorePoint } from '../../../core/backup/log-mark.js';
-import type { LogArchiveCommand, LogArchiveCommandOf, LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-message.js';
-import type { ConsistentCut } from '../../../core/backup/mark.js';
+import { parseRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
+import type {
+  LogArchiveCommand,
+  LogArchiveCommandOf,
+  LogArchiveReport,
+  LogArchiveReportOf,
+} from '../../../core/backup/log-archive-message.js';
+import type { ConsistentCut } from '../../../core/backup/consistent-cut.js';
 
 const epoch = 5;
 

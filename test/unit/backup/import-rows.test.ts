@@ -1,10 +1,13 @@
 /** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
-import type { ExpiryRecord } from '../../../core/protocol/expiry.js';
-import { claimKey } from '../../../core/protocol/queue.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import {
+  expiryRecordKey,
+  formatExpiryRecord,
+  type ExpiryRecord,
+} from '../../../core/protocol/model/expiry.js';
+import { claimKey } from '../../../core/protocol/model/queue.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { returnedRows } from '../../../backup/read/import-rows.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
 
@@ -60,7 +63,9 @@ describe('restored keys', () => {
       ['{q}/claimed', '1 4 5 1000 9000'],
       ['{q}/delayed', '0'],
     ] as const)
-      partition.put(bytes(key), bytes('x')).put(claimKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
+      partition
+        .put(bytes(key), bytes('x'))
+        .put(claimKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },
       { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },

@@ -3,9 +3,8 @@ import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-host.js';
-import { KeyReaderFailure } from '../../../backup/restore-keys.js';
+import { KeyReaderFailure, type KeyPart } from '../../../backup/restore-keys.js';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
-import type { KeyPart } from '../../../backup/restore-keys.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
 const order: KeyRestoreTask = {

@@ -1,6 +1,6 @@
 /** Tests what a worker does with entries buffered for the log archive when its controller disconnects. */
 import { expect, it } from '@jest/globals';
-import type { LogArchiveReport } from '../../../core/backup/log-message.js';
+import type { LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { LogArchiveSupervisor } from '../../../node/backup/log/log-archive-host.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';

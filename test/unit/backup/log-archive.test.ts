@@ -1,8 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import type { ConsistentCutProvider } from '../../../core/backup/backup-run.js';
-import { LogArchive } from '../../../core/backup/log-archive.js';
-import type { LogArchiveOptions } from '../../../core/backup/log-archive.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
+import { LogArchive, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { factsOf, ringAcross } from './archiving-workers.js';
 import { ArchivedLogs, FollowingWorker } from './following-workers.js';
 

@@ -2,15 +2,21 @@
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { encodeRestorePoint, parseRestorePoint } from '../../../core/backup/log-mark.js';
-import type { RestorePoint } from '../../../core/backup/log-mark.js';
-import { InvalidMetadataError, encodeManifest, parseManifest } from '../../../core/backup/manifest.js';
-import type { Manifest } from '../../../core/backup/manifest.js';
+import {
+  encodeRestorePoint,
+  parseRestorePoint,
+  type RestorePoint,
+} from '../../../core/backup/restore-point.js';
+import {
+  InvalidMetadataError,
+  encodeManifest,
+  parseManifest,
+  type Manifest,
+} from '../../../core/backup/manifest.js';
 import { encodeMetadata } from '../../../core/backup/metadata.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
-import { restorePointFileName } from '../../../core/backup/names.js';
-import { sha256Hex, TargetError } from '../../../backup/targets/target.js';
-import type { BackupTarget } from '../../../backup/targets/target.js';
+import { restorePointFileName } from '../../../core/backup/target-layout.js';
+import { sha256Hex, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { failedMutations } from '../../support/json-mutations.js';
 
 const file = {

@@ -3,13 +3,12 @@
  * that it wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
  */
 import { Readable } from 'node:stream';
-import type { RestorePoint } from '../../../core/backup/log-mark.js';
+import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
-import { formatBackupId, restorePointFileName } from '../../../core/backup/names.js';
+import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { survey } from '../../../backup/retention/prune-backups.js';
-import { TargetError } from '../../../backup/targets/target.js';
-import type { StoredFile, BackupTarget } from '../../../backup/targets/target.js';
+import { TargetError, type StoredFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
 
 export class MemoryTarget implements BackupTarget {

@@ -5,9 +5,8 @@
 import { afterEach, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
-import { MemoryTarget, ModelCluster } from './retention-model.js';
-import type { WrittenBackup, WrittenMark } from './retention-model.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { MemoryTarget, ModelCluster, type WrittenBackup, type WrittenMark } from './retention-model.js';
 
 afterEach(enableAllRules);
 

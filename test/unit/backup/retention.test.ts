@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { retentionPeriodIndex } from '../../../core/backup/calendar.js';
-import { restorePointFileName } from '../../../core/backup/names.js';
+import { retentionPeriodIndex } from '../../../core/backup/retention-periods.js';
+import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import {
   isDeletionDue,
   deletionGracePeriodMs,
@@ -10,9 +10,10 @@ import {
   parseRetentionCounts,
   planLogDeletion,
   planRetention,
+  type RetentionCounts,
+  type RetentionCandidate,
 } from '../../../core/backup/retention.js';
-import type { RetentionCounts, RetentionCandidate } from '../../../core/backup/retention.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 
 afterEach(() => enableAllRules());
 
@@ -74,7 +75,10 @@ describe('retention', () => {
       }),
     );
     disableRule('retention-counts-successful');
-    const pushedOut = left([backup(1), backup(2), backup(3, 'partial')], { ...emptyRetentionCounts, last: 2 });
+    const pushedOut = left([backup(1), backup(2), backup(3, 'partial')], {
+      ...emptyRetentionCounts,
+      last: 2,
+    });
     expect(pushedOut.map(({ id }) => id)).not.toContain('day-1');
   });
 
@@ -102,7 +106,10 @@ describe('retention', () => {
 
   it('keeps a backup until its explicit retention date', () => {
     const asked = backup(1, 'good', now + 1);
-    expect(left([asked, backup(2, 'good', now - 1), backup(3)], emptyRetentionCounts)).toEqual([asked, backup(3)]);
+    expect(left([asked, backup(2, 'good', now - 1), backup(3)], emptyRetentionCounts)).toEqual([
+      asked,
+      backup(3),
+    ]);
   });
 
   it('keeps a base backup for the entire log retention period', () => {
@@ -128,7 +135,9 @@ describe('retention', () => {
 
   it('needs the log from the base of the recovery window', () => {
     const archive = { endMs: start + 10 * dayMs, ranges: [] };
-    expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(start + 5 * dayMs);
+    expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(
+      start + 5 * dayMs,
+    );
     // The first backup may still be in progress.
     expect(logRetentionCutoffMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
   });
@@ -175,7 +184,9 @@ it('aligns retention periods with the calendar', () => {
       expect(retentionPeriodIndex(time, 'yearly')).toBe(date.getUTCFullYear());
       const monday = new Date(time - ((date.getUTCDay() + 6) % 7) * dayMs);
       expect(retentionPeriodIndex(time, 'weekly')).toBe(retentionPeriodIndex(monday.getTime(), 'weekly'));
-      expect(retentionPeriodIndex(monday.getTime() - dayMs, 'weekly')).toBe(retentionPeriodIndex(time, 'weekly') - 1);
+      expect(retentionPeriodIndex(monday.getTime() - dayMs, 'weekly')).toBe(
+        retentionPeriodIndex(time, 'weekly') - 1,
+      );
     }),
   );
 });

@@ -1,7 +1,6 @@
 /** Tests how the API scenario compares its results with etcd. */
 import { expect, it } from '@jest/globals';
-import { compare } from '../../../bench/scenarios/api.js';
-import type { Measurement, Metric } from '../../../bench/scenarios/api.js';
+import { compare, type Measurement, type Metric } from '../../../tools/bench/scenarios/api.js';
 
 function measurements(system: string, values: number[]): Measurement[] {
   return values.map((value) => ({ system, metric: 'call', value, cpuMicros: value * 2, failed: 0 }));

@@ -1,6 +1,6 @@
 /** Tests how the closed-loop load generator counts operations and failures. */
 import { expect, it } from '@jest/globals';
-import { ClosedLoop, measure } from '../../../bench/harness/closed-loop.js';
+import { ClosedLoop, measure } from '../../../tools/bench/harness/closed-loop.js';
 
 it('counts the steps in flight when it stops, separates failures, and closes the clients', async () => {
   let [cpuMicros, closed] = [0, 0];

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { withSection, writeSection } from '../../../bench/report/document.js';
+import { withSection, writeSection } from '../../../tools/bench/report/document.js';
 
 const document =
   'before\n<!-- measured: one -->\nold\n<!-- end of one -->\nafter\n<!-- measured: two --><!-- end of two -->\n';

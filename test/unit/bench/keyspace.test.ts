@@ -1,6 +1,6 @@
 /** Tests the order in which a benchmark loads its keys. */
 import { describe, expect, it } from '@jest/globals';
-import { Keyspace } from '../../../bench/harness/keyspace.js';
+import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
 
 describe('the scattered key order', () => {
   it.each([1, 2, 3, 10, 997, 1_000, 65_536])('is a permutation of all %i keys', (keys) => {

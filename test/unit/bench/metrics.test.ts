@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';
-import { increase, scrape, sumByLabel } from '../../../bench/harness/metrics.js';
-import { batchingRow } from '../../../bench/scenarios/profile.js';
+import { increase, scrape, sumByLabel } from '../../../tools/bench/harness/metrics.js';
+import { batchingRow } from '../../../tools/bench/scenarios/profile.js';
 
 function workerMetrics(flushes: number, commits: number, entries: number): string {
   return [

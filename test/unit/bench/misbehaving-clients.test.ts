@@ -1,9 +1,8 @@
 /** Tests the pass criteria of the scenario with misbehaving clients. */
 import { expect, it } from '@jest/globals';
-import { Responses } from '../../../bench/harness/open-loop.js';
-import { evaluate } from '../../../bench/scenarios/misbehaving-clients.js';
-import type { Impact } from '../../../bench/scenarios/misbehaving-clients.js';
-import { workerMemoryLimitMegabytes } from '../../../bench/systems/kvorum.js';
+import { Responses } from '../../../tools/bench/harness/open-loop.js';
+import { evaluate, type Impact } from '../../../tools/bench/scenarios/misbehaving-clients.js';
+import { workerMemoryLimitMegabytes } from '../../../tools/bench/systems/kvorum.js';
 
 const limitMegabytes = 1_000;
 

@@ -1,8 +1,7 @@
 /** Tests the tables, targets and charts that all scenarios share. */
 import { expect, it } from '@jest/globals';
-import { abbreviate, axisMax, lineChart, renderCharts } from '../../../bench/report/svg.js';
-import { check, formatTables, hasMissedTarget } from '../../../bench/report/table.js';
-import type { Row } from '../../../bench/report/table.js';
+import { abbreviate, axisMax, lineChart, renderCharts } from '../../../tools/bench/report/svg.js';
+import { check, formatTables, hasMissedTarget, type Row } from '../../../tools/bench/report/table.js';
 
 it('aligns text left and numbers right, leaves missing cells empty, and omits empty tables', () => {
   const rows: Row[] = [{ a: 'wide cell', 'long head': 1.2345 }, { a: 'b' }];

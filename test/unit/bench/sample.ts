@@ -1,5 +1,5 @@
 /** Builds synthetic load generator results for tests. */
-import type { Sample } from '../../../bench/harness/closed-loop.js';
+import type { Sample } from '../../../tools/bench/harness/closed-loop.js';
 
 export function sample(perSecond: number, ms = 10): Sample {
   return {

@@ -1,7 +1,7 @@
 /** Tests the planning measurement and the extrapolation of the scalability scenario. */
 import { describe, expect, it } from '@jest/globals';
-import { formatTables } from '../../../bench/report/table.js';
-import { checkPlanning, extrapolate, measurePlanning } from '../../../bench/scenarios/scalability.js';
+import { formatTables } from '../../../tools/bench/report/table.js';
+import { checkPlanning, extrapolate, measurePlanning } from '../../../tools/bench/scenarios/scalability.js';
 
 describe('planning', () => {
   it('times the real placement planner', () => {

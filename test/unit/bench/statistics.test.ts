@@ -1,7 +1,7 @@
 /** Tests the statistics that the benchmarks report. */
 import { describe, expect, it } from '@jest/globals';
-import { LatencyHistogram } from '../../../bench/harness/latency-histogram.js';
-import { fitLine, summarizeRatios, summarize } from '../../../bench/harness/statistics.js';
+import { LatencyHistogram } from '../../../tools/bench/harness/latency-histogram.js';
+import { fitLine, summarizeRatios, summarize } from '../../../tools/bench/harness/statistics.js';
 
 describe('summary', () => {
   it('computes the median, minimum and maximum for odd and even numbers of rounds', () => {

@@ -1,8 +1,12 @@
 /** Tests the targets of the sustained load scenario with synthetic results. */
 import { expect, it } from '@jest/globals';
-import { renderCharts } from '../../../bench/report/svg.js';
-import { evaluate, warmUpSeconds, windowCharts } from '../../../bench/scenarios/sustained.js';
-import type { Window } from '../../../bench/scenarios/sustained.js';
+import { renderCharts } from '../../../tools/bench/report/svg.js';
+import {
+  evaluate,
+  warmUpSeconds,
+  windowCharts,
+  type Window,
+} from '../../../tools/bench/scenarios/sustained.js';
 import { sample } from './sample.js';
 
 /** Builds the windows of a ten-minute run. `rate` returns the throughput at each second. */

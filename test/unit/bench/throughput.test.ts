@@ -1,10 +1,15 @@
 /** Tests the plan, targets and tables of the throughput scenario with synthetic results. */
 import { describe, expect, it } from '@jest/globals';
-import { renderCharts } from '../../../bench/report/svg.js';
-import { formatTables } from '../../../bench/report/table.js';
-import { buildReport, planSteps, ratioTargets, secondsPerStep } from '../../../bench/scenarios/throughput.js';
-import type { Measurement } from '../../../bench/scenarios/throughput.js';
-import { kvorum } from '../../../bench/systems/kvorum.js';
+import { renderCharts } from '../../../tools/bench/report/svg.js';
+import { formatTables } from '../../../tools/bench/report/table.js';
+import {
+  buildReport,
+  planSteps,
+  ratioTargets,
+  secondsPerStep,
+  type Measurement,
+} from '../../../tools/bench/scenarios/throughput.js';
+import { kvorum } from '../../../tools/bench/systems/kvorum.js';
 import { sample } from './sample.js';
 
 function puts(endpoint: string, rates: number[], ms = 10): Measurement[] {

@@ -15,10 +15,10 @@ import {
   hasSucceeded,
   isKeptAlive,
   prefixRangeEnd,
-} from '../../../bench/wire/etcd-messages.js';
-import { encodeCommand, parseReply } from '../../../bench/wire/resp-connection.js';
-import { parseChunks } from '../../../bench/wire/http-connection.js';
-import { countByProcess } from '../../../bench/harness/fsync-count.js';
+} from '../../../tools/bench/wire/etcd-messages.js';
+import { encodeCommand, parseReply } from '../../../tools/bench/wire/resp-connection.js';
+import { parseChunks } from '../../../tools/bench/wire/http-connection.js';
+import { countByProcess } from '../../../tools/bench/harness/fsync-count.js';
 
 const hex = (bytes: Buffer) => bytes.toString('hex');
 

@@ -1,5 +1,5 @@
 /** Helpers for writing operation histories concisely. Times are integers, and each call gets the next ID. */
-import type { Precondition, Version } from '../../../core/protocol/operation.js';
+import type { Precondition, Version } from '../../../core/protocol/model/operation.js';
 import type { HistoryCall, ReadCall, WriteCall } from '../../simulation/checkers/history.js';
 
 export const none: Precondition = { type: 'none', versions: null };

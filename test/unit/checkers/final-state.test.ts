@@ -1,6 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
-import type { FinalReplica } from '../../simulation/checkers/final-state.js';
-import { checkAcknowledgedWrites, checkEqualReplicas } from '../../simulation/checkers/final-state.js';
+import {
+  checkAcknowledgedWrites,
+  checkEqualReplicas,
+  type FinalReplica,
+} from '../../simulation/checkers/final-state.js';
 import { checkRelaxedReads } from '../../simulation/checkers/relaxed-reads.js';
 import { at, history, lost, put, read, relaxed, remove } from './calls.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import type { ConsistentCut } from '../../../core/backup/mark.js';
+import type { ConsistentCut } from '../../../core/backup/consistent-cut.js';
 import { checkMarks } from '../../simulation/checkers/marks.js';
 import { at, put } from './calls.js';
 

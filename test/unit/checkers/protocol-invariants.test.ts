@@ -1,11 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
-import { encodeEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import { keyBytes } from '../../simulation/client.js';
-import { ProtocolInvariants } from '../../simulation/checkers/protocol-invariants.js';
-import type { ReplicaBelief } from '../../simulation/checkers/protocol-invariants.js';
+import { ProtocolInvariants, type ReplicaBelief } from '../../simulation/checkers/protocol-invariants.js';
 import type { LogView } from '../../simulation/storage/storage-engine.js';
 
 const voters = ['w1', 'w2', 'w3'].map((id) => ({ id, storeId: `store-${id}` }));

@@ -1,9 +1,16 @@
 /** Checks that each workload checker accepts a correct history and rejects a similar one with an anomaly. */
 import { describe, expect, it } from '@jest/globals';
-import { findViolations } from '../../workloads/checkers/index.js';
-import { History } from '../../workloads/history.js';
-import type { Delivery, Hold, Row, WatchEvent, WatchSession, Write } from '../../workloads/history.js';
-import { prefixes } from '../../workloads/keys.js';
+import { findViolations } from '../../support/workloads/checkers/index.js';
+import {
+  History,
+  type Delivery,
+  type Hold,
+  type Row,
+  type WatchEvent,
+  type WatchSession,
+  type Write,
+} from '../../support/workloads/history.js';
+import { prefixes } from '../../support/workloads/keys.js';
 
 const now = 100_000;
 const version = (seq: number) => ({ epoch: 1, seq });

@@ -1,10 +1,12 @@
 /** Tests leader selection from fence responses, including the cases in which no leader can be selected. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { selectLeader } from '../../../core/control/reconfiguration/leader-choice.js';
-import type { LeaderSelectionInput, FenceResponse } from '../../../core/control/reconfiguration/leader-choice.js';
+import {
+  selectLeader,
+  type LeaderSelectionInput,
+  type FenceResponse,
+} from '../../../core/control/reconfiguration/leader-selection.js';
 import type { PartitionRecord } from '../../../core/ring/ring-record.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
-import type { SafetyRuleName } from '../../../core/rules.js';
+import { disableRule, enableAllRules, type SafetyRuleName } from '../../../core/safety-rules.js';
 
 const epoch = 9;
 
@@ -53,7 +55,12 @@ function outcome(input: LeaderSelectionInput): string {
 
 afterEach(enableAllRules);
 
-const table: { name: string; input: LeaderSelectionInput; expected: string; brokenRule?: [SafetyRuleName, string] }[] = [
+const table: {
+  name: string;
+  input: LeaderSelectionInput;
+  expected: string;
+  brokenRule?: [SafetyRuleName, string];
+}[] = [
   {
     name: 'selects the longer log within one epoch',
     input: facts([answer('a', 5, 10), answer('b', 5, 12)]),

@@ -229,7 +229,8 @@ describe('changing the replication factor', () => {
 
 describe('the count of under-replicated partitions', () => {
   const counts = (cluster: FakeCluster) => {
-    const { underReplicated, settling } = cluster.controllers.get('c1')?.status().partitions ?? emptyPartitionCounts;
+    const { underReplicated, settling } =
+      cluster.controllers.get('c1')?.status().partitions ?? emptyPartitionCounts;
     return { underReplicated, settling };
   };
 

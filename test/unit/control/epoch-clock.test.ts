@@ -59,7 +59,9 @@ describe('an epoch counter that is ahead of the clock', () => {
     expect(epochs.isFree(rebuilt, false)).toBe(true);
     expect(epochs.isFree(rebuilt, true)).toBe(true);
     // In the higher wrap, too, a later rollback of the whole cluster gets higher epochs.
-    expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(epochs.next(rebuilt) + maxEpochsAheadOfClock);
+    expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(
+      epochs.next(rebuilt) + maxEpochsAheadOfClock,
+    );
   });
 
   it('stays in the same wrap for decades', () => {

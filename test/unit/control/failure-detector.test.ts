@@ -2,8 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
 import { FailureDetector } from '../../../core/control/workers/failure-detector.js';
-import { WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
+import { WorkerDirectory, type WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { defaultLimits } from '../../../core/limits.js';
 
 const { heartbeatTimeoutMs, tickIntervalMs } = defaultLimits;

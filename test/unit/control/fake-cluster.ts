@@ -2,16 +2,24 @@
  * A cluster of fake workers, a ring store and controllers, driven by one event queue in virtual time. The
  * production controller runs unchanged, and its ports are implemented by deliberately simple fakes.
  */
-import { validateLimits, defaultLimits } from '../../../core/limits.js';
-import type { Limits } from '../../../core/limits.js';
-import type { ControlRequest, WorkerReport } from '../../../core/protocol/control-message.js';
-import { encodeRing } from '../../../core/protocol/ring-payload.js';
-import type { RingMetadata } from '../../../core/ring/ring-notes.js';
-import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { commitQuorum, hasIdentity, isDataLossConfirmed } from '../../../core/ring/ring-record.js';
-import { Controller } from '../../../operator/controller.js';
-import type { ControllerLogEvent } from '../../../operator/controller.js';
-import type { ExpectedWorker, WorkerConnections, RingStore, RingUpdateOutcome } from '../../../operator/ports.js';
+import { validateLimits, defaultLimits, type Limits } from '../../../core/limits.js';
+import type { ControlRequest, WorkerReport } from '../../../core/protocol/messages/control-message.js';
+import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
+import type { RingMetadata } from '../../../core/ring/ring-metadata.js';
+import {
+  commitQuorum,
+  hasIdentity,
+  isDataLossConfirmed,
+  type PartitionRecord,
+  type RingRecord,
+} from '../../../core/ring/ring-record.js';
+import { Controller, type ControllerLogEvent } from '../../../operator/controller.js';
+import type {
+  ExpectedWorker,
+  WorkerConnections,
+  RingStore,
+  RingUpdateOutcome,
+} from '../../../operator/ports.js';
 import type { FakeClusterOptions } from './fake-cluster-options.js';
 import { FakeWorker } from './fake-worker.js';
 

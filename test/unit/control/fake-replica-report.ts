@@ -1,5 +1,5 @@
 /** Builds the replica report in the heartbeats of a `FakeWorker`. */
-import type { ReplicaReport } from '../../../core/protocol/control-message.js';
+import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import { sameIdentity } from '../../../core/ring/ring-record.js';
 import type { FakeWorker } from './fake-worker.js';
 

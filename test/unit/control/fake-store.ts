@@ -1,8 +1,8 @@
 /**
  * The local store of a fake worker: its boots, its vote eligibility, and the controller's commands for it.
  */
-import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
-import type { BootRecord } from '../../../core/protocol/log-command.js';
+import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import type { BootRecord } from '../../../core/protocol/messages/log-command.js';
 
 export class FakeStore {
   private readonly runs: BootRecord[] = [];

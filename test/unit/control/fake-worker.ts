@@ -7,15 +7,19 @@ import type {
   ControlRequestOf,
   ReplicaReport,
   WorkerReport,
-} from '../../../core/protocol/control-message.js';
-import { decodeRing } from '../../../core/protocol/ring-payload.js';
-import { formatBootId, localCapabilities } from '../../../core/protocol/run-id.js';
+} from '../../../core/protocol/messages/control-message.js';
+import { decodeRing } from '../../../core/protocol/wire/ring-codec.js';
+import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { latestFormat, oldestFormat } from '../../../core/ring/data-format.js';
-import type { ReplicaIdentity, PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { commitQuorum, sameIdentity } from '../../../core/ring/ring-record.js';
+import {
+  commitQuorum,
+  sameIdentity,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+} from '../../../core/ring/ring-record.js';
 import type { WorkerDependencies } from './fake-cluster.js';
-import { newFakeReplica } from './fake-replica.js';
-import type { FakeReplica, Lead } from './fake-replica.js';
+import { newFakeReplica, type FakeReplica, type Lead } from './fake-replica.js';
 import { replicaReportOf } from './fake-replica-report.js';
 import { FakeStore } from './fake-store.js';
 

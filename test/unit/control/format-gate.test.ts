@@ -5,7 +5,7 @@ import {
   minReleaseForFormat,
   requireDataFormat,
 } from '../../../core/ring/data-format.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { expectFull, expectIntact, holders, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 

@@ -6,8 +6,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
 import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
-import { FakeCluster } from './fake-cluster.js';
-import type { SwapFate } from './fake-cluster.js';
+import { FakeCluster, type SwapFate } from './fake-cluster.js';
 
 const small = { partitionCount: 4, workers: 4 };
 

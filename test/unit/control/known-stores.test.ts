@@ -4,13 +4,19 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
-import { LocalStoreRegistry } from '../../../core/control/workers/store-register.js';
-import { recordWorkerIdentity, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
+import { LocalStoreRegistry } from '../../../core/control/workers/local-store-registry.js';
+import {
+  recordWorkerIdentity,
+  WorkerDirectory,
+  type WorkerRecord,
+} from '../../../core/control/workers/worker-directory.js';
 import { assert } from '../../../core/assert.js';
-import type { WorkerReportOf } from '../../../core/protocol/control-message.js';
-import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
-import type { KnownLocalStore, RingMetadata } from '../../../core/ring/ring-notes.js';
+import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import {
+  parseRingMetadata,
+  type KnownLocalStore,
+  type RingMetadata,
+} from '../../../core/ring/ring-metadata.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { Scene } from './planner-scene.js';
 

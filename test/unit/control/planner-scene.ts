@@ -2,11 +2,14 @@
  * Fixture for planner tests: the planner input for one partition and its workers, which each test modifies.
  */
 import type { FailoverState } from '../../../core/control/planning/plan-failover.js';
-import type { PlannerInput } from '../../../core/control/planning/plan-view.js';
-import { recordContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
-import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
+import type { PlannerInput } from '../../../core/control/planning/planner-input.js';
+import {
+  recordContact,
+  WorkerDirectory,
+  type WorkerRecord,
+} from '../../../core/control/workers/worker-directory.js';
 import { defaultLimits } from '../../../core/limits.js';
-import type { ReplicaReport } from '../../../core/protocol/control-message.js';
+import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 
 const now = 1_000_000;

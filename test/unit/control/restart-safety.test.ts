@@ -2,9 +2,8 @@
  * Tests whether a worker is reported as safe to restart, based on one partition with voters `a`, `b` and `c`.
  */
 import { describe, expect, it } from '@jest/globals';
-import { restartSafety } from '../../../core/control/status/restart-safety.js';
-import type { RestartSafety } from '../../../core/control/status/restart-safety.js';
-import { formatRestartSafety } from '../../../core/snapshot/restart-text.js';
+import { restartSafety, type RestartSafety } from '../../../core/control/status/restart-safety.js';
+import { formatRestartSafety } from '../../../core/status-snapshot/restart-safety-message.js';
 import { settledCluster } from './expectations.js';
 import { Scene } from './planner-scene.js';
 

@@ -1,7 +1,7 @@
 /** Ring recovery may rely only on promises that workers reported after their ring was requested. */
 import { expect, it } from '@jest/globals';
 import { RingRecovery } from '../../../core/control/ring/ring-recovery.js';
-import { encodeRing } from '../../../core/protocol/ring-payload.js';
+import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { Scene } from './planner-scene.js';
 
 it('recovers a ring only after every worker has sent a new full report', () => {

@@ -3,7 +3,7 @@
  * reports to the client.
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/operation.js';
+import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { applied, found, get, JoinedWorkers, put } from './joined-workers.js';
 import { ringOf } from '../../support/ring-of.js';
 

@@ -1,8 +1,8 @@
 import { expect, it } from '@jest/globals';
-import type { RangeResponse, RangeOutcome } from '../../../core/protocol/range-read.js';
-import { LocalPageReader } from '../../../node/coordinator/ranges/partitions-page.js';
+import type { RangeResponse, RangeOutcome } from '../../../core/protocol/messages/range-read.js';
+import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
 import type { LocalReplicas } from '../../../node/ports.js';
-import { EventLoopBudget } from '../../../node/turn-budget.js';
+import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 
 it('spreads a count of many keys over several event loop iterations', () => {
   const turns: (() => void)[] = [];

@@ -1,9 +1,8 @@
 /** Checks that in-flight requests stay in arrival order, regardless of the order of removal. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { InFlightRequests } from '../../../node/coordinator/in-flight-requests.js';
-import { readRequest } from '../../../node/coordinator/request.js';
-import type { Request } from '../../../node/coordinator/request.js';
+import { InFlightRequests } from '../../../node/cluster/coordinator/in-flight-requests.js';
+import { readRequest, type Request } from '../../../node/cluster/coordinator/request.js';
 
 function requestNumber(deadline: number): Request {
   const operation = { key: new Uint8Array([1]), consistency: 'linearizable', atLeast: null } as const;

@@ -3,21 +3,20 @@
  * encoding. Time advances only when the test advances it.
  */
 import { assert } from '../../../core/assert.js';
-import { defaultLimits } from '../../../core/limits.js';
-import type { Limits } from '../../../core/limits.js';
+import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type {
   ReadOperation,
   ReadOutcome,
   WriteOperation,
   WriteOutcome,
-} from '../../../core/protocol/operation.js';
-import { peerFrameCodec } from '../../../core/protocol/peer-codec.js';
-import type { PeerMessage } from '../../../core/protocol/peer-message.js';
-import type { RangeOutcome, RangeRead } from '../../../core/protocol/range-read.js';
-import { decode, encode } from '../../../core/protocol/wire.js';
+} from '../../../core/protocol/model/operation.js';
+import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { RangeOutcome, RangeRead } from '../../../core/protocol/messages/range-read.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import { Coordinator } from '../../../node/coordinator/coordinator.js';
-import type { CoordinatorOptions } from '../../../node/coordinator/coordinator-options.js';
+import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';
+import type { CoordinatorOptions } from '../../../node/cluster/coordinator/coordinator-options.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 
 export interface AskedWrite {

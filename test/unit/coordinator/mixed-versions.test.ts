@@ -1,12 +1,11 @@
 /** Writes that a current worker forwards to a primary of release 0.2.0, which lacks the `tx` capability. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
-import { encodeTransaction } from '../../../core/protocol/transaction.js';
-import { recordIdOf } from '../../../node/idempotency-lookup.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
-import { unconditional } from '../../../node/service/write.js';
-import type { Condition } from '../../../node/service/write.js';
+import { unconditional, type Condition } from '../../../node/service/write.js';
 import { ringOf } from '../../support/ring-of.js';
 import { JoinedWorkers } from './joined-workers.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { applied, found, get, JoinedWorkers, put } from './joined-workers.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
+import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { ringOf } from '../../support/ring-of.js';
 
 const moved: WriteOutcome = { type: 'notApplied', reason: 'moved', detail: '' };

@@ -1,6 +1,6 @@
 /** Tests which worker a request is routed to. */
 import { describe, expect, it } from '@jest/globals';
-import { routeToPrimary, routeToVoter } from '../../../node/coordinator/route.js';
+import { routeToPrimary, routeToVoter } from '../../../node/cluster/coordinator/route.js';
 import { ringOf } from '../../support/ring-of.js';
 
 const record = (primary: string) => {

@@ -4,20 +4,30 @@
  */
 import { expect, it, jest } from '@jest/globals';
 import { toPersistedRing, RingJsonError } from '../../../core/ring/ring-json.js';
-import { parseRingMetadata } from '../../../core/ring/ring-notes.js';
+import { parseRingMetadata } from '../../../core/ring/ring-metadata.js';
 import { buildAccessStatus, parseAccessStatus } from '../../../operator/kubernetes/access/access-status.js';
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import { failedBackupStatus } from '../../../operator/kubernetes/backups/plan-backups.js';
 import { findTestRestoreReport } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { certificateRequest } from '../../../operator/kubernetes/objects/certificate-request.js';
-import { clientSecurityModes, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { effectiveSpec, emptySpecRecord, parseSpecRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+import {
+  clientSecurityModes,
+  parseKvorumCluster,
+} from '../../../operator/kubernetes/objects/cluster-spec.js';
+import {
+  effectiveSpec,
+  emptySpecRecord,
+  parseSpecRecord,
+} from '../../../operator/kubernetes/objects/spec-record.js';
 import { updateSpecRecord } from '../../../operator/kubernetes/objects/spec-record.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { rejectedRestoreStatus, buildRestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';
+import {
+  rejectedRestoreStatus,
+  buildRestoreStatus,
+} from '../../../operator/kubernetes/restores/restore-objects.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleOf } from '../../support/custom-resource-examples.js';
 import { failedMutations } from '../../support/json-mutations.js';
@@ -54,7 +64,12 @@ it.each([
   [
     'kvorumaccesses',
     (object: ApiObject) =>
-      buildAccessStatus(object, { mode: 'enforce', fault: '', enforced: { text: '', isWhole: true }, wallMs }),
+      buildAccessStatus(object, {
+        mode: 'enforce',
+        fault: '',
+        enforced: { text: '', isWhole: true },
+        wallMs,
+      }),
   ],
   ['kvorumbackups', (object: ApiObject) => failedBackupStatus(parseBackup(object), '', wallMs)],
   ['kvorumbackupschedules', parseSchedule],
@@ -62,7 +77,10 @@ it.each([
     'kvorumrestores',
     (object: ApiObject) => {
       const restore = parseRestore(object);
-      return [buildRestoreStatus(restore, parseRestoreProgress(restore), wallMs), rejectedRestoreStatus(restore, '', wallMs)];
+      return [
+        buildRestoreStatus(restore, parseRestoreProgress(restore), wallMs),
+        rejectedRestoreStatus(restore, '', wallMs),
+      ];
     },
   ],
 ] as const)('computes a status for any of the %s', async (resource, statusFor) => {
@@ -120,7 +138,9 @@ it('returns ring metadata that can be written back, or none', async () => {
 
 it('reads any report of a test restore', async () => {
   const failures = await failedMutations({ backup: 'a', keys: 1, seconds: 1, reason: '' }, (message) => {
-    const report = findTestRestoreReport([{ status: { containerStatuses: [{ state: { terminated: { message } } }] } }]);
+    const report = findTestRestoreReport([
+      { status: { containerStatuses: [{ state: { terminated: { message } } }] } },
+    ]);
     return Object.values(report ?? {}).join();
   });
   expect(failures).toEqual([]);

@@ -1,7 +1,10 @@
 /** Builds planner input (`ObservedState`) from a compact description. */
-import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
-import type { ClusterStatus, WorkerStatus } from '../../../core/control/status/cluster-status.js';
-import type { BackupSnapshot } from '../../../core/snapshot/cluster-snapshot.js';
+import {
+  emptyPartitionCounts,
+  type ClusterStatus,
+  type WorkerStatus,
+} from '../../../core/control/status/cluster-status.js';
+import type { BackupSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type {
   Condition,
@@ -9,8 +12,10 @@ import type {
   StatefulSet,
   VolumeClaim,
 } from '../../../operator/kubernetes/api/api-objects.js';
-import { markedNotReadyReason } from '../../../operator/kubernetes/objects/observation.js';
-import type { ObservedState } from '../../../operator/kubernetes/objects/observation.js';
+import {
+  markedNotReadyReason,
+  type ObservedState,
+} from '../../../operator/kubernetes/objects/observed-state.js';
 import { clusterOf } from '../../support/cluster-of.js';
 
 export const wallMs = Date.parse('2026-01-01T01:00:00Z');

@@ -2,8 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
-import type { CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
+import { readCrds, type CustomResource } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,

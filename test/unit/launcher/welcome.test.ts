@@ -1,7 +1,6 @@
 /** Checks that the launcher's startup message claims no more fault tolerance than the cluster has. */
 import { describe, expect, it } from '@jest/globals';
-import { formatFullyReplicatedNotice, formatWelcome } from '../../../launcher/welcome.js';
-import type { WelcomeInput } from '../../../launcher/welcome.js';
+import { formatFullyReplicatedNotice, formatWelcome, type WelcomeInput } from '../../../cli/local/welcome.js';
 
 function processes(workers: number): WelcomeInput[] {
   const url = 'http://h:1';
@@ -41,7 +40,9 @@ describe('the welcome message', () => {
     const text = formatWelcome(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
     expect(text).toContain('-v kvorum:/data');
-    expect(formatFullyReplicatedNotice(processes(3), '4f1c')).toContain(`docker exec 4f1c sh -c 'kill -9 101'`);
+    expect(formatFullyReplicatedNotice(processes(3), '4f1c')).toContain(
+      `docker exec 4f1c sh -c 'kill -9 101'`,
+    );
   });
 
   it('is followed by the suggestion to kill a worker once there are three replicas', () => {

@@ -4,7 +4,13 @@ import { defaultLimits } from '../../../core/limits.js';
 import { parseCommandLine } from '../../../platform/configuration/command-line.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import { limitSettings, limitsFromSettings } from '../../../platform/configuration/limit-settings.js';
-import { enumSetting, booleanSetting, integerSetting, listSetting, stringSetting } from '../../../platform/configuration/setting.js';
+import {
+  enumSetting,
+  booleanSetting,
+  integerSetting,
+  listSetting,
+  stringSetting,
+} from '../../../platform/configuration/setting.js';
 
 const settings = {
   ...limitSettings,
@@ -108,7 +114,9 @@ describe('readConfiguration', () => {
   });
 
   it('reports limits that are inconsistent with each other', () => {
-    const { problems } = limitsFromSettings(valuesOf(['--heartbeat-interval', '2s', '--read-lease-duration', '100ms']));
+    const { problems } = limitsFromSettings(
+      valuesOf(['--heartbeat-interval', '2s', '--read-lease-duration', '100ms']),
+    );
     expect(problems).toContain('heartbeatTimeoutMs must be at least twice heartbeatIntervalMs');
     expect(problems).toContain('readLeaseRenewIntervalMs must be at most half of readLeaseDurationMs');
   });

@@ -1,7 +1,7 @@
 /** Tests that the setting names of release 0.2.0 are still honored. */
 import { describe, expect, it } from '@jest/globals';
-import { launcherSettings } from '../../../launcher/config.js';
-import { restoreSettings } from '../../../launcher/restore-settings.js';
+import { launcherSettings } from '../../../cli/local/config.js';
+import { restoreSettings } from '../../../cli/local/restore-settings.js';
 import { workerSettings } from '../../../node/config.js';
 import { controllerSettings } from '../../../operator/config.js';
 import { kubernetesSettings } from '../../../operator/kubernetes/settings.js';

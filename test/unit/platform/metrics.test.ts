@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
-import { BucketHistogram } from '../../../core/distribution.js';
-import { workerMetricDeclarations } from '../../../node/metrics/worker-metrics.js';
+import { BucketHistogram } from '../../../core/histogram.js';
+import { workerMetricDeclarations } from '../../../node/telemetry/metrics/worker-metrics.js';
 import { controllerMetricDeclarations } from '../../../operator/metrics/controller-metrics.js';
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';

@@ -5,12 +5,11 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
-import { socketReadCount } from '../../../platform/socket-bytes.js';
+import { socketReadCount } from '../../../platform/shared-read-buffer.js';
 import { checksum } from '../../../platform/checksum.js';
-import { createLogger } from '../../../platform/logger.js';
+import { createLogger, type Logger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
-import type { Logger } from '../../../platform/logger.js';
 
 function linesLogger(): { logger: Logger; lines: Record<string, unknown>[] } {
   const lines: Record<string, unknown>[] = [];

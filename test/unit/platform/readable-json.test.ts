@@ -8,7 +8,8 @@ describe('JSON for a terminal', () => {
       { id: 'worker-1', url: 'http://127.0.0.1:7401' },
       { id: 'worker-2', replicas: [1, 2] },
     ];
-    expect(formatReadableJson({ phase: 'fully replicated', awaited: 'nothing', workers, numbers: [1, 2] })).toBe(`{
+    expect(formatReadableJson({ phase: 'fully replicated', awaited: 'nothing', workers, numbers: [1, 2] }))
+      .toBe(`{
   "phase":"fully replicated",
   "awaited":"nothing",
   "workers":[

@@ -8,7 +8,7 @@ import {
   setFloat64,
   setUint16,
   setUint32,
-} from '../../../core/protocol/big-endian.js';
+} from '../../../core/protocol/wire/big-endian.js';
 
 describe('big-endian numbers', () => {
   it('are read and written exactly as by DataView', () => {

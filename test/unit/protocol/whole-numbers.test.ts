@@ -5,8 +5,8 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { serialize } from 'node:v8';
-import { toSmallInteger } from '../../../core/protocol/big-endian.js';
-import { encodeEntry, entryContent, parseEntry } from '../../../core/protocol/entry.js';
+import { toSmallInteger } from '../../../core/protocol/wire/big-endian.js';
+import { encodeEntry, entryContent, parseEntry } from '../../../core/protocol/wire/entry.js';
 import { unpackEntries, packEntries } from '../../../node/storage/entry-batch.js';
 
 /**

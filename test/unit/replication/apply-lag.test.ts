@@ -4,8 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { encodeEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import { checksum } from '../../../platform/checksum.js';
 import { entry, ScriptedWorker } from './harness.js';
 

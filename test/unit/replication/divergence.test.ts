@@ -4,7 +4,7 @@
  */
 import { afterEach, expect, it } from '@jest/globals';
 import { findLastCommonPosition } from '../../../core/replication/primary/divergence.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 
 /** Builds a log summary from a map of each epoch to its first sequence number. */
 function log(epochs: Record<number, number>, lastSeq: number) {

@@ -3,29 +3,27 @@
  * stay pending until the test completes them, sent messages are recorded unencoded, and time advances only
  * when the test advances it.
  */
-import type { ConfigurationKind } from '../../../core/protocol/configuration-kind.js';
+import type { ConfigurationKind } from '../../../core/protocol/model/configuration-kind.js';
 import { assert } from '../../../core/assert.js';
-import { defaultLimits } from '../../../core/limits.js';
-import type { Limits } from '../../../core/limits.js';
-import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/control-message.js';
-import { entryChanges } from '../../../core/protocol/entry-changes.js';
-import { entryContent } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import { recordIdScope } from '../../../core/protocol/idempotency.js';
-import type { LogCommand, LogResult, RecoveredReplica } from '../../../core/protocol/log-command.js';
-import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/range-read.js';
-import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/peer-message.js';
+import { defaultLimits, type Limits } from '../../../core/limits.js';
+import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { entryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import type { LogCommand, LogResult, RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
+import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { ReadMode } from '../../../core/replication/primary/read-lease.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { encodeRing } from '../../../core/protocol/ring-payload.js';
+import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import type { PolicyStore, IdempotencyRecord, Table } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
-import { Worker } from '../../../node/worker.js';
+import { Worker } from '../../../node/replica/worker.js';
 import { emptyReplica } from './empty-replica.js';
 import { entry, put } from './sample-entries.js';
 import { memberAt, voters } from './sample-members.js';

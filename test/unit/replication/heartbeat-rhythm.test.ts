@@ -1,7 +1,7 @@
 /** Checks that heartbeats keep a fixed schedule despite late ticks and unscheduled reports. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { formatBootId } from '../../../core/protocol/run-id.js';
+import { formatBootId } from '../../../core/protocol/model/boot-id.js';
 import { ScriptedWorker } from './harness.js';
 
 const { heartbeatIntervalMs } = defaultLimits;

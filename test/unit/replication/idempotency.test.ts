@@ -1,11 +1,10 @@
 /** Idempotency records on a primary: their scope, checksum collisions, and clusters with older workers. */
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { entryContent, requestDigest } from '../../../core/protocol/entry.js';
-import type { WriteOperation, WriteOutcome } from '../../../core/protocol/operation.js';
-import { formatBootId, localCapabilities } from '../../../core/protocol/run-id.js';
-import { encodeTransaction } from '../../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { entryContent, requestDigest } from '../../../core/protocol/wire/entry.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
+import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
 
 const epoch = 5;

@@ -1,19 +1,25 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
-import { rewriteValueEpoch } from '../../../core/backup/new-epoch.js';
-import { entryChanges } from '../../../core/protocol/entry-changes.js';
-import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/expiry.js';
+import { rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
+import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import {
   attemptsKey,
   attemptsExpiryName,
   attemptsRetentionMs,
   parseJobRecord,
-} from '../../../core/protocol/job-records.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
-import { claimKey, originalJobKey } from '../../../core/protocol/queue.js';
-import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../../core/protocol/retry-policy.js';
-import { decodeTransactionResult } from '../../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+} from '../../../core/protocol/model/job-records.js';
+import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { claimKey, originalJobKey } from '../../../core/protocol/model/queue.js';
+import {
+  backoffMs,
+  decodeRetryPolicy,
+  defaultRetryPolicy,
+} from '../../../core/protocol/model/retry-policy.js';
+import {
+  decodeTransactionResult,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
 import { name, plain, Queue, textOf } from './queue-primary.js';
 
 const flag = Uint8Array.of(1);

@@ -1,7 +1,7 @@
 /** Checks that the primary's row cache is consistent with the table and bounded in size. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { Row } from '../../../core/protocol/operation.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
 import { RowCache } from '../../../core/replication/state/row-cache.js';
 import { put, ScriptedWorker } from './harness.js';
 

@@ -3,7 +3,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
-import type { Version } from '../../../core/protocol/operation.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
 import { VersionCache } from '../../../core/replication/state/version-cache.js';
 import { Random } from '../../simulation/random.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { entryLogTime } from '../../../core/protocol/entry.js';
+import { entryLogTime } from '../../../core/protocol/wire/entry.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 

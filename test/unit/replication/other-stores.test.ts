@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { acknowledgedPositions } from '../../../core/replication/table/applier.js';
-import { PeerBootHistory, maxTrackedLocalStores } from '../../../core/replication/state/peer-memory.js';
+import { PeerBootHistory, maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
 import { ScriptedWorker, voters } from './harness.js';
 
 function run(storeId: string, bootCount: number) {

@@ -1,6 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { PartitionLog } from '../../../core/replication/state/partition-log.js';
-import type { SyncCommand } from '../../../core/replication/state/partition-log.js';
+import { PartitionLog, type SyncCommand } from '../../../core/replication/state/partition-log.js';
 import { emptyReplica } from './empty-replica.js';
 import { entry } from './harness.js';
 

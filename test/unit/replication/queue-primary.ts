@@ -1,13 +1,19 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
-import { parseExpiryIndexKey } from '../../../core/protocol/expiry.js';
-import { entryChanges } from '../../../core/protocol/entry-changes.js';
-import type { WriteOutcome } from '../../../core/protocol/operation.js';
-import { jobOfClaim } from '../../../core/protocol/queue.js';
-import { defaultRetryPolicy, encodeRetryPolicy } from '../../../core/protocol/retry-policy.js';
-import type { RetryPolicy } from '../../../core/protocol/retry-policy.js';
-import { decodeTransactionResult, encodeTransaction } from '../../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
+import { parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
+import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { jobOfClaim } from '../../../core/protocol/model/queue.js';
+import {
+  defaultRetryPolicy,
+  encodeRetryPolicy,
+  type RetryPolicy,
+} from '../../../core/protocol/model/retry-policy.js';
+import {
+  decodeTransactionResult,
+  encodeTransaction,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
 
 /** Default fields of a transaction operation. */
@@ -76,7 +82,9 @@ export class Queue {
     const entry = log.entryAt(log.lastSeq);
     const changes = entry === undefined ? [] : entryChanges(entry);
     const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
-    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) => parseExpiryIndexKey(change.key));
+    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) =>
+      parseExpiryIndexKey(change.key),
+    );
     expect(textOf(jobOfClaim(key) ?? key)).toContain(name);
     return at;
   }

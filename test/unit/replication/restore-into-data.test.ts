@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from '@jest/globals';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { entry, ScriptedWorker } from './harness.js';
 
 afterEach(enableAllRules);

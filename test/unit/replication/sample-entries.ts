@@ -1,7 +1,6 @@
 /** Fixtures: minimal log entries and write operations. */
-import { encodeEntry } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { WriteOperation } from '../../../core/protocol/operation.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { checksum } from '../../../platform/checksum.js';
 
 const text = new TextEncoder();

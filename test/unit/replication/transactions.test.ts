@@ -1,15 +1,21 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { findKeyChange, entryChanges, packChanges } from '../../../core/protocol/entry-changes.js';
-import { encodeEntry, toKeyString } from '../../../core/protocol/entry.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/expiry.js';
-import type { Row, WriteOutcome } from '../../../core/protocol/operation.js';
-import { jobKey } from '../../../core/protocol/queue.js';
-import { decodeTransactionResult, encodeTransaction, transactionItemsMax } from '../../../core/protocol/transaction.js';
-import type { TransactionOperation } from '../../../core/protocol/transaction.js';
-import { evaluateTransaction, encodeEvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
-import type { EvaluatedTransaction } from '../../../core/replication/primary/transactions.js';
+import { findKeyChange, entryChanges, packChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
+import type { Row, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { jobKey } from '../../../core/protocol/model/queue.js';
+import {
+  decodeTransactionResult,
+  encodeTransaction,
+  transactionItemsMax,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
+import {
+  evaluateTransaction,
+  encodeEvaluatedTransaction,
+  type EvaluatedTransaction,
+} from '../../../core/replication/primary/transactions.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { put, ScriptedWorker } from './harness.js';
@@ -26,7 +32,10 @@ function evaluateOn(
 ): EvaluatedTransaction {
   const leader = { unapplied: new Map() } as unknown as Leader;
   const request = { conditions: [], operations, reads };
-  return evaluateTransaction({} as Replica, leader, request, stored, { logTime: 5, version: { epoch: 1, seq: 2 } });
+  return evaluateTransaction({} as Replica, leader, request, stored, {
+    logTime: 5,
+    version: { epoch: 1, seq: 2 },
+  });
 }
 
 function entryOf(value: Uint8Array): Entry {
@@ -46,7 +55,8 @@ it('fits the largest transaction in one entry, even if every key has a TTL', () 
   const keys = Array.from({ length: transactionItemsMax }, (_, at) => Buffer.from(`key-${at}`));
   const stored = new Map<string, Row>();
   const deadline = Buffer.from(formatExpiryRecord({ at: 100, ttlMs: 95, version })).toString();
-  for (const key of keys) stored.set(toKeyString(key), row('1')).set(toKeyString(expiryRecordKey(key)), row(deadline));
+  for (const key of keys)
+    stored.set(toKeyString(key), row('1')).set(toKeyString(expiryRecordKey(key)), row(deadline));
   for (const type of ['increment', 'expire', 'end'] as const) {
     const evaluated = evaluateOn(
       stored,
@@ -54,7 +64,9 @@ it('fits the largest transaction in one entry, even if every key has a TTL', () 
       [],
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
-    expect(entryChanges(entryOf(encodeEvaluatedTransaction(evaluated)))).toHaveLength(evaluated.changes.length);
+    expect(entryChanges(entryOf(encodeEvaluatedTransaction(evaluated)))).toHaveLength(
+      evaluated.changes.length,
+    );
   }
 });
 

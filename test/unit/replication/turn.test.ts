@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { ApplySchedule } from '../../../core/replication/table/apply-turns.js';
+import { ApplySchedule } from '../../../core/replication/table/apply-schedule.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 const everyMs = 2_000;

@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { PeerMessageOf } from '../../../core/protocol/peer-message.js';
-import { ReplicaContext } from '../../../core/replication/state/context.js';
+import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import { ReplicaContext } from '../../../core/replication/state/replica-context.js';
 import { checksum } from '../../../platform/checksum.js';
 import { ScriptedWorker, voters } from './harness.js';
 

@@ -3,8 +3,8 @@
  * simulation cannot detect these violations, because there other replicas always have the same data.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import type { ControlRequestOf } from '../../../core/protocol/control-message.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import type { ControlRequestOf } from '../../../core/protocol/messages/control-message.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { entry, ScriptedWorker, voters } from './harness.js';
 
 const primary = { id: 'b', storeId: 'store-b', bootCount: 1 };

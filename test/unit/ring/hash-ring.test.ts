@@ -1,7 +1,6 @@
 /** Checks that lazily computed preference lists match those computed in full. */
 import { describe, expect, it } from '@jest/globals';
-import { HashRing } from '../../../core/ring/hash-ring.js';
-import type { WorkerPreference } from '../../../core/ring/hash-ring.js';
+import { HashRing, type WorkerPreference } from '../../../core/ring/hash-ring.js';
 
 const partitionCount = 32;
 const idsOf = (workers: number) => Array.from({ length: workers }, (_, index) => `worker-${index}`);

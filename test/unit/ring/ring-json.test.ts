@@ -1,7 +1,7 @@
 /** Tests the JSON form of the ring: round-tripping, and rejection of invalid input. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { decodeRing, encodeRing } from '../../../core/protocol/ring-payload.js';
+import { decodeRing, encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { addTestFormat, latestFormat } from '../../../core/ring/data-format.js';
 import {
   formatRing,

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
-import { safetyRules } from '../../../core/rules.js';
+import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { placesIn } from '../../simulation/places.js';
 import { findMutations, nameOf } from '../../simulation/mutations.js';
@@ -69,8 +69,8 @@ describe('mutations', () => {
     );
     expect(found).toEqual([
       ['ack-after-durable everywhere', 'invariant'],
-      ['ack-after-durable in core/replication/backup/log-receiver take', null],
-      ['ack-after-durable in core/replication/backup/log-receiver take 2', 'invariant'],
+      ['ack-after-durable in core/replication/follower/log-receiver take', null],
+      ['ack-after-durable in core/replication/follower/log-receiver take 2', 'invariant'],
     ]);
   });
 

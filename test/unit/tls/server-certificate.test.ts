@@ -4,8 +4,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeEach, expect, it } from '@jest/globals';
-import { issueCertificate } from '../../../platform/tls/own-authority.js';
-import type { CertificateWithKey } from '../../../platform/tls/own-authority.js';
+import { issueCertificate, type CertificateWithKey } from '../../../platform/tls/built-in-ca.js';
 import { CertificateError, ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateFolder, localNames } from '../../support/certificates.js';
 

@@ -1,6 +1,10 @@
 import { expect, it } from '@jest/globals';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
-import { effectiveTlsMode, validateTlsSettings, tlsSettings } from '../../../platform/configuration/tls-settings.js';
+import {
+  effectiveTlsMode,
+  validateTlsSettings,
+  tlsSettings,
+} from '../../../platform/configuration/tls-settings.js';
 
 const files = ['--tls-cert', 'a.crt', '--tls-key', 'a.key'];
 

@@ -1,9 +1,11 @@
 /** Tests the change feed of one partition, whose requests the test completes in any order. */
 import { expect, it } from '@jest/globals';
-import type { PartitionChanges, ChangesRequest } from '../../../core/protocol/changes.js';
-import type { Version } from '../../../core/protocol/operation.js';
-import { ChangeFeed } from '../../../node/watch/change-feed.js';
-import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
+import type {
+  PartitionChanges,
+  ChangesRequest,
+} from '../../../core/protocol/messages/change-feed-message.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { ChangeFeed, type ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.js';
 
 const at = (seq: number): Version => ({ epoch: 1, seq });
 

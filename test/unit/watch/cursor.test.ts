@@ -1,7 +1,7 @@
 /** Tests watch cursors, the text form of the log positions from which clients resume. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { formatCursor, parseCursor } from '../../../node/watch/cursor.js';
+import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
 import '../../support/property-seed.js';
 
 const partitionCount = 64;

@@ -1,13 +1,13 @@
 /** A real {@link WatchHub} on scripted replication logs, with a manually stepped event loop. */
-import type { ChangesOutcome, ChangesRead } from '../../../core/protocol/changes.js';
-import type { Entry } from '../../../core/protocol/entry.js';
-import type { Version } from '../../../core/protocol/operation.js';
+import type { ChangesOutcome, ChangesRead } from '../../../core/protocol/messages/change-feed-message.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { checksum } from '../../../platform/checksum.js';
-import { ChangeFeedServer } from '../../../node/watch/change-answers.js';
-import type { ChangeFeedOptions } from '../../../node/watch/change-feed.js';
-import { WatchHub } from '../../../node/watch/watch-hub.js';
-import { entry } from '../../storage/entries.js';
+import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server.js';
+import type { ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.js';
+import { WatchHub } from '../../../node/cluster/watch/watch-hub.js';
+import { entry } from '../../integration/storage/entries.js';
 
 export class OneWorker {
   /** Last position of each local log. */

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { toKeyString } from '../../../core/protocol/entry.js';
-import { disableRule, enableAllRules } from '../../../core/rules.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
-import type { Change } from '../../../node/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { OneWorker } from './one-worker.js';
 
 const partitions = [0, 1];

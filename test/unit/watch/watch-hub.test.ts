@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import type { WatchSink } from '../../../node/ports.js';
-import { formatCursor } from '../../../node/watch/cursor.js';
+import { formatCursor } from '../../../node/cluster/watch/cursor.js';
 import { OneWorker } from './one-worker.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };

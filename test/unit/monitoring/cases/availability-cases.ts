@@ -1,6 +1,5 @@
 /** Test cases for the availability alerts. */
-import { growing, of, steady } from './alert-case.js';
-import type { AlertCases } from './alert-case.js';
+import { growing, of, steady, type AlertCases } from './alert-case.js';
 
 const partitions = of('kvorum_cluster_partitions', { state: 'without_quorum', instance: 'kv-operator-1' });
 const requests = (code: string) =>

@@ -1,6 +1,5 @@
 /** Test cases for the controller and operator alerts. */
-import { growing, observed, of, steady } from './alert-case.js';
-import type { AlertCases } from './alert-case.js';
+import { growing, observed, of, steady, type AlertCases } from './alert-case.js';
 
 const controller = { instance: 'kv-operator-0' };
 const other = { instance: 'kv-operator-1' };

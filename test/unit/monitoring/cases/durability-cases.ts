@@ -1,6 +1,5 @@
 /** Test cases for the durability and backup alerts. */
-import { growing, of, steady } from './alert-case.js';
-import type { AlertCases } from './alert-case.js';
+import { growing, of, steady, type AlertCases } from './alert-case.js';
 
 const controller = { instance: 'kv-operator-0' };
 const worker = { instance: 'kv-worker-0' };

@@ -1,6 +1,5 @@
 /** Test cases for the latency alerts. */
-import { growing, observed, of, steady } from './alert-case.js';
-import type { AlertCases } from './alert-case.js';
+import { growing, observed, of, steady, type AlertCases } from './alert-case.js';
 
 const worker = { instance: 'kv-worker-0' };
 const applyLag = of('kvorum_apply_lag_entries', worker);

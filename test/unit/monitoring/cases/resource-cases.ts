@@ -1,6 +1,5 @@
 /** Test cases for the resource alerts: disks, certificates, configuration and file descriptors. */
-import { of, steady } from './alert-case.js';
-import type { AlertCases } from './alert-case.js';
+import { of, steady, type AlertCases } from './alert-case.js';
 
 const worker = { instance: 'kv-worker-0' };
 const full = of('kvorum_disk_full', worker);

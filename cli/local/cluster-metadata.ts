@@ -1,0 +1,79 @@
+/**
+ * The cluster metadata stored in a data directory, and how it is reconciled with the options of a new start.
+ * A defaulted replication factor is not fixed: it can increase when a later start has more workers.
+ */
+import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
+
+/** The contents of `cluster.json`. */
+export interface ClusterMetadata {
+  formatVersion: 1;
+  clusterId: string;
+  /** Immutable once the directory contains data. */
+  partitions: number;
+  /** The replication factor of the last start. */
+  replicationFactor: number;
+  /** Whether the user set that factor explicitly. */
+  replicationFactorChosen: boolean;
+}
+
+/** The topology requested by the user. Null means that the option was not given. */
+export interface RequestedTopology {
+  partitions: number | null;
+  /** 0 selects the default: the number of workers, up to three. */
+  replicationFactor: number | null;
+  workers: number;
+}
+
+export interface DataDirectoryState {
+  folder: string;
+  /** The stored metadata; null for a new directory. */
+  found: ClusterMetadata | null;
+  /** Whether the directory contains cluster data, which fixes the partition count. */
+  hasData: boolean;
+  partitionsDefault: number;
+  newId: () => string;
+}
+
+export type ResolvedTopology =
+  { type: 'agreed'; note: ClusterMetadata } | { type: 'refused'; reason: string };
+
+/** Combines the stored metadata with the requested topology, or rejects the request if they conflict. */
+export function resolveTopology(facts: DataDirectoryState, wanted: RequestedTopology): ResolvedTopology {
+  const { folder, found, hasData } = facts;
+  const before = hasData ? found : null;
+  const partitions = wanted.partitions ?? before?.partitions ?? facts.partitionsDefault;
+  if (before !== null && partitions !== before.partitions) {
+    const reason =
+      `${folder} holds a cluster of ${before.partitions} partitions, which cannot become ${partitions}: ` +
+      `leave --partitions out, or choose another folder with --data-dir`;
+    return { type: 'refused', reason };
+  }
+  const { workers } = wanted;
+  const chosen = chosenFactor(wanted.replicationFactor, found);
+  const replicationFactor = desiredReplicationFactor({
+    chosen,
+    workers,
+    before: before?.replicationFactor ?? 0,
+  });
+  if (replicationFactor > workers) {
+    const origin = (wanted.replicationFactor ?? 0) > 0 ? '--replication-factor asks for' : `${folder} holds`;
+    const reason =
+      `${origin} ${replicationFactor} replicas, --workers gives only ${workers} workers: start as many workers as ` +
+      `replicas, or ask for fewer replicas with --replication-factor`;
+    return { type: 'refused', reason };
+  }
+  const note: ClusterMetadata = {
+    formatVersion: 1,
+    clusterId: found?.clusterId ?? facts.newId(),
+    partitions,
+    replicationFactor,
+    replicationFactorChosen: chosen !== null,
+  };
+  return { type: 'agreed', note };
+}
+
+/** Returns the replication factor that the user set, or null if it follows the number of workers. */
+function chosenFactor(wanted: number | null, found: ClusterMetadata | null): number | null {
+  if (wanted !== null) return wanted === 0 ? null : wanted;
+  return found?.replicationFactorChosen === true ? found.replicationFactor : null;
+}

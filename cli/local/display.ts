@@ -1,0 +1,123 @@
+/**
+ * The launcher's status output: a table that is updated in place on a terminal, and one line per change
+ * otherwise.
+ */
+import type { ClusterStatus } from './status-client.js';
+import type { ManagedProcess } from './managed-process.js';
+
+export interface Display {
+  /** Shows the processes and the cluster status. `view` is null if the controller does not respond. */
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void;
+  /** Prints a message that remains visible above the table. */
+  say(text: string): void;
+  /** Stops updating the table. */
+  end(): void;
+}
+
+export function createDisplay(output: NodeJS.WriteStream): Display {
+  return output.isTTY ? new TableDisplay(output) : new LineDisplay(output);
+}
+
+/** Returns a short description of a process's state. */
+function stateOf(managed: ManagedProcess, view: ClusterStatus | null): string {
+  if (managed.state === 'waiting') return `${managed.ending}; starts again soon`;
+  if (managed.state === 'ended') return managed.ending;
+  if (managed.state !== 'running') return managed.state;
+  if (managed.plan.role === 'controller') return view === null ? 'starting' : 'running';
+  return view?.workers.find(({ id }) => id === managed.plan.name)?.state ?? 'starting';
+}
+
+/** Formats the cluster's phase for display. */
+class Phase {
+  private isKnown = false;
+
+  of(view: ClusterStatus | null): string {
+    if (view === null) return this.isKnown ? 'the controller does not answer' : 'starting';
+    this.isKnown = true;
+    const { message, waitingFor } = view;
+    if (waitingFor === null) return message;
+    return `${message}, waiting for ${waitingFor}`;
+  }
+}
+
+class LineDisplay implements Display {
+  private readonly shown = new Map<string, string>();
+  private readonly phase = new Phase();
+  private shownPhase = '';
+
+  constructor(private readonly output: NodeJS.WriteStream) {}
+
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
+    for (const managed of processes) {
+      const line = `${managed.pid ?? '-'} ${stateOf(managed, view)}`;
+      const { name, url } = managed.plan;
+      // The state of a running worker is unknown while the controller does not respond, so print nothing.
+      if (view === null && managed.state === 'running' && this.shown.has(name)) continue;
+      if (this.shown.get(name) === line) continue;
+      this.shown.set(name, line);
+      this.say(`${name.padEnd(12)} ${url}  pid ${line}`);
+    }
+    const message = this.phase.of(view);
+    if (message === this.shownPhase) return;
+    this.shownPhase = message;
+    this.say(`cluster      ${message}`);
+  }
+
+  say(text: string): void {
+    this.output.write(`${text}\n`);
+  }
+
+  end(): void {
+    this.shownPhase = '';
+  }
+}
+
+const clearLine = '\u001b[2K';
+
+class TableDisplay implements Display {
+  private readonly phase = new Phase();
+  private lines: string[] = [];
+  private ended = false;
+
+  constructor(private readonly output: NodeJS.WriteStream) {}
+
+  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
+    if (this.ended) return;
+    const rows = processes.map((managed) => {
+      const { name, url } = managed.plan;
+      const worker = view?.workers.find(({ id }) => id === name);
+      const counts = worker === undefined ? ['', ''] : [String(worker.primaries), String(worker.replicas)];
+      return [name, url, String(managed.pid ?? '-'), ...counts, stateOf(managed, view)];
+    });
+    const table = [['process', 'url', 'pid', 'primaries', 'replicas', 'state'], ...rows];
+    const widths =
+      table[0]?.map((_, column) => Math.max(...table.map((row) => row[column]?.length ?? 0))) ?? [];
+    const lines = table.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
+    this.draw(['', ...lines, '', `cluster: ${this.phase.of(view)}`]);
+  }
+
+  say(text: string): void {
+    const { lines } = this;
+    this.erase();
+    this.output.write(`${text}\n`);
+    this.draw(lines);
+  }
+
+  end(): void {
+    this.ended = true;
+  }
+
+  private draw(lines: string[]): void {
+    if (this.lines.join('\n') === lines.join('\n')) return;
+    this.erase();
+    // Truncate long lines: wrapping would invalidate the line count that `erase` relies on.
+    const width = this.output.columns;
+    for (const line of lines) this.output.write(`${clearLine}${line.slice(0, width - 1)}\n`);
+    this.lines = lines;
+  }
+
+  private erase(): void {
+    if (this.lines.length > 0) this.output.write(`\u001b[${this.lines.length}A\u001b[0J`);
+    this.lines = [];
+  }
+}

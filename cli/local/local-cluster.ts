@@ -1,0 +1,124 @@
+/**
+ * Manages the processes of a local cluster: starts them, displays their status and shuts them down in order.
+ *
+ *   starting ──all partitions usable──▶ ready ──stop()──▶ stopping (controller, then workers) ──▶ stopped
+ */
+import { fetchClusterStatus, type ClusterStatus } from './status-client.js';
+import { ManagedProcess, type ManagedProcessOptions } from './managed-process.js';
+import type { Display } from './display.js';
+import type { PlannedProcess } from './process-plan.js';
+
+const startingPollMs = 250;
+const steadyPollMs = 2_000;
+/** Maximum wait for replicas to get in sync, so that the welcome message can report full replication. */
+const levelMs = 3_000;
+const stopTimeoutMs = 30_000;
+const closeApiTimeoutMs = 5_000;
+
+export class LocalCluster {
+  private readonly processes: ManagedProcess[];
+  private view: ClusterStatus | null = null;
+  private started = false;
+  private ready = false;
+  private usableSince: number | null = null;
+  /** Whether the message that any worker may fail has been printed. */
+  private saidSafe = false;
+  /** The kinds of rejected configuration that have been printed and are not corrected yet. */
+  private rejected = new Set<string>();
+  private stopping = false;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(
+    planned: readonly PlannedProcess[],
+    options: Pick<ManagedProcessOptions, 'restart' | 'restartDelayMs'>,
+    private readonly display: Display,
+    private readonly texts: {
+      /** Returns the message to print when the cluster first becomes usable. */
+      welcome: (processes: readonly ManagedProcess[], view: ClusterStatus) => string;
+      /** Returns the message to print once any worker may fail, if that was not yet true at the welcome. */
+      safe: (processes: readonly ManagedProcess[]) => string;
+    },
+  ) {
+    const changed = () => this.show();
+    this.processes = planned.map((plan) => new ManagedProcess(plan, { ...options, changed }));
+  }
+
+  start(): void {
+    for (const managed of this.processes) managed.start();
+    this.started = true;
+    this.show();
+    this.poll();
+  }
+
+  /**
+   * Stops the cluster gracefully. The workers finish their requests in progress. The controller exits before
+   * the workers, because it would treat their exit as a failure.
+   */
+  async stop(): Promise<void> {
+    this.stopping = true;
+    clearTimeout(this.timer);
+    const stop = (role: PlannedProcess['role'], all: boolean) => {
+      const chosen = this.processes.filter(({ plan }) => plan.role === role);
+      return Promise.all(chosen.map((managed) => managed.stop(stopTimeoutMs, all)));
+    };
+    // Stop clients first, so that the controller's final restore point includes every acknowledged write.
+    const workers = this.processes.filter(({ plan }) => plan.role === 'worker');
+    await Promise.all(workers.map((worker) => worker.closeApi(closeApiTimeoutMs)));
+    await stop('controller', false);
+    await stop('worker', true);
+    this.display.end();
+  }
+
+  killAll(): void {
+    for (const managed of this.processes) managed.kill();
+  }
+
+  private poll(): void {
+    void this.look().then(() => {
+      if (this.stopping) return;
+      this.timer = setTimeout(() => this.poll(), this.ready ? steadyPollMs : startingPollMs);
+    });
+  }
+
+  private async look(): Promise<void> {
+    const [controller] = this.processes;
+    if (controller === undefined) return;
+    const view = await fetchClusterStatus(controller.plan.url);
+    if (this.stopping) return;
+    this.view = view;
+    this.show();
+    if (view !== null) this.printRejections(view);
+    if (view?.isUsable !== true) return;
+    if (this.ready) this.tellOnceSafe(view);
+    else this.greet(view);
+  }
+
+  private printRejections(view: ClusterStatus): void {
+    const rejected = new Set(view.rejected);
+    for (const kind of rejected)
+      if (!this.rejected.has(kind))
+        this.display.say(`Warning: ${kind.replaceAll('_', ' ')} rejected. Run 'kvorum status' for details.`);
+    this.rejected = rejected;
+  }
+
+  private greet(view: ClusterStatus): void {
+    const now = performance.now();
+    this.usableSince ??= now;
+    if (!view.isSafe && !view.keepsFewCopies && now - this.usableSince < levelMs) return;
+    this.ready = true;
+    this.saidSafe = view.isSafe;
+    this.display.say(this.texts.welcome(this.processes, view));
+    this.show();
+  }
+
+  private tellOnceSafe(view: ClusterStatus): void {
+    if (this.saidSafe || !view.isSafe) return;
+    this.saidSafe = true;
+    this.display.say(this.texts.safe(this.processes));
+    this.show();
+  }
+
+  private show(): void {
+    if (this.started) this.display.show(this.processes, this.view);
+  }
+}

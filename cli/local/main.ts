@@ -1,0 +1,101 @@
+/**
+ * Entry point of `npm start`. Starts the processes of a local cluster, displays their status, restarts them
+ * when they exit, and shuts them down in order. It is only a supervisor and takes no part in the protocol.
+ */
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { validateLauncherSettings, readLauncherConfiguration, type LauncherSettingValues } from './config.js';
+import { DataDirectory } from './data-directory.js';
+import { createDisplay } from './display.js';
+import { LocalCluster } from './local-cluster.js';
+import { ensureLocalCertificate } from './local-certificate.js';
+import { checkPortsFree } from './port-check.js';
+import { planProcesses } from './process-plan.js';
+import { formatFullyReplicatedNotice, formatWelcome } from './welcome.js';
+import { exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { configurationExitCode } from '../../platform/configuration/configuration.js';
+import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
+import { stopOnHangUp } from '../../platform/process-lifecycle.js';
+import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
+import { StartupError } from '../../platform/startup-error.js';
+
+/** A second signal within this time is ignored, because the terminal and npm both deliver the same one. */
+const echoMs = 500;
+
+const { values: asked, given, warnings } = readLauncherConfiguration();
+for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
+exportDecryptionKey(asked.backupIdentity);
+const folder = path.resolve(asked.dataDir);
+const data = openFolder(asked);
+const values = { ...asked, workers: data.workers };
+const problems = validateLauncherSettings(values);
+if (problems.length > 0) refuse(problems);
+const certificate = certificateOf(values);
+const planned = planProcesses(values, given, data, certificate);
+const inTheWay = await checkPortsFree(
+  values.host,
+  planned.flatMap(({ ports }) => ports),
+);
+if (inTheWay !== null) refuse([inTheWay]);
+
+const { restart, restartDelayMs } = values;
+/**
+ * The container's name, or '' outside a container. A container's main process has PID 1, and its host name
+ * identifies it.
+ */
+const container = process.pid === 1 ? hostname() : '';
+const needs = { hasRules: values.accessPolicyFile !== '', ca: certificate?.ca, container };
+const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDisplay(process.stdout), {
+  welcome(processes, view) {
+    // This start may have completed an interrupted restore.
+    data.restored();
+    return formatWelcome(processes, view, folder, needs);
+  },
+  safe: (processes) => formatFullyReplicatedNotice(processes, container),
+});
+// If this process exits in any other way, its children exit too, because their IPC channel closes.
+let stoppingSince: number | null = null;
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
+stopOnHangUp(() => stop('SIGHUP'));
+cluster.start();
+
+function openFolder({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
+  const wanted = {
+    workers: given.has('workers') ? workers : null,
+    partitions: given.has('partitions') ? partitions : null,
+    replicationFactor: given.has('replicationFactor') ? replicationFactor : null,
+  };
+  try {
+    return DataDirectory.open(folder, wanted, { partitions, workers });
+  } catch (error) {
+    if (error instanceof StartupError) return refuse([error.message]);
+    throw error;
+  }
+}
+
+/** Returns the user's certificate or one from the data directory's own CA; null if TLS is disabled. */
+function certificateOf(given: LauncherSettingValues): (CertificateFiles & { ca?: string }) | null {
+  if (effectiveTlsMode(given) === 'none') return null;
+  return given.tlsCert === '' ? ensureLocalCertificate(folder, given.host) : given;
+}
+
+function refuse(problems: readonly string[]): never {
+  for (const problem of problems) process.stderr.write(`kvorum: ${problem}\n`);
+  process.exit(configurationExitCode);
+}
+
+function stop(signal: string): void {
+  const now = performance.now();
+  if (stoppingSince === null) {
+    stoppingSince = now;
+    process.stdout.write(`\n${signal}: stopping all processes in order; once more kills them at once\n`);
+    void cluster.stop().then(() => {
+      data.close();
+      process.stdout.write('stopped\n');
+      process.exit(0);
+    });
+  } else if (now - stoppingSince > echoMs) {
+    cluster.killAll();
+    process.exit(1);
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Supervises one process of a local cluster: starts it, and restarts it if it exits unexpectedly.
+ *
+ *   stopped ──start──▶ running ──exit──▶ waiting ──restartDelay──▶ running
+ *                         │                 └──(no restart)──▶ ended
+ *                         └──stop──▶ stopping ──exit──▶ stopped
+ *
+ * The IPC channel also prevents orphans: it closes when the launcher exits for any reason, and the child then
+ * shuts down.
+ */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { closeSync, copyFileSync, existsSync, openSync, renameSync, statSync, truncateSync } from 'node:fs';
+import path from 'node:path';
+import {
+  credentialsVariable,
+  decryptionKeyVariable,
+} from '../../platform/configuration/backup-identity-setting.js';
+import { configurationExitCode } from '../../platform/configuration/configuration.js';
+import { restartExitCode } from '../../platform/process-lifecycle.js';
+import { environmentPrefix } from '../../platform/configuration/setting-name.js';
+import type { PlannedProcess } from './process-plan.js';
+
+export type ProcessState = 'stopped' | 'running' | 'waiting' | 'ended' | 'stopping';
+
+export interface ManagedProcessOptions {
+  restart: boolean;
+  restartDelayMs: number;
+  changed: (managed: ManagedProcess) => void;
+}
+
+/** A log file is rotated when it exceeds this size. One previous file is kept. */
+const logBytesMax = 16 * 1024 * 1024;
+const secrets: ReadonlySet<string> = new Set([credentialsVariable, decryptionKeyVariable]);
+const logCheckMs = 60_000;
+const root = path.resolve(import.meta.dirname, '../..');
+
+export class ManagedProcess {
+  state: ProcessState = 'stopped';
+  /** Description of how the process last exited; '' if it has never exited. */
+  ending = '';
+  private child: ChildProcess | null = null;
+  private timer: NodeJS.Timeout | undefined;
+  private logTimer: NodeJS.Timeout | undefined;
+  private whenEnded: (() => void)[] = [];
+
+  constructor(
+    readonly plan: PlannedProcess,
+    private readonly options: ManagedProcessOptions,
+  ) {}
+
+  get pid(): number | null {
+    return this.child?.pid ?? null;
+  }
+
+  start(): void {
+    const log = openLog(this.plan.logFile);
+    const { nodeOptions, program, arguments: given } = this.plan;
+    const child = spawn(
+      process.execPath,
+      ['--enable-source-maps', ...nodeOptions, path.join(root, program), ...given],
+      { stdio: ['ignore', log, log, 'ipc'], env: childEnvironment(this.plan) },
+    );
+    closeSync(log);
+    this.child = child;
+    this.logTimer ??= setInterval(() => this.checkLog(), logCheckMs).unref();
+    let refusal = '';
+    child.on('message', (message) => (refusal = refusalIn(message)));
+    child.on('error', (error) => this.ended(child, `cannot be started: ${error.message}`, false));
+    child.on('exit', (code, signal) => {
+      const how = signal === null ? `ended with code ${code ?? 0}` : `was ended by ${signal}`;
+      // A process that rejected its configuration is not restarted, because it would reject it again.
+      const ending = refusal === '' ? how : `refused to start: ${refusal}`;
+      const { restartDelayMs } = this.options;
+      this.ended(
+        child,
+        ending,
+        code !== configurationExitCode,
+        code === restartExitCode ? 0 : restartDelayMs,
+      );
+    });
+    this.become('running');
+  }
+
+  /** Resolves when a worker has finished its requests and accepts no new ones, or after `timeoutMs`. */
+  async closeApi(timeoutMs: number): Promise<void> {
+    const { child } = this;
+    if (child?.connected !== true) return;
+    await new Promise<void>((resolve) => {
+      setTimeout(resolve, timeoutMs).unref();
+      child.once('exit', () => resolve());
+      child.on('message', (message) => message === 'api-closed' && resolve());
+      child.send('close-api', () => undefined);
+    });
+  }
+
+  /**
+   * Stops the process and resolves when it has exited. Sends SIGKILL after `timeoutMs`.
+   *
+   * @param all - Whether the whole cluster is stopping, in which case a worker skips the primary handover.
+   */
+  async stop(timeoutMs: number, all: boolean): Promise<void> {
+    clearTimeout(this.timer);
+    const { child } = this;
+    if (child === null) {
+      this.become('stopped');
+      return;
+    }
+    this.become('stopping');
+    const ended = new Promise<void>((resolve) => this.whenEnded.push(resolve));
+    const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
+    // The callback ignores the send error that occurs if the process has just exited.
+    if (all && child.connected) child.send('stop-all', () => undefined);
+    else child.kill('SIGTERM');
+    await ended;
+    clearTimeout(timer);
+  }
+
+  kill(): void {
+    clearTimeout(this.timer);
+    if (this.child !== null) this.become('stopping');
+    this.child?.kill('SIGKILL');
+  }
+
+  private ended(child: ChildProcess, ending: string, worthAnotherTry: boolean, delayMs = 0): void {
+    if (this.child !== child) return;
+    this.child = null;
+    this.ending = ending;
+    for (const resolve of this.whenEnded.splice(0)) resolve();
+    if (this.state === 'stopping') {
+      this.become('stopped');
+    } else if (this.options.restart && worthAnotherTry) {
+      this.timer = setTimeout(() => this.start(), delayMs);
+      this.become('waiting');
+    } else {
+      this.become('ended');
+    }
+  }
+
+  private checkLog(): void {
+    try {
+      emptyLog(this.plan.logFile);
+    } catch {
+      // The disk may be full, or the file may just have been removed. The next check retries.
+    }
+  }
+
+  private become(state: ProcessState): void {
+    this.state = state;
+    this.options.changed(this);
+  }
+}
+
+/** Returns the reason in a child's `refused` IPC message, or '' for any other message. */
+function refusalIn(message: unknown): string {
+  if (typeof message !== 'object' || message === null || !('type' in message)) return '';
+  const { type, reason } = message as { type: unknown; reason?: unknown };
+  return type === 'refused' && typeof reason === 'string' ? reason : '';
+}
+
+/**
+ * Opens a log file for appending. No process is writing yet, so it is rotated by a rename, which needs no
+ * free space.
+ */
+function openLog(file: string): number {
+  if (isTooLarge(file)) renameSync(file, `${file}.old`);
+  return openSync(file, 'a');
+}
+
+/**
+ * Rotates a log file that is in use by copying and truncating it. The process keeps appending to the same
+ * file.
+ */
+function emptyLog(file: string): void {
+  if (!isTooLarge(file)) return;
+  copyFileSync(file, `${file}.old`);
+  truncateSync(file);
+}
+
+function isTooLarge(file: string): boolean {
+  return existsSync(file) && statSync(file).size > logBytesMax;
+}
+
+/**
+ * Returns a child's environment without the `KVORUM_*` variables, which would mean something else to the
+ * child; settings are passed as arguments instead. Workers do inherit the backup secrets, because arguments
+ * are visible to all users of the host.
+ */
+function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
+  const isSecret = (name: string) => role === 'worker' && secrets.has(name);
+  const isMeant = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
+  const entries = Object.entries(process.env).filter(([name]) => isMeant(name));
+  return Object.fromEntries(entries);
+}

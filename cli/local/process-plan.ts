@@ -1,0 +1,156 @@
+/** Plans the processes of a local cluster, with their ports and arguments. It does not start them. */
+import { hostAndPort, httpUrl } from '../../core/address.js';
+import { parseTarget } from '../../core/backup/target-spec.js';
+import path from 'node:path';
+import { originSettings } from '../../platform/configuration/origin-settings.js';
+import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
+import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
+import { limitSettings } from '../../platform/configuration/limit-settings.js';
+import { observabilitySettings } from '../../platform/configuration/observability-settings.js';
+import { workerNodeOptions } from '../../platform/node-options.js';
+import { flagNames } from '../../platform/configuration/setting-name.js';
+import { peerPortBase, type LauncherSettingValues } from './config.js';
+import type { DataDirectory } from './data-directory.js';
+
+export interface PlannedPort {
+  port: number;
+  /** The port's purpose, for error messages. */
+  use: string;
+}
+
+export interface PlannedProcess {
+  name: string;
+  role: 'controller' | 'worker';
+  url: string;
+  nodeOptions: readonly string[];
+  /** Entry point, relative to the root of the compiled tree. */
+  program: string;
+  arguments: string[];
+  logFile: string;
+  ports: PlannedPort[];
+}
+
+/**
+ * Returns the controller, followed by the workers. `given` contains the settings that were set explicitly.
+ */
+export function planProcesses(
+  values: LauncherSettingValues,
+  given: ReadonlyMap<string, string>,
+  data: Pick<DataDirectory, 'of' | 'home' | 'keyFile' | 'logFile' | 'note' | 'restore'>,
+  /** Null if TLS is disabled. */
+  certificate: CertificateFiles | null = null,
+): PlannedProcess[] {
+  const { host, port, workers, logLevel, acceptDataLoss, readMode } = values;
+  const { clusterId, partitions, replicationFactor, replicationFactorChosen } = data.note;
+  const shared = [
+    ...['--cluster-id', clusterId, '--deployment-id', data.home, '--cluster-key-file', data.keyFile],
+    ...['--host', host, '--log-level', logLevel],
+    ...sharedArguments(given),
+  ];
+  // A wildcard listen address cannot be used as a destination.
+  const reached = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
+  const names = Array.from({ length: workers }, (_, index) => `worker-${index + 1}`);
+  const clientPort = (index: number) => port + 1 + index;
+  const peerPort = (index: number) => peerPortBase(values) + 1 + index;
+  const list = names.map(
+    (name, index) => `${name}@${hostAndPort(reached, peerPort(index))}:${clientPort(index)}`,
+  );
+  const controller: PlannedProcess = {
+    name: 'controller',
+    role: 'controller',
+    url: httpUrl(reached, port),
+    nodeOptions: [],
+    program: path.join('operator', 'main.js'),
+    arguments: [
+      ...['--data-dir', data.of('controller'), '--port', String(port), '--workers', list.join(',')],
+      ...['--partitions', String(partitions)],
+      ...(effectiveTlsMode(values) === 'required' ? ['--client-tls'] : []),
+      ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
+      ...(data.restore === '' ? [] : ['--restore', data.restore]),
+      ...backupArguments(values, given),
+      ...['--replication-factor', String(replicationFactorChosen ? replicationFactor : 0)],
+      ...shared,
+    ],
+    logFile: data.logFile('controller'),
+    ports: [{ port, use: 'controller' }],
+  };
+  const planned = names.map((name, index): PlannedProcess => {
+    const ports = ['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))];
+    const own = [
+      '--id',
+      name,
+      '--data-dir',
+      data.of(name),
+      '--read-mode',
+      readMode,
+      ...entry(values, certificate),
+    ];
+    own.push('--status-page-url', `${httpUrl(reached, port)}/`);
+    return {
+      name,
+      role: 'worker',
+      url: httpUrl(reached, clientPort(index), effectiveTlsMode(values) === 'required'),
+      nodeOptions: workerNodeOptions,
+      program: path.join('node', 'main.js'),
+      arguments: [...own, ...ports, ...shared],
+      logFile: data.logFile(name),
+      ports: [
+        { port: clientPort(index), use: `${name}, for clients` },
+        { port: peerPort(index), use: `${name}, for its peers` },
+      ],
+    };
+  });
+  return [controller, ...planned];
+}
+
+/**
+ * Returns the controller's backup options. A relative directory is resolved against the launcher's working
+ * directory.
+ */
+function backupArguments(
+  { backupTarget }: LauncherSettingValues,
+  given: ReadonlyMap<string, string>,
+): string[] {
+  const target = parseTarget(backupTarget);
+  const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
+  const keys = [
+    'backupSchedule',
+    'backupRetention',
+    'backupRecipients',
+    'logArchiveIntervalMs',
+    'logArchiveRetentionMs',
+  ] as const;
+  const others = keys.flatMap((key) => {
+    const value = given.get(key);
+    const [flag] = flagNames(key);
+    return value === undefined || flag === undefined ? [] : [flag, value];
+  });
+  return [...(backupTarget === '' ? [] : ['--backup-target', place]), ...others];
+}
+
+/** Returns a worker's options for access control and TLS. */
+function entry(values: LauncherSettingValues, certificate: CertificateFiles | null): string[] {
+  const { accessPolicyFile: file, auditLevel } = values;
+  const rules = file === '' ? [] : ['--access-policy-file', path.resolve(file), '--audit-level', auditLevel];
+  if (certificate === null) return rules;
+  const files = [
+    '--tls-cert',
+    path.resolve(certificate.tlsCert),
+    '--tls-key',
+    path.resolve(certificate.tlsKey),
+  ];
+  return [...rules, '--tls', effectiveTlsMode(values), ...files];
+}
+
+/** Returns the explicitly given settings that all processes share, as command-line options. */
+export function sharedArguments(given: ReadonlyMap<string, string>): string[] {
+  return Object.entries({ ...limitSettings, ...observabilitySettings, ...originSettings }).flatMap(
+    ([key, setting]) => {
+      const value = given.get(key);
+      const [flag] = flagNames(key);
+      if (value === undefined || flag === undefined) return [];
+      if (setting.placeholder !== '') return [flag, value];
+      return [setting.parse(value) === true ? flag : flag.replace('--', '--no-')];
+    },
+  );
+}

@@ -1,0 +1,88 @@
+/** The settings of `kvorum restore`. */
+import { parseTarget } from '../../core/backup/target-spec.js';
+import {
+  backupIdentitySetting,
+  checkNoInlinePrivateKey,
+} from '../../platform/configuration/backup-identity-setting.js';
+import { limitSettings, limitsFromSettings } from '../../platform/configuration/limit-settings.js';
+import { integerSetting, stringSetting, type SettingValues } from '../../platform/configuration/setting.js';
+import { readSettings, type StartupSettings } from '../../platform/process-lifecycle.js';
+
+export const restoreSettings = {
+  from: stringSetting({
+    description: 'backup target to restore from: a directory or s3://BUCKET/PREFIX (required)',
+    default: '',
+    placeholder: 'TARGET',
+  }),
+  dataDir: stringSetting({
+    description: 'new data directory for the restored cluster (required)',
+    default: '',
+    placeholder: 'DIR',
+  }),
+  backup: stringSetting({
+    description: 'backup to restore, such as 2026-12-18T03-17-02Z (default: the latest complete backup)',
+    default: '',
+    placeholder: 'NAME',
+  }),
+  at: stringSetting({
+    description:
+      'point in time to restore, such as 2026-12-18T14:03:00Z (default: the latest recovery point)',
+    default: '',
+    placeholder: 'TIMESTAMP',
+    pattern: /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/,
+    expected: 'a time with its zone, such as 2026-12-18T14:03:00Z',
+  }),
+  sourceCluster: stringSetting({
+    description: 'ID of the cluster or timeline to restore, if the backup target contains several',
+    default: '',
+    placeholder: 'ID',
+  }),
+  workers: integerSetting({ description: 'number of workers', default: 4, range: { min: 1, max: 64 } }),
+  replicationFactor: integerSetting({
+    description: 'number of replicas per partition; 0 means one per worker, up to 3',
+    default: 0,
+    range: { min: 0, max: 15 },
+  }),
+  ...backupIdentitySetting,
+  ...limitSettings,
+};
+
+export type RestoreSettingValues = SettingValues<typeof restoreSettings>;
+
+const program = {
+  name: 'kvorum-restore',
+  description: 'Creates a new local cluster from a backup.',
+  usual: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
+  closing: `
+Example:
+  npm run restore -- --from /backups --data-dir restored
+  npm start -- --data-dir restored`,
+};
+
+/** Validates the settings and returns one message per problem. */
+export function validateRestoreSettings({
+  from,
+  dataDir,
+  at,
+  workers,
+  replicationFactor,
+}: RestoreSettingValues): string[] {
+  const problems: string[] = [];
+  if (from === '') problems.push('--from must say where the backups are');
+  else if (parseTarget(from) === null)
+    problems.push(`--from: ${from} is neither a folder nor s3://BUCKET/PREFIX`);
+  if (dataDir === '') problems.push('--data-dir must name a new folder for the store');
+  if (at !== '' && Number.isNaN(Date.parse(at))) problems.push(`--at: there is no time ${at}`);
+  if (replicationFactor > workers) problems.push('--replication-factor must be at most --workers');
+  const exposed = checkNoInlinePrivateKey();
+  if (exposed !== '') problems.push(exposed);
+  return problems;
+}
+
+/** Reads the settings. Exits the process if they are invalid. */
+export function readRestoreSettings(): StartupSettings<typeof restoreSettings> {
+  return readSettings(program, restoreSettings, (values) => [
+    ...validateRestoreSettings(values),
+    ...limitsFromSettings(values).problems,
+  ]);
+}

@@ -1,0 +1,67 @@
+/** Fetches the cluster status from the controller's public HTTP API. */
+import type { RestoreFailure } from '../../core/backup/restore-message.js';
+
+export interface WorkerStatus {
+  id: string;
+  state: string;
+  primaries: number;
+  replicas: number;
+}
+
+export interface ClusterStatus {
+  message: string;
+  waitingFor: string | null;
+  /** Whether every partition can be read and written. */
+  isUsable: boolean;
+  /** Whether every partition has at least three replicas, all in sync, so that any worker may fail. */
+  isSafe: boolean;
+  /**
+   * Whether there are fewer than three replicas because of the replication factor or the number of workers.
+   */
+  keepsFewCopies: boolean;
+  workers: WorkerStatus[];
+  /** The kinds of configuration that at least one worker rejects. */
+  rejected?: string[];
+  restoreFailure?: RestoreFailure;
+}
+
+const timeoutMs = 1_000;
+
+/** Returns the cluster status, or null if the controller does not return a valid one. */
+export async function fetchClusterStatus(controllerUrl: string): Promise<ClusterStatus | null> {
+  try {
+    const response = await fetch(`${controllerUrl}/v1/status`, { signal: AbortSignal.timeout(timeoutMs) });
+    if (!response.ok) return null;
+    return viewOf(await response.json());
+  } catch {
+    return null;
+  }
+}
+
+function viewOf(status: unknown): ClusterStatus | null {
+  if (typeof status !== 'object' || status === null) return null;
+  const {
+    message,
+    waitingFor,
+    partitions,
+    workers,
+    rejectedConfiguration = [],
+    restoreFailure,
+  } = status as Record<string, unknown>;
+  if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
+  const { total, withoutQuorum, fullyReplicated, lowReplicationFactor } = partitions as Record<
+    string,
+    number
+  >;
+  const exists = total !== undefined && total > 0;
+  return {
+    message: String(message),
+    waitingFor: typeof waitingFor === 'string' ? waitingFor : null,
+    isUsable: exists && withoutQuorum === 0,
+    isSafe: exists && fullyReplicated === total && lowReplicationFactor === 0,
+    keepsFewCopies: exists && lowReplicationFactor !== 0,
+    workers: workers as WorkerStatus[],
+    rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
+    restoreFailure: restoreFailure as RestoreFailure | undefined,
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * The welcome message with example commands, printed once when the cluster becomes usable. It claims fault
+ * tolerance only if the cluster already has it.
+ */
+import { safeReplicationFactor } from '../../core/ring/replication-factor.js';
+import type { ClusterStatus } from './status-client.js';
+import type { ManagedProcess } from './managed-process.js';
+
+export type WelcomeInput = Pick<ManagedProcess, 'pid'> & {
+  plan: Pick<ManagedProcess['plan'], 'role' | 'url'>;
+};
+
+export interface ClientRequirements {
+  /** Whether requests require a token. */
+  hasRules?: boolean;
+  /** Path of the certificate of a private CA that clients must trust. */
+  ca?: string | undefined;
+  /** Name of the container in which the launcher runs; '' if it does not run in one. */
+  container?: string;
+}
+
+export function formatWelcome(
+  processes: readonly WelcomeInput[],
+  view: Pick<ClusterStatus, 'message' | 'waitingFor' | 'isSafe'>,
+  folder: string,
+  { hasRules = false, ca, container = '' }: ClientRequirements = {},
+): string {
+  const workers = workersOf(processes);
+  const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
+  const trust = ca === undefined ? '' : ` --cacert ${quoted(ca)}`;
+  const token = trust + (hasRules ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
+  // Quote IPv6 URLs, because a shell treats their brackets as a glob pattern.
+  const pasted = (url: string) => (url.includes('[') ? `'${url}'` : url);
+  const controller = processes.find(({ plan }) => plan.role === 'controller');
+  const inContainer =
+    container === '' ? '' : `, and end with the container unless that is a volume (-v kvorum:${folder})`;
+  return `
+The cluster is ready: every worker takes every request. See it live: ${controller?.plan.url ?? urlOf(0)}/
+Try:
+
+  curl -i${token} -X PUT --data-binary 'hello' ${pasted(`${urlOf(0)}/v1/kv/greeting`)}
+  curl -i${token} ${pasted(`${urlOf(1)}/v1/kv/greeting`)}
+  curl${token} ${pasted(`${urlOf(2)}/v1/explain/greeting`)}
+  curl ${pasted(`${controller?.plan.url ?? urlOf(0)}/v1/status`)}
+
+${view.isSafe ? killText(workers, container) : riskText(workers.length, view)}
+
+Data and logs are in ${folder}${inContainer}. Ctrl-C stops everything.
+`;
+}
+
+function quoted(file: string): string {
+  return /^[\w./-]+$/.test(file) ? file : `'${file.replaceAll("'", `'\\''`)}'`;
+}
+
+function riskText(
+  workers: number,
+  { message, waitingFor }: Pick<ClusterStatus, 'message' | 'waitingFor'>,
+): string {
+  let remedy = '';
+  if (workers < safeReplicationFactor) remedy = ' Three copies take three workers.';
+  else if (waitingFor === null) remedy = ' Start it with --replication-factor 0 to have three.';
+  return `Not every key has three copies: ${message}.${remedy}`;
+}
+
+/** Returns the message printed when the cluster reaches three replicas after the welcome message. */
+export function formatFullyReplicatedNotice(processes: readonly WelcomeInput[], container = ''): string {
+  return `
+Every key has at least three copies now. ${killText(workersOf(processes), container)}
+`;
+}
+
+function workersOf(processes: readonly WelcomeInput[]): WelcomeInput[] {
+  return processes.filter(({ plan }) => plan.role === 'worker');
+}
+
+function killText([worker]: readonly WelcomeInput[], container: string): string {
+  const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
+  // PIDs inside a container differ from those on the host.
+  const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;
+  return `Any worker may be killed, and nothing is lost:\n\n  ${command}`;
+}

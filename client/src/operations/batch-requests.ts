@@ -1,0 +1,67 @@
+/** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
+import type { WriteOptions } from '../collection.js';
+import { KvorumError, UnknownOutcomeError } from '../errors.js';
+import { requestJsonWrite, type Row } from '../transport/json-request.js';
+import type { HttpCollection } from '../http-collection.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** A batch operation in wire format. `key` includes the collection's prefix. */
+export interface OperationRow extends Omit<Row, 'version'>, WriteOptions {
+  op: string;
+}
+
+export interface ResultRow extends Omit<Row, 'key'> {
+  status: number;
+}
+
+interface Answer {
+  results: ResultRow[];
+}
+
+/**
+ * Limits per request. The server allows 1,000 operations and 8 MiB of JSON, where a character can take six
+ * bytes.
+ */
+const operationsMax = 1_000;
+const lengthMax = 2 ** 20;
+
+/** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
+export async function* executeBatchRows(
+  store: HttpCollection<unknown>,
+  rows: readonly OperationRow[],
+  limits: CallOptions,
+): AsyncGenerator<ResultRow, void, undefined> {
+  for (let from = 0; from < rows.length;) {
+    const content = firstOf(rows.slice(from, from + operationsMax));
+    const keys = content.map(({ key }) => key.slice(store.prefix.length));
+    const isRead = content.every(({ op }) => op === 'get');
+    const request = { method: 'POST', isRead, target: '/v1/batch', field: 'results', content } as const;
+    const call = { ...limits, ...request };
+    const versionsIn = ({ results }: Answer) => results.map(({ version }) => version);
+    try {
+      yield* (await requestJsonWrite<Answer>(store, keys, call, versionsIn)).results;
+    } catch (error) {
+      if (from === 0 || !(error instanceof KvorumError)) throw error;
+      // Earlier requests succeeded, so the batch has been partly applied.
+      const { message, code, requestId, attempts } = error;
+      const facts = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
+      throw new UnknownOutcomeError(`After ${from} of ${rows.length} operations: ${message}`, facts);
+    }
+    from += content.length;
+  }
+}
+
+/**
+ * Returns the leading rows that fit in one request. Stops before a write to a key that the request reads,
+ * because that read may have to be repeated.
+ */
+function firstOf(rows: readonly OperationRow[]): readonly OperationRow[] {
+  const read = new Set<string>();
+  let length = 0;
+  const end = rows.findIndex(({ op, key, value = '', valueBase64 = '' }, at) => {
+    if (op === 'get') read.add(key);
+    length += value.length + valueBase64.length + key.length;
+    return at > 0 && (length > lengthMax || (op !== 'get' && read.has(key)));
+  });
+  return rows.slice(0, end < 0 ? rows.length : end);
+}

@@ -1,0 +1,108 @@
+/** `batch`: executes many independent operations with few requests. */
+import { executeBatchRows, type OperationRow } from './batch-requests.js';
+import type { Collection, WriteOptions } from '../collection.js';
+import { InvalidValueError } from '../errors.js';
+import {
+  writeOptionFields,
+  encodeRowValue,
+  unwrapCollection,
+  decodeRowValue,
+} from '../transport/json-request.js';
+import type { HttpCollection } from '../http-collection.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** One operation of a {@link batch}. */
+export type BatchOperation<Value> =
+  | { op: 'get'; key: string }
+  | ({ op: 'put'; key: string; value: Value } & WriteOptions)
+  | { op: 'delete'; key: string; ifMatch?: string }
+  /** Extends an existing TTL or claim to `ttl` seconds. Any other key results in a conflict. */
+  | { op: 'renew'; key: string; ttl: number; ifMatch?: string };
+
+/** The result of one operation of a {@link batch}. */
+export type BatchResult<Value> =
+  /** The operation succeeded. `value` is present only for a `get`. */
+  | { type: 'done'; key: string; value?: Value; version: string }
+  /** The key of a `get` or `delete` does not exist. */
+  | { type: 'absent'; key: string }
+  /** The condition was not met. `version` is the current version, or undefined if the key does not exist. */
+  | { type: 'conflict'; key: string; version: string | undefined };
+
+const done = 300;
+const absent = 404;
+const tooLarge = 413;
+
+/**
+ * Executes multiple operations independently, not atomically. Operations on the same key run in order. Large
+ * batches are split into several requests.
+ *
+ * @param collection - The collection that contains the keys.
+ * @param operations - The operations to execute.
+ * @param limits - Abort signal and timeout. `timeoutMs` applies to each request.
+ * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
+ * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
+ * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
+ *   may have been applied.
+ * @example
+ * const [put, deleted] = await batch(kv, [
+ *   { op: 'put', key: 'a', value: '1' },
+ *   { op: 'delete', key: 'b' },
+ * ]);
+ */
+export async function batch<Value>(
+  collection: Collection<Value>,
+  operations: readonly BatchOperation<Value>[],
+  limits: CallOptions = {},
+): Promise<BatchResult<Value>[]> {
+  const store = unwrapCollection(collection);
+  const rows: OperationRow[] = [];
+  for (const operation of operations) rows.push(await rowFor(store, operation));
+  try {
+    return await resultsOf(store, operations, rows, limits);
+  } catch (error) {
+    if (!(error instanceof InvalidValueError) || operations.every(({ op }) => op === 'get')) throw error;
+    const { message, code, key, cause } = error;
+    const facts = { code, key, cause, applied: 'unknown' } as const;
+    throw new InvalidValueError(`${message}. Writes of this batch may have been applied.`, facts);
+  }
+}
+
+async function resultsOf<Value>(
+  store: HttpCollection<Value>,
+  operations: readonly BatchOperation<Value>[],
+  rows: readonly OperationRow[],
+  limits: CallOptions,
+): Promise<BatchResult<Value>[]> {
+  const results: BatchResult<Value>[] = [];
+  for await (const { status, version, ...row } of executeBatchRows(store, rows, limits)) {
+    const { op, key } = operations[results.length] ?? { op: 'get', key: '' };
+    if (status < done) {
+      const value =
+        op === 'get' ? { value: await decodeRowValue(store, { ...row, key: store.prefix + key }) } : {};
+      results.push({ type: 'done', key, ...value, version: version ?? '' });
+    } else if (status === tooLarge) {
+      // Earlier values filled the response, so read this key separately.
+      const entry = await store.get(key, limits);
+      results.push(entry === undefined ? { type: 'absent', key } : { type: 'done', ...entry });
+    } else {
+      results.push(status === absent ? { type: 'absent', key } : { type: 'conflict', key, version });
+    }
+  }
+  return results;
+}
+
+async function rowFor<Value>(
+  store: HttpCollection<Value>,
+  operation: BatchOperation<Value>,
+): Promise<OperationRow> {
+  // Throws if the key is invalid.
+  store.targetOf(operation.key);
+  const key = store.prefix + operation.key;
+  if (operation.op === 'get') return { ...operation, key };
+  const options = writeOptionFields(store, operation);
+  if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
+  if (operation.op !== 'put') return { ...operation, key };
+  // Unknown fields are sent, so that the server reports them.
+  const { value, ifAbsent: _ifAbsent, ...rest } = operation;
+  return { ...rest, key, ...options, ...(await encodeRowValue(store, value)) };
+}

@@ -1,0 +1,105 @@
+/** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
+import type { Collection, WriteResult } from '../collection.js';
+import { ConflictError, InvalidRequestError } from '../errors.js';
+import { unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { listKeys } from './list.js';
+import { deadLetterSegment, originalJobKey } from './queue-keys.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** A dead-lettered job. `key` is an ordinary key: read it with `get`, and discard the job with `delete`. */
+export interface DeadLetter extends WriteResult {
+  /** The key that the job had in its queue, and has again after a redrive. */
+  readonly originalKey: string;
+}
+
+/** Options for {@link redrive}. */
+export interface RedriveOptions extends CallOptions {
+  /** Redrives only this job. It is the `key` of a {@link DeadLetter}. */
+  key?: string | undefined;
+}
+
+/** The result of {@link redrive}. */
+export interface Redriven {
+  /** Number of jobs that were moved back to the queue. */
+  readonly redriven: number;
+  /** Dead-letter keys that were not moved, usually because their original key is in use again. */
+  readonly skipped: readonly string[];
+}
+
+/** Number of jobs that are moved concurrently. */
+const redriveConcurrency = 8;
+
+/**
+ * Lists the dead-lettered jobs of a queue, ordered by original key. Values are not decoded, because a job may
+ * have failed for that reason.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix, such as `{mails}/`.
+ * @param options - Abort signal and timeout. `timeoutMs` applies to each page.
+ * @returns An async iterator over the dead-lettered jobs.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { key } of deadLetters(kv, '{mails}/')) console.log(await kv.get(key));
+ */
+export async function* deadLetters(
+  collection: Collection<unknown>,
+  queue: string,
+  { signal, timeoutMs }: CallOptions = {},
+): AsyncGenerator<DeadLetter, void, undefined> {
+  const prefix = queue + deadLetterSegment;
+  for await (const { key, version = '' } of listKeys(collection, { prefix, signal, timeoutMs })) {
+    // Dead letters of the dead-letter queue itself belong to that queue.
+    const originalKey = key.includes(deadLetterSegment, prefix.length) ? undefined : originalJobKey(key);
+    if (originalKey !== undefined) yield { key, originalKey, version };
+  }
+}
+
+/**
+ * Moves dead-lettered jobs back to their queue, with their original keys and an attempt count of 0. Each job
+ * is moved atomically.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix, such as `{mails}/`.
+ * @param options - Set `key` to move one job instead of all. `timeoutMs` applies to each request.
+ * @returns The number of jobs moved, and the keys that were skipped.
+ * @throws {@link InvalidRequestError} if `key` is not in the dead-letter queue of `queue`.
+ * @throws {@link KvorumError} if a request fails. Some jobs may have been moved, and the call can be
+ *   repeated.
+ * @example
+ * const { redriven } = await redrive(kv, '{mails}/');
+ */
+export async function redrive(
+  collection: Collection<unknown>,
+  queue: string,
+  { key: onlyKey, ...limits }: RedriveOptions = {},
+): Promise<Redriven> {
+  const store = unwrapCollection(collection);
+  if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
+    const message = `${JSON.stringify(onlyKey)} is not in the dead-letter queue ${queue}${deadLetterSegment}`;
+    throw new InvalidRequestError(message, { code: 'malformed-key', applied: 'nothing' });
+  }
+  let redriven = 0;
+  const skipped: string[] = [];
+  const move = async (key: string) => {
+    try {
+      const target = buildRequestTarget('/v1/redrive', { key: store.prefix + key });
+      const { status } = await store.transport.send({ ...limits, method: 'POST', target });
+      if (status !== 404) redriven += 1;
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      skipped.push(key);
+    }
+  };
+  if (onlyKey !== undefined) {
+    await move(onlyKey);
+    return { redriven, skipped };
+  }
+  const jobs = deadLetters(collection, queue, limits);
+  const moveAll = async () => {
+    for await (const { key } of jobs) await move(key);
+  };
+  // The first failure closes the shared iterator, which stops the other loops.
+  const results = await Promise.allSettled(Array.from({ length: redriveConcurrency }, moveAll));
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+  return { redriven, skipped };
+}

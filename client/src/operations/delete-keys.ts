@@ -1,0 +1,49 @@
+/** `deleteKeys`: deletes all keys with a prefix. */
+import type { Collection } from '../collection.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/**
+ * Options for {@link deleteKeys}. `timeoutMs` applies to each request, which deletes for up to about five
+ * seconds.
+ */
+export interface DeleteKeysOptions extends CallOptions {
+  /** Deletes only keys with this prefix. Defaults to the entire collection. */
+  prefix?: string | undefined;
+  /**
+   * Confirms deleting every key in the cluster. Required if both `prefix` and the collection's prefix are
+   * empty.
+   */
+  all?: boolean | undefined;
+}
+
+/**
+ * Deletes all keys with a prefix. The operation is not atomic, and a key that is written concurrently may
+ * remain.
+ *
+ * @param collection - The collection that contains the keys.
+ * @param options - The `prefix`, abort signal and timeout per request.
+ * @returns The number of deleted keys. Dependent keys outside the prefix are deleted but not counted.
+ * @throws {@link InvalidRequestError} if the combined prefix is empty and `all` is not set.
+ * @throws {@link KvorumError} if a request fails. Some keys may have been deleted, and the call can be
+ *   repeated.
+ * @example
+ * const deleted = await deleteKeys(kv, { prefix: 'tmp/' });
+ */
+export async function deleteKeys(
+  collection: Collection<unknown>,
+  { prefix = '', all = false, signal, timeoutMs }: DeleteKeysOptions = {},
+): Promise<number> {
+  const store = unwrapCollection(collection);
+  const whole = store.prefix + prefix;
+  const target = buildRequestTarget('/v1/keys', {
+    prefix: whole,
+    all: all && whole === '' ? 'true' : undefined,
+  });
+  for (let deleted = 0; ;) {
+    const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
+    const answer = await requestJson<{ deleted: number; complete: boolean }>(store, call);
+    deleted += answer.deleted;
+    if (answer.complete) return deleted;
+  }
+}

@@ -1,0 +1,68 @@
+/** `exportKeys`: writes keys, values and expiry times in the export file format. */
+import type { Collection } from '../collection.js';
+import { KvorumError, UnsupportedError } from '../errors.js';
+import { formatTrailer, type ExportRow } from './export-format.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** Options for {@link exportKeys}. `timeoutMs` applies to each request. */
+export interface ExportOptions extends CallOptions {
+  /** Exports only the keys with this prefix. */
+  prefix?: string | undefined;
+  /** Omits keys with a TTL and dependent keys. @defaultValue false */
+  omitExpiring?: boolean | undefined;
+}
+
+interface ExportPage {
+  keys: ExportRow[];
+  omitted?: number;
+  nextAfter?: string;
+}
+
+/**
+ * Exports keys with their values and expiry times as NDJSON. Holds one page of about 1 MiB of values at a
+ * time, and continues at another endpoint if a worker fails. Rows contain the full key, including the
+ * collection's prefix.
+ *
+ * An export is not a snapshot: each row is the state of its key at some time during the export.
+ *
+ * @param collection - The collection to export.
+ * @param options - Filters, abort signal and timeout per request. By default all keys are exported.
+ * @returns An async iterator over the file's contents, in chunks of text.
+ * @throws {@link KvorumError} if a page cannot be read. The output then has no trailer, so an import rejects
+ *   it.
+ * @example
+ * await pipeline(exportKeys(kv, { prefix: 'users/' }), createWriteStream('users.ndjson'));
+ */
+export async function* exportKeys(
+  collection: Collection<unknown>,
+  { prefix = '', omitExpiring = false, signal, timeoutMs }: ExportOptions = {},
+): AsyncGenerator<string, void, undefined> {
+  const store = unwrapCollection(collection);
+  const query = { prefix: store.prefix + prefix, omitExpiring: String(omitExpiring), limit: '1000' };
+  let [rows, omitted] = [0, 0];
+  let after: string | undefined;
+  do {
+    const target = buildRequestTarget('/v1/export', { ...query, after });
+    const page = await requestJson<ExportPage>(store, {
+      method: 'GET',
+      target,
+      field: 'keys',
+      signal,
+      timeoutMs,
+    }).catch(rethrowUnsupported);
+    if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
+    rows += page.keys.length;
+    omitted += page.omitted ?? 0;
+    after = page.nextAfter;
+  } while (after !== undefined);
+  yield formatTrailer(rows, omitted);
+}
+
+/** Rethrows an error, and explains it if the worker is too old to know a parameter of export or import. */
+export function rethrowUnsupported(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.code !== 'unknown-parameter') throw error;
+  const { code, applied, requestId, attempts } = error;
+  const message = `The worker runs an earlier release that would lose expiry times, owners or content types. Upgrade it first: ${error.message}`;
+  throw new UnsupportedError(message, { code, applied, requestId, attempts, cause: error });
+}

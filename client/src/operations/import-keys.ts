@@ -1,0 +1,267 @@
+/** `importKeys`: stores the rows of an export file. */
+import type { Collection } from '../collection.js';
+import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../errors.js';
+import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
+import { rethrowUnsupported } from './export-keys.js';
+import { requestJsonWrite, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import type { HttpCollection } from '../http-collection.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** Options for {@link importKeys}. `timeoutMs` applies to each request. */
+export interface ImportOptions extends CallOptions {
+  /** Accepts a file without a trailer. @defaultValue false */
+  partial?: boolean | undefined;
+  /**
+   * Compares each row with the current value first. `skip` writes only absent keys; `overwrite` also writes keys
+   * that have a different value or kind of expiry. By default every row is written.
+   */
+  onConflict?: 'skip' | 'overwrite' | undefined;
+  /** Reports the outcome without writing. Requires `onConflict`. @defaultValue false */
+  dryRun?: boolean | undefined;
+}
+
+/** The number of rows by outcome. The last five fields are filled only with the option `onConflict`. */
+export interface ImportResult {
+  /** Rows that were stored, including deletions. */
+  rows: number;
+  /** Rows that were skipped because they have expired. */
+  expired: number;
+  /** Dependent keys that were skipped because their owner does not exist. */
+  ownerMissing: number;
+  /** Rows that were skipped because their condition did not hold. */
+  conflicts: number;
+  created: number;
+  replaced: number;
+  /** Keys that already had the value. */
+  unchanged: number;
+  /** Keys that have a different value, which was kept. */
+  skipped: number;
+  /** Up to ten keys of each outcome. */
+  sampleKeys: Record<'created' | 'replaced' | 'skipped', string[]>;
+}
+
+type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
+
+const requestRowsMax = 1_000;
+/** In characters. With one more row, a request stays below the size that a worker validates before writing. */
+const requestLengthMax = 2 ** 20;
+/** Limits the characters of rows that wait for their owner, including an allowance per row. */
+const deferredLengthMax = 32 * 2 ** 20;
+const deferredRowOverhead = 100;
+const samplesMax = 10;
+const strictFields = ['contentType', 'owner', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
+
+/**
+ * Imports an export file. It reads the source once and sends it in requests of about 1 MiB, which are retried
+ * safely. Expiring keys keep their expiry time, and rows that have expired are skipped. A dependent key may
+ * precede its owner.
+ *
+ * An import is not atomic: rows before an invalid line may already be stored. To store nothing of an invalid
+ * file, call {@link verifyExport} first.
+ *
+ * @param collection - The target collection. Every key in the file must start with its prefix.
+ * @param source - The contents of a file written by {@link exportKeys}.
+ * @param options - Handling of existing keys, dry run, abort signal and timeout. By default every row is
+ *   written.
+ * @returns The number of rows by outcome.
+ * @throws {@link InvalidRequestError} with the code `invalid-export` if the file is invalid and nothing was
+ *   stored.
+ * @throws {@link UnknownOutcomeError} if the import failed after storing rows. The message states which.
+ * @example
+ * const { rows, expired } = await importKeys(kv, createReadStream('users.ndjson'));
+ */
+export async function importKeys(
+  collection: Collection<unknown>,
+  source: ExportSource,
+  options: ImportOptions = {},
+): Promise<ImportResult> {
+  const run = new ImportRun(unwrapCollection(collection), options);
+  try {
+    await run.sendAll(readExport(source, options.partial === true));
+  } catch (error) {
+    throw run.describeFailure(error);
+  }
+  return run.finish();
+}
+
+/** Groups lines by the limits of one request. */
+export async function* groupLines(
+  lines: AsyncIterable<ExportLine> | Iterable<ExportLine>,
+): AsyncGenerator<ExportLine[], void, undefined> {
+  let group: ExportLine[] = [];
+  let length = 0;
+  for await (const line of lines) {
+    if (
+      group.length >= requestRowsMax ||
+      (group.length > 0 && length + line.text.length > requestLengthMax)
+    ) {
+      yield group;
+      [group, length] = [[], 0];
+    }
+    group.push(line);
+    length += line.text.length;
+  }
+  if (group.length > 0) yield group;
+}
+
+/** @throws {@link InvalidRequestError} if a row names a key outside the collection. */
+export function requirePrefix(prefix: string, lines: readonly ExportLine[]): void {
+  const outside = lines.find(
+    ({ row }) => !row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false,
+  );
+  if (outside !== undefined)
+    throw invalidLineError(
+      outside.number,
+      `the row names a key outside the collection ${JSON.stringify(prefix)}`,
+    );
+}
+
+class ImportRun {
+  private readonly result: ImportResult = {
+    ...{
+      rows: 0,
+      expired: 0,
+      ownerMissing: 0,
+      conflicts: 0,
+      created: 0,
+      replaced: 0,
+      unchanged: 0,
+      skipped: 0,
+    },
+    sampleKeys: { created: [], replaced: [], skipped: [] },
+  };
+  /** Dependent rows whose owner did not exist when they were sent, by key. */
+  private readonly deferred = new Map<string, ExportLine>();
+  private deferredLength = 0;
+  /** The rows that fail the import because their owner is missing. */
+  private unresolved: { first: ExportLine; count: number } | undefined;
+  private hasOverflowed = false;
+  /** The last line that has been sent successfully. */
+  private lastLine = 0;
+  private inFlight: readonly ExportLine[] = [];
+
+  constructor(
+    private readonly store: HttpCollection<unknown>,
+    private readonly options: ImportOptions,
+  ) {}
+
+  async sendAll(lines: AsyncIterable<ExportLine>): Promise<void> {
+    for await (const group of groupLines(lines)) {
+      requirePrefix(this.store.prefix, group);
+      const keys = new Set(group.map(({ row }) => row.key));
+      // The last row of a key wins. Earlier ones count as stored and then overwritten.
+      const superseded = this.takeDeferred(({ row }) => keys.has(row.key));
+      const released = this.takeDeferred(({ row }) => keys.has(row.owner ?? ''));
+      await this.send(group);
+      this.result.rows += superseded.length;
+      this.lastLine = group.at(-1)?.number ?? 0;
+      for await (const dependents of groupLines(released)) await this.send(dependents);
+    }
+  }
+
+  private takeDeferred(matches: (line: ExportLine) => boolean): ExportLine[] {
+    const taken = [...this.deferred.values()].filter(matches);
+    for (const { row, text } of taken) {
+      this.deferred.delete(row.key);
+      this.deferredLength -= text.length + deferredRowOverhead;
+    }
+    return taken;
+  }
+
+  private async send(lines: readonly ExportLine[]): Promise<void> {
+    const { onConflict, dryRun, signal, timeoutMs } = this.options;
+    // Workers that would ignore one of these fields reject `missingOwner`, so the import fails safely.
+    const needsCurrentWorker = lines.some(({ row }) => strictFields.some((name) => name in row));
+    const target = buildRequestTarget('/v1/import', {
+      ...{ partial: 'true', onConflict, dryRun: dryRun === true ? 'true' : undefined },
+      missingOwner: needsCurrentWorker ? 'report' : undefined,
+    });
+    const body = lines.map(({ text }) => `${text}\n`).join('');
+    const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
+    const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
+    this.inFlight = lines;
+    const response = await requestJsonWrite<ImportResponse>(this.store, keys, call, () => []).catch(
+      rethrowUnsupported,
+    );
+    this.inFlight = [];
+    for (const name of [
+      'rows',
+      'expired',
+      'conflicts',
+      'created',
+      'replaced',
+      'unchanged',
+      'skipped',
+    ] as const)
+      this.result[name] += response[name] ?? 0;
+    const { sampleKeys } = this.result;
+    for (const name of ['created', 'replaced', 'skipped'] as const)
+      sampleKeys[name] = [...sampleKeys[name], ...(response.sampleKeys?.[name] ?? [])].slice(0, samplesMax);
+    for (const line of (response.ownerMissingLines ?? []).flatMap((number) => lines[number - 1] ?? []))
+      this.defer(line);
+  }
+
+  private defer(line: ExportLine): void {
+    const length = line.text.length + deferredRowOverhead;
+    if (this.deferredLength + length > deferredLengthMax) {
+      this.hasOverflowed = true;
+      return this.markUnresolved(line);
+    }
+    this.deferred.set(line.row.key, line);
+    this.deferredLength += length;
+  }
+
+  private markUnresolved(line: ExportLine): void {
+    this.unresolved ??= { first: line, count: 0 };
+    this.unresolved.count += 1;
+  }
+
+  /** Returns the result, or throws if rows could not be stored because of their owner. */
+  finish(): ImportResult {
+    for (const line of this.deferred.values()) {
+      // An owner with an expiry time can legitimately be gone.
+      const isSkipped = this.options.onConflict !== undefined || line.row.expiresAt !== undefined;
+      if (isSkipped) this.result.ownerMissing += 1;
+      else this.markUnresolved(line);
+    }
+    if (this.unresolved === undefined) return this.result;
+    const { first, count } = this.unresolved;
+    const { rows } = this.result;
+    const reason = this.hasOverflowed
+      ? 'too many rows precede their owner; import the file again to store them'
+      : `the owner of ${JSON.stringify(first.row.key)} does not exist or cannot own it`;
+    const message = `Line ${first.number}: ${reason}. ${count} dependent rows were not stored; ${rows} other rows were.`;
+    if (rows === 0) throw new InvalidRequestError(message, { code: 'invalid-import', applied: 'nothing' });
+    throw new UnknownOutcomeError(message, { code: 'invalid-import', applied: 'unknown' });
+  }
+
+  /** Adds to an error which rows were stored. */
+  describeFailure(error: unknown): unknown {
+    const { rows } = this.result;
+    const isAborted = this.options.signal?.aborted === true;
+    if (isAborted || (rows === 0 && !(error instanceof KvorumError))) return error;
+    const cause = error instanceof KvorumError ? error : undefined;
+    const isUncertain = cause?.applied === 'unknown';
+    const sentences = [this.withFileLines(error instanceof Error ? error.message : String(error))];
+    if (rows > 0) sentences.push(`${rows} rows were stored, from lines 1 to ${this.lastLine}.`);
+    else if (!isUncertain) sentences.push('Nothing was stored.');
+    if (isUncertain) sentences.push(`Rows up to line ${this.lastSentLine()} may have been stored.`);
+    const message = sentences.join(' ');
+    if (cause !== undefined && rows === 0) return Object.assign(cause, { message });
+    const { code = 'unreadable-source', requestId, attempts = 0 } = cause ?? {};
+    return new UnknownOutcomeError(message, { code, requestId, attempts, applied: 'unknown', cause: error });
+  }
+
+  private lastSentLine(): number {
+    return Math.max(this.lastLine, ...this.inFlight.map(({ number }) => number));
+  }
+
+  /** Rewrites a worker's message about one request so that it refers to the file. */
+  private withFileLines(message: string): string {
+    if (this.inFlight.length === 0) return message;
+    const rewritten = message
+      .replace(/(?<=^[Ll]ine )\d+/, (number) => String(this.inFlight[Number(number) - 1]?.number ?? number))
+      .replace(/ (Nothing of it was stored|The first \d+ rows were|\d+ (rows from|more may))[^.]*\./g, '');
+    return `${rewritten}.`;
+  }
+}

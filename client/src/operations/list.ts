@@ -1,0 +1,159 @@
+/** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
+import type { Collection, Entry } from '../collection.js';
+import { InvalidValueError } from '../errors.js';
+import {
+  requestJson,
+  unwrapCollection,
+  buildRequestTarget,
+  decodeRowValue,
+  type Row,
+} from '../transport/json-request.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** Options shared by the listing functions. `timeoutMs` applies to each page. */
+interface RangeOptions extends CallOptions {
+  /** Lists only keys with this prefix. The returned keys include it. */
+  prefix?: string | undefined;
+  /** Lists in descending order. @defaultValue false */
+  reverse?: boolean | undefined;
+  /** Starts after this key, to resume an earlier listing. */
+  after?: string | undefined;
+  /**
+   * Maximum number of keys per request, from 1 to 1000. All pages are fetched as the iteration proceeds.
+   *
+   * @defaultValue 1000
+   */
+  pageSize?: number | undefined;
+}
+
+/** Options for {@link list}. */
+export interface ListOptions extends RangeOptions {
+  /** Receives the error for each value that the codec rejects, and skips the key. By default it is thrown. */
+  onInvalid?: ((error: InvalidValueError) => void) | undefined;
+}
+
+/** Options for {@link listKeys}. */
+export interface ListKeysOptions extends RangeOptions {
+  /**
+   * Groups keys that contain this string after `prefix` into one common prefix. Use `/` to list like a
+   * directory.
+   */
+  delimiter?: string | undefined;
+}
+
+/** A key or common prefix, as listed by {@link listKeys}. */
+export interface ListedKey {
+  key: string;
+  /** The key's version, or undefined if `key` is a common prefix produced by `delimiter`. */
+  version: string | undefined;
+}
+
+/** A row of a listing response. For a common prefix, `prefix` is set instead of `key`. */
+export type ListedRow = Row & { prefix?: string };
+
+interface Page {
+  keys: ListedRow[];
+  nextAfter?: string;
+}
+
+/**
+ * Lists entries in byte order of their keys, fetching pages on demand. The listing is not a snapshot: each
+ * entry reflects some moment during the listing, and a key that exists throughout appears exactly once.
+ *
+ * @param collection - The collection to list.
+ * @param options - Prefix, order, page size (default 1,000), abort signal and timeout per page.
+ * @returns An async iterator over the entries.
+ * @throws {@link InvalidValueError} during iteration if a value cannot be decoded and `onInvalid` is not set.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { key, value } of list(kv, { prefix: 'users/' })) console.log(key, value);
+ */
+export async function* list<Value>(
+  collection: Collection<Value>,
+  { onInvalid, ...options }: ListOptions = {},
+): AsyncGenerator<Entry<Value>, void, undefined> {
+  const store = unwrapCollection(collection);
+  for await (const row of listRows(collection, { ...options, values: 'true' })) {
+    const { version = '' } = row;
+    let value: Value;
+    try {
+      value = await decodeRowValue(store, row);
+    } catch (error) {
+      if (onInvalid === undefined || !(error instanceof InvalidValueError)) throw error;
+      onInvalid(error);
+      continue;
+    }
+    yield { key: row.key.slice(store.prefix.length), value, version };
+  }
+}
+
+/**
+ * Lists keys in byte order without fetching their values. Consistency is the same as for {@link list}.
+ *
+ * @param collection - The collection to list.
+ * @param options - Prefix, delimiter, order, page size (default 1,000), abort signal and timeout per page.
+ * @returns An async iterator over the keys and, with `delimiter`, the common prefixes.
+ * @throws {@link KvorumError} during iteration if a page cannot be read.
+ * @example
+ * for await (const { key } of listKeys(kv, { prefix: 'users/', delimiter: '/' })) console.log(key);
+ */
+export async function* listKeys(
+  collection: Collection<unknown>,
+  options: ListKeysOptions = {},
+): AsyncGenerator<ListedKey, void, undefined> {
+  const { prefix } = unwrapCollection(collection);
+  for await (const row of listRows(collection, options)) {
+    yield { key: (row.prefix ?? row.key).slice(prefix.length), version: row.version };
+  }
+}
+
+/**
+ * Counts keys on the server, without transferring them.
+ *
+ * @param collection - The collection that contains the keys.
+ * @param options - Prefix, abort signal and timeout. By default the entire collection is counted.
+ * @returns The number of keys.
+ * @throws {@link KvorumError} if the request fails.
+ * @example
+ * const users = await count(kv, { prefix: 'users/' });
+ */
+export async function count(
+  collection: Collection<unknown>,
+  { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
+): Promise<number> {
+  const store = unwrapCollection(collection);
+  const target = buildRequestTarget('/v1/keys', { prefix: store.prefix + prefix, count: 'true' });
+  const call = { method: 'GET', target, field: 'count', signal, timeoutMs } as const;
+  return (await requestJson<{ count: number }>(store, call)).count;
+}
+
+/** Yields the raw rows of a listing, whose keys include the collection's prefix. */
+export async function* listRows(
+  collection: Collection<unknown>,
+  {
+    prefix = '',
+    reverse = false,
+    after: start,
+    pageSize,
+    delimiter,
+    values,
+    signal,
+    timeoutMs,
+  }: ListKeysOptions & { values?: string },
+): AsyncGenerator<ListedRow, void, undefined> {
+  const store = unwrapCollection(collection);
+  let after = start === undefined ? undefined : store.prefix + start;
+  do {
+    const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
+    const target = buildRequestTarget('/v1/keys', {
+      ...range,
+      delimiter,
+      values,
+      after,
+      limit: pageSize?.toString(),
+    });
+    const page = await requestJson<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
+    yield* page.keys;
+    after = page.nextAfter;
+  } while (after !== undefined);
+}

@@ -1,0 +1,209 @@
+/**
+ * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
+ * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
+ */
+import { acquire } from '../recipes/acquire.js';
+import type { Collection, Entry, WriteResult } from '../collection.js';
+import { InvalidRequestError } from '../errors.js';
+import type { ClockReading } from '../recipes/keepalive-timing.js';
+import { unwrapCollection, buildRequestTarget, decodeRowValue, type Row } from '../transport/json-request.js';
+import { readClocks } from '../recipes/keepalive.js';
+import type { ParsedResponse } from '../transport/response.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** Options for {@link enqueue}. */
+export interface EnqueueOptions extends CallOptions {
+  /** Seconds before the job can be claimed, at most 365 days. @defaultValue 0 */
+  delay?: number | undefined;
+}
+
+/** How a claimed job is retried if the attempt fails. The server applies it, even if the consumer crashes. */
+export interface RetryOptions {
+  /** Failed attempts after which a job moves to the dead-letter queue; 0 for no limit. @defaultValue 5 */
+  maxAttempts?: number | undefined;
+  /** Seconds before the first retry. The delay doubles with each further attempt. @defaultValue 1 */
+  retryAfter?: number | undefined;
+  /** Maximum delay before a retry, in seconds. @defaultValue 900 */
+  maxRetryAfter?: number | undefined;
+}
+
+/** Options for {@link claim}. */
+export interface ClaimOptions extends CallOptions, RetryOptions {
+  /** Seconds until the claim expires unless it is renewed. @defaultValue 30 */
+  ttl?: number | undefined;
+  /** Milliseconds to wait for a job, at most 20,000. @defaultValue 0 */
+  waitMs?: number | undefined;
+}
+
+/** A job returned by {@link claim}. Its `version` identifies the claim. */
+export interface ClaimedJob<Value> extends Entry<Value> {
+  /** The number of this delivery, starting at 1. */
+  readonly attempt: number;
+}
+
+/** Options for {@link release}. */
+export interface ReleaseOptions extends CallOptions {
+  /** Seconds before the job can be claimed again, at most one day. Defaults to the exponential backoff. */
+  delay?: number | undefined;
+  /** Makes the job available immediately, and does not count this delivery as an attempt. */
+  cancel?: boolean | undefined;
+  /**
+   * Counts this delivery as at least this attempt. Use it to restore a count that a `put` has reset. It cannot
+   * be combined with `delay` or `cancel`.
+   */
+  minAttempt?: number | undefined;
+}
+
+/** The result of {@link release}. */
+export interface Released extends WriteResult {
+  /** Whether this was the last attempt. `key` is then the job's key in the dead-letter queue. */
+  readonly deadLettered: boolean;
+}
+
+/** A claimed job whose value has not been decoded yet. */
+export interface Delivery {
+  job: Omit<ClaimedJob<unknown>, 'value'>;
+  row: Row;
+  /** The earliest time at which the claim's TTL can have started. */
+  since: ClockReading;
+}
+
+export const defaultClaimTtl = 30;
+export const maxClaimWaitMs = 20_000;
+
+/**
+ * Adds a job to the end of a queue.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param value - The job, which is encoded with the collection's codec.
+ * @param options - `delay` in seconds (default 0), abort signal and timeout.
+ * @returns The generated key of the job, and its version.
+ * @throws {@link InvalidRequestError} if the queue has no tag, or `delay` is out of range.
+ * @throws {@link UnknownOutcomeError} if the job may or may not have been added.
+ * @example
+ * await enqueue(kv, '{mails}/', 'reminder for ada', { delay: 3600 });
+ */
+export async function enqueue<Value>(
+  collection: Collection<Value>,
+  queue: string,
+  value: Value,
+  { delay = 0, ...limits }: EnqueueOptions = {},
+): Promise<WriteResult> {
+  const store = unwrapCollection(collection);
+  const target = `${store.targetOf(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
+  const headers = { 'Content-Type': store.codec.contentType };
+  const body = await store.encoded(value);
+  const reply = await store.transport.send({ ...limits, method: 'POST', target, headers, body });
+  const { key, version } = jobIn(reply);
+  return { key: key.slice(store.prefix.length), version };
+}
+
+/**
+ * Claims the first available job of a queue for `ttl` seconds. With the job's version, `delete` completes the
+ * job, `renew` extends the claim, and {@link release} reports a failed attempt.
+ *
+ * If `signal` aborts the call, a job that was already in transit is released, and no attempt is counted.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param options - `ttl` in seconds (default 30), `waitMs` (default 0), retry policy, abort signal and
+ *   timeout.
+ * @returns The job, or undefined if none is available.
+ * @throws {@link InvalidValueError} if the job cannot be decoded. That counts as a failed attempt.
+ * @throws {@link InvalidRequestError} if the queue has no tag, or an option is out of range.
+ * @example
+ * const job = await claim(kv, '{mails}/');
+ * if (job) await kv.delete(job.key, { ifMatch: job.version });
+ */
+export async function claim<Value>(
+  collection: Collection<Value>,
+  queue: string,
+  options: ClaimOptions = {},
+): Promise<ClaimedJob<Value> | undefined> {
+  const delivery = await requestDelivery(collection, queue, options);
+  if (delivery === undefined) return undefined;
+  try {
+    return { ...delivery.job, value: await decodeRowValue(unwrapCollection(collection), delivery.row) };
+  } catch (error) {
+    await release(collection, delivery.job, { timeoutMs: options.timeoutMs }).catch(() => undefined);
+    throw error;
+  }
+}
+
+/**
+ * Ends a claim without completing the job. The job is retried after its backoff, or moves to the dead-letter
+ * queue if this was its last attempt.
+ *
+ * @param collection - The collection from which the job was claimed.
+ * @param job - The key and version that {@link claim} returned.
+ * @param options - `delay` in seconds or `cancel` instead of the default backoff, abort signal and timeout.
+ * @returns The job's key and version, and whether it was dead-lettered.
+ * @throws {@link ConflictError} if the claim has already ended.
+ * @throws {@link InvalidRequestError} if `delay`, `cancel` and `minAttempt` are combined.
+ * @example
+ * const job = await claim(kv, '{mails}/');
+ * if (job) await release(kv, job, { delay: 60 });
+ */
+export async function release(
+  collection: Collection<unknown>,
+  job: WriteResult,
+  { delay, cancel = false, minAttempt, ...limits }: ReleaseOptions = {},
+): Promise<Released> {
+  if (cancel && delay !== undefined) {
+    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError('Specify either cancel or delay, not both', facts);
+  }
+  const store = unwrapCollection(collection);
+  const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
+  const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
+  const target = `${store.targetOf(job.key)}&release=${mode}${count}`;
+  const headers = { 'If-Match': `"${job.version}"` };
+  const call = { ...limits, method: 'POST', target, headers, namesVersion: true } as const;
+  const { key, version, deadLettered = false } = jobIn(await store.transport.send(call));
+  return { key: key.slice(store.prefix.length), version, deadLettered };
+}
+
+/** Sends a claim request. If it is aborted while a job is in transit, that job is released again. */
+export function requestDelivery(
+  collection: Collection<unknown>,
+  queue: string,
+  { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
+): Promise<Delivery | undefined> {
+  const { prefix, transport } = unwrapCollection(collection);
+  const seconds = Math.ceil(Math.min(waitMs, maxClaimWaitMs) / 1_000);
+  const target = buildRequestTarget('/v1/claim', {
+    prefix: prefix + queue,
+    ttl: String(options.ttl ?? defaultClaimTtl),
+    wait: seconds > 0 ? String(seconds) : undefined,
+    maxAttempts: options.maxAttempts?.toString(),
+    retryAfter: options.retryAfter?.toString(),
+    maxRetryAfter: options.maxRetryAfter?.toString(),
+  });
+  const limits = {
+    timeoutMs: (timeoutMs ?? transport.options.timeoutMs) + 1_000 * seconds,
+    waitMs: 1_000 * seconds,
+  };
+  const send = async (signal: AbortSignal | undefined): Promise<Delivery | undefined> => {
+    const { steadyMs, wallMs } = readClocks();
+    const reply = await transport.send({ ...limits, method: 'POST', target, signal, read });
+    if (reply.status === 204) return undefined;
+    const { attempt = 1, ...row } = jobIn(reply);
+    const job = { key: row.key.slice(prefix.length), version: row.version, attempt };
+    return { job, row, since: { steadyMs: steadyMs + reply.waitedMs, wallMs: wallMs + reply.waitedMs } };
+  };
+  return acquire(signal, send, async (unwanted, releaseLimits) => {
+    if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });
+  });
+}
+
+/** A 204 response has no version, and is a success nevertheless. */
+function read(reply: ParsedResponse): ParsedResponse {
+  return reply.status === 204 ? { ...reply, code: 'done' } : reply;
+}
+
+type JobBody = Row & { version: string; attempt?: number; deadLettered?: true };
+
+function jobIn({ body }: ParsedResponse): JobBody {
+  return JSON.parse(new TextDecoder().decode(body)) as JobBody;
+}

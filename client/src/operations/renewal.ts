@@ -1,0 +1,41 @@
+/** `renew`: TTL renewal for keys and job claims. */
+import type { Collection, WriteResult } from '../collection.js';
+import { unwrapCollection } from '../transport/json-request.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/** Options for {@link renew}. */
+export interface RenewOptions extends CallOptions {
+  /** Renews only if the key still has this version. A renewal does not change the version. */
+  ifMatch?: string | undefined;
+}
+
+/**
+ * Extends the TTL of a key or the claim of a job, without changing its value or version. A longer remaining
+ * time is never shortened.
+ *
+ * @param collection - The collection that contains the key.
+ * @param key - The key to renew.
+ * @param seconds - The minimum remaining time after the renewal.
+ * @param options - Set `ifMatch` to renew only a specific version.
+ * @returns The key and its version.
+ * @throws {@link ConflictError} if the key is absent, has neither a TTL nor a claim, or does not match
+ *   `ifMatch`.
+ * @example
+ * await renew(kv, 'session/9', 1800);
+ */
+export async function renew(
+  collection: Collection<unknown>,
+  key: string,
+  seconds: number,
+  { ifMatch, ...limits }: RenewOptions = {},
+): Promise<WriteResult> {
+  const store = unwrapCollection(collection);
+  const { version = '' } = await store.send({
+    ...limits,
+    method: 'POST',
+    target: `${store.targetOf(key)}&renew=${seconds}`,
+    headers: { 'If-Match': ifMatch === undefined ? '*' : `"${ifMatch}"` },
+    namesVersion: ifMatch !== undefined,
+  });
+  return { key, version };
+}

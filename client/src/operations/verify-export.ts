@@ -1,0 +1,143 @@
+/** `verifyExport`: validates an export file, and optionally compares it with a cluster. */
+import { decodeBase64 } from '../transport/base64.js';
+import { executeBatchRows, type ResultRow } from './batch-requests.js';
+import type { Collection } from '../collection.js';
+import { readExport, type ExportRow, type ExportSource } from './export-format.js';
+import { groupLines, requirePrefix } from './import-keys.js';
+import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import type { HttpCollection } from '../http-collection.js';
+import type { CallOptions } from '../transport/transport.js';
+
+/**
+ * How a key differs from its row in an export: it is `absent`, has a `different` value or content type, or is
+ * `permanent`, which means that it has the row's value but has lost its TTL or owner.
+ */
+export type Difference = 'absent' | 'different' | 'permanent';
+
+/** Options for {@link verifyExport}. `timeoutMs` applies to each request. */
+export interface VerifyOptions extends CallOptions {
+  /** Accepts a file without a trailer. @defaultValue false */
+  partial?: boolean | undefined;
+  /** Compares every row with this collection. By default no request is sent. */
+  against?: Collection<unknown> | undefined;
+  /** Called for each row that differs from the cluster. */
+  onDifference?: ((key: string, difference: Difference) => void) | undefined;
+}
+
+/** The row counts returned by {@link verifyExport}. */
+export interface VerifyResult {
+  /** The number of rows in the file. */
+  rows: number;
+  /** The number of rows that have expired by the local clock. They are not compared. */
+  expired: number;
+  /** The number of rows that differ from the cluster. */
+  different: number;
+}
+
+const absent = 404;
+const tooLarge = 413;
+const concurrentReadsMax = 16;
+
+/**
+ * Checks that an export file is valid and complete. It reads the source once, with bounded memory.
+ *
+ * With `against`, it also checks that the cluster has the value and content type of every row, and that rows
+ * with a TTL or an owner still have one. Keys that are not in the file are ignored.
+ *
+ * @param source - The contents of a file written by {@link exportKeys}.
+ * @param options - A collection to compare against, a callback for differences, abort signal and timeout.
+ * @returns The numbers of total, expired and differing rows.
+ * @throws {@link InvalidRequestError} with the code `invalid-export` and the line number if the file is
+ *   invalid.
+ * @throws {@link KvorumError} if a request for the comparison fails.
+ * @example
+ * const { different } = await verifyExport(createReadStream('users.ndjson'), { against: kv });
+ */
+export async function verifyExport(source: ExportSource, options: VerifyOptions = {}): Promise<VerifyResult> {
+  const { against, onDifference, partial = false, signal, timeoutMs } = options;
+  const result = { rows: 0, expired: 0, different: 0 };
+  for await (const lines of groupLines(readExport(source, partial))) {
+    signal?.throwIfAborted();
+    const rows = lines.map(({ row }) => row).filter((row) => !isExpired(row));
+    result.rows += lines.length;
+    result.expired += lines.length - rows.length;
+    if (against === undefined) continue;
+    const store = unwrapCollection(against);
+    requirePrefix(store.prefix, lines);
+    for await (const [row, difference] of findDifferences(store, rows, { signal, timeoutMs })) {
+      // The row may have expired while it was compared.
+      if (isExpired(row)) {
+        result.expired += 1;
+        continue;
+      }
+      result.different += 1;
+      onDifference?.(row.key, difference);
+    }
+  }
+  return result;
+}
+
+function isExpired({ expiresAt }: ExportRow): boolean {
+  return expiresAt !== undefined && Date.parse(expiresAt) <= Date.now();
+}
+
+async function* findDifferences(
+  store: HttpCollection<unknown>,
+  rows: readonly ExportRow[],
+  limits: CallOptions,
+): AsyncGenerator<[ExportRow, Difference], void, undefined> {
+  const expiring: ExportRow[] = [];
+  // Values that did not fit into a response are requested again.
+  for (let left = rows; left.length > 0;) {
+    const again: ExportRow[] = [];
+    const reads = left.map(({ key }) => ({ op: 'get', key }));
+    let index = 0;
+    for await (const found of executeBatchRows(store, reads, limits)) {
+      const row = left[index];
+      index += 1;
+      if (row === undefined) continue;
+      if (found.status === tooLarge && index > 1) again.push(row);
+      else if (!isEqual(row, found)) yield [row, found.status === absent ? 'absent' : 'different'];
+      else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'owner' in row) expiring.push(row);
+    }
+    left = again;
+  }
+  for (let from = 0; from < expiring.length; from += concurrentReadsMax) {
+    const part = expiring.slice(from, from + concurrentReadsMax);
+    const permanent = await Promise.all(part.map((row) => isPermanent(store, row, limits)));
+    for (const [index, row] of part.entries()) if (permanent[index] === true) yield [row, 'permanent'];
+  }
+}
+
+function isEqual(row: ExportRow, found: ResultRow): boolean {
+  if (row.deleted === true || found.status === absent) return row.deleted === true && found.status === absent;
+  if (found.status === tooLarge || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
+  if (row.value !== undefined && found.value !== undefined) return row.value === found.value;
+  const [expected, actual] = [bytesOf(row), bytesOf(found)];
+  return expected.length === actual.length && expected.every((byte, at) => byte === actual[at]);
+}
+
+function bytesOf({ value, valueBase64 = '' }: Pick<ExportRow, 'value' | 'valueBase64'>): Uint8Array {
+  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
+}
+
+async function isPermanent(
+  store: HttpCollection<unknown>,
+  { key, owner }: ExportRow,
+  limits: CallOptions,
+): Promise<boolean> {
+  if (owner !== undefined) {
+    // Only an export reveals the owner of a key.
+    const target = buildRequestTarget('/v1/export', { prefix: key, limit: '1' });
+    const { keys } = await requestJson<{ keys: ExportRow[] }>(store, {
+      ...limits,
+      method: 'GET',
+      target,
+      field: 'keys',
+    });
+    return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
+  }
+  const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });
+  const reply = await store.transport.send({ ...limits, method: 'GET', target });
+  return reply.status !== absent && reply.expiresIn === undefined;
+}

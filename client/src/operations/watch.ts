@@ -1,0 +1,237 @@
+/**
+ * Watches: streams of committed changes, read by long polling. Each poll resumes from the cursor of the previous
+ * one and goes through the client's transport, so a watch survives the loss of a worker like any other call.
+ */
+import type { Collection, Entry } from '../collection.js';
+import { InvalidValueError, KvorumError } from '../errors.js';
+import {
+  requestJson,
+  unwrapCollection,
+  buildRequestTarget,
+  decodeRowValue,
+  type Row,
+} from '../transport/json-request.js';
+import { listRows } from './list.js';
+import { isNewerVersion } from '../transport/session-versions.js';
+import type { HttpCollection } from '../http-collection.js';
+
+/** A deletion. `expired` is true if the key's TTL ran out. */
+interface Deletion {
+  type: 'delete';
+  key: string;
+  version: string;
+  expired: boolean;
+}
+
+/** An event of {@link watch}. */
+export type Change<Value> =
+  | ({ type: 'put' } & Entry<Value>)
+  | Deletion
+  /** The key was set to a value that the collection's codec rejects. The watch continues. */
+  | { type: 'invalid'; key: string; version: string; error: InvalidValueError }
+  /** With `initial`: all existing keys have been delivered. */
+  | { type: 'synced' }
+  /** With `initial`: the history was compacted. Discard all state; the existing keys are delivered again. */
+  | { type: 'reset' };
+
+/** An event of {@link watchKeys}. */
+export type KeyChange = { type: 'put'; key: string; version: string } | Deletion;
+
+/** An endless stream of events. It needs no cleanup if it is never iterated. */
+export interface Watch<Event> extends AsyncGenerator<Event, never, undefined> {
+  /**
+   * Resolves once the cluster has fixed the starting position: the watch includes every later write, by any
+   * client. Rejects if the watch cannot be started; the first iteration throws the same error.
+   */
+  readonly ready: Promise<void>;
+}
+
+interface WatchLimits {
+  /** Stops the watch, which then throws the signal's reason. */
+  signal?: AbortSignal | undefined;
+  /**
+   * How long the cluster may be unreachable before the watch throws, in milliseconds.
+   *
+   * @defaultValue 60000
+   */
+  timeoutMs?: number | undefined;
+}
+
+/** Options for {@link watch}. */
+export interface WatchOptions extends WatchLimits {
+  /** Watches only keys with this prefix. Events include the prefix in their key. */
+  prefix?: string | undefined;
+  /** Delivers the existing keys as `put` events first, followed by `synced`. */
+  initial?: boolean | undefined;
+}
+
+/** Options for {@link watchKeys}. */
+export interface WatchKeysOptions extends WatchLimits {
+  /** Watches the keys with this prefix. Without `prefix` and `key`, the whole collection is watched. */
+  prefix?: string | undefined;
+  /** Watches this key, in addition to `prefix`. */
+  key?: string | undefined;
+}
+
+type ChangeRow = Row & { version?: string; deleted?: true; expired?: true };
+type Query = Record<string, string | undefined>;
+
+interface PollResult {
+  changes: ChangeRow[];
+  cursor: string;
+}
+
+/** Duration of one poll. Some proxies close connections that are idle for longer. */
+const waitSeconds = 20;
+const defaultTimeoutMs = 60_000;
+
+/**
+ * Watches a collection. The changes of each key are delivered in order and exactly once.
+ *
+ * The watch starts when it is called, not at the first iteration, so it includes later writes by the same
+ * client. Await {@link Watch.ready} before relying on it for writes by other clients.
+ *
+ * @param collection - The collection to watch.
+ * @param options - Prefix, `initial` state, abort signal, and the tolerated outage in milliseconds (default
+ *   60,000).
+ * @returns An endless async iterator over the changes.
+ * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
+ *   With `initial`, a `reset` event is delivered instead.
+ * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
+ * @example
+ * for await (const change of watch(users, { initial: true })) {
+ *   if (change.type === 'put') console.log(change.key, change.value);
+ * }
+ */
+export function watch<Value>(
+  collection: Collection<Value>,
+  { prefix = '', initial = false, ...options }: WatchOptions = {},
+): Watch<Change<Value>> {
+  const store = unwrapCollection(collection);
+  const query = { prefix: store.prefix + prefix, values: 'true' };
+  const limits = limitsOf(options);
+  const start = currentCursor(store, query, limits);
+  // With `initial`, the listing includes the writes that precede the starting position.
+  if (!initial) store.transport.delayWritesUntil(start);
+  async function* events(): AsyncGenerator<Change<Value>, never, undefined> {
+    for (let cursor = await start; ; cursor = await currentCursor(store, query, limits)) {
+      // The listing is newer than the cursor, so the changes that it already shows are skipped.
+      const listed = new Map<string, string>();
+      if (initial) {
+        for await (const row of listRows(collection, { ...limits, prefix, values: 'true' })) {
+          listed.set(row.key, row.version ?? '');
+          yield await decodedChange(store, row);
+        }
+        yield { type: 'synced' };
+      }
+      try {
+        for await (const row of changesSince(store, query, cursor, limits)) {
+          const shown = listed.get(row.key);
+          if (shown !== undefined && !isNewerVersion(row.version ?? '', shown)) continue;
+          listed.delete(row.key);
+          yield await decodedChange(store, row);
+        }
+      } catch (error) {
+        if (!initial || !(error instanceof KvorumError) || error.code !== 'history-compacted') throw error;
+      }
+      yield { type: 'reset' };
+    }
+  }
+  return started(events(), start);
+}
+
+/**
+ * Watches keys without transferring their values. The guarantees are those of {@link watch}.
+ *
+ * @param collection - The collection that contains the keys.
+ * @param options - Key, prefix, abort signal, and the tolerated outage in milliseconds (default 60,000).
+ * @returns An endless async iterator over the changes.
+ * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
+ * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
+ * @example
+ * for await (const { key } of watchKeys(kv, { prefix: 'images/' })) cache.delete(key);
+ */
+export function watchKeys(
+  collection: Collection<unknown>,
+  { key, prefix = key === undefined ? '' : undefined, ...options }: WatchKeysOptions = {},
+): Watch<KeyChange> {
+  const store = unwrapCollection(collection);
+  const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
+  const query = { key: absolute(key), prefix: absolute(prefix) };
+  const limits = limitsOf(options);
+  const start = currentCursor(store, query, limits);
+  store.transport.delayWritesUntil(start);
+  async function* events(): AsyncGenerator<KeyChange, never, undefined> {
+    const rows = changesSince(store, query, await start, limits);
+    for (;;) yield keyChange(store, (await rows.next()).value);
+  }
+  return started(events(), start);
+}
+
+function started<Event>(
+  events: AsyncGenerator<Event, never, undefined>,
+  start: Promise<string>,
+): Watch<Event> {
+  const ready = start.then(() => undefined);
+  // Awaiting `ready` is optional, so its rejection must not count as unhandled.
+  ready.catch(() => undefined);
+  return Object.assign(events, { ready });
+}
+
+function limitsOf({ signal, timeoutMs = defaultTimeoutMs }: WatchLimits) {
+  return { signal, timeoutMs };
+}
+
+type Limits = ReturnType<typeof limitsOf>;
+
+async function currentCursor(store: HttpCollection<unknown>, query: Query, limits: Limits): Promise<string> {
+  return (await pollChanges(store, query, limits)).cursor;
+}
+
+async function* changesSince(
+  store: HttpCollection<unknown>,
+  query: Query,
+  cursor: string,
+  limits: Limits,
+): AsyncGenerator<ChangeRow, never, undefined> {
+  for (let since = cursor; ;) {
+    const result = await pollChanges(store, { ...query, since }, limits, waitSeconds);
+    since = result.cursor;
+    yield* result.changes;
+  }
+}
+
+function keyChange({ prefix }: HttpCollection<unknown>, row: ChangeRow): KeyChange {
+  const { version = '', deleted = false, expired = false } = row;
+  const key = row.key.slice(prefix.length);
+  return deleted ? { type: 'delete', key, version, expired } : { type: 'put', key, version };
+}
+
+async function decodedChange<Value>(store: HttpCollection<Value>, row: ChangeRow): Promise<Change<Value>> {
+  const change = keyChange(store, row);
+  if (change.type === 'delete') return change;
+  const { key, version } = change;
+  try {
+    return { type: 'put', key, value: await decodeRowValue(store, row), version };
+  } catch (error) {
+    if (!(error instanceof InvalidValueError)) throw error;
+    return { type: 'invalid', key, version, error };
+  }
+}
+
+/** Polls once, waiting up to `seconds` for changes. Without `since` in the query, returns the current cursor. */
+export function pollChanges(
+  store: HttpCollection<unknown>,
+  query: Query,
+  { timeoutMs, signal }: { timeoutMs: number; signal?: AbortSignal | undefined },
+  seconds = 0,
+): Promise<PollResult> {
+  const targetFor = (wait: number) => buildRequestTarget('/v1/watch', { ...query, wait: String(wait) });
+  const waitMs = 1_000 * seconds;
+  return requestJson<PollResult>(store, {
+    ...{ method: 'GET', target: targetFor(seconds), field: 'cursor' },
+    ...{ signal, waitMs, timeoutMs: waitMs + timeoutMs },
+    // Retries do not wait, so that `timeoutMs` measures the outage alone.
+    ...(seconds > 0 ? { retry: { target: targetFor(0), timeoutMs } } : {}),
+  });
+}

@@ -1,0 +1,252 @@
+/** `consume`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
+import type { Collection } from '../collection.js';
+import { AccessError, ConflictError, InvalidRequestError, UnsupportedError } from '../errors.js';
+import {
+  requestJson,
+  unwrapCollection,
+  buildRequestTarget,
+  decodeRowValue,
+} from '../transport/json-request.js';
+import { runWithKeepalive } from './keepalive.js';
+import type { Lock } from './lock.js';
+import { deadLetterSegment, belongsToQueue } from '../operations/queue-keys.js';
+import {
+  defaultClaimTtl,
+  maxClaimWaitMs,
+  release,
+  requestDelivery,
+  type ClaimedJob,
+  type Delivery,
+  type RetryOptions,
+} from '../operations/queue.js';
+import { sleep } from '../transport/timeout.js';
+
+/** A job as a handler receives it. `signal` aborts before the claim can expire. */
+export interface Job<Value> extends ClaimedJob<Value>, Pick<Lock, 'signal' | 'remainingMs'> {}
+
+/** A job whose attempt has failed. `value` is undefined if it could not be decoded. */
+export interface FailedJob<Value> extends ClaimedJob<Value | undefined> {
+  /** Whether the job was moved to the dead-letter queue. */
+  readonly deadLettered: boolean;
+}
+
+/** Options for {@link consume}. */
+export interface ConsumeOptions<Value> extends RetryOptions {
+  /** Number of jobs that are processed at the same time. @defaultValue 1 */
+  concurrency?: number | undefined;
+  /** Seconds until a job is delivered again if this process dies. @defaultValue 30 */
+  ttl?: number | undefined;
+  /** Resolves when the queue has no jobs left. Waits for jobs that are delayed, or claimed by others. */
+  untilEmpty?: boolean | undefined;
+  /** Stops claiming jobs. Jobs in progress run to completion. */
+  signal?: AbortSignal | undefined;
+  /** Called for each failed attempt, and without a job if a claim request fails. Logs by default. */
+  onError?: ((error: unknown, job: FailedJob<Value> | undefined) => void) | undefined;
+}
+
+/** Minimum interval between claim requests that return no job. */
+const minPollMs = 500;
+/** Interval at which `untilEmpty` checks whether other consumers have completed the remaining jobs. */
+const emptyCheckMs = 1_000;
+const maxRewrittenJobs = 1_000;
+/** Errors that a retry cannot fix. */
+const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
+
+/**
+ * Processes the jobs of a queue until `signal` aborts. A job is deleted when its handler returns. If the
+ * handler throws, the job is retried with exponential backoff, and moves to the dead-letter queue after
+ * `maxAttempts`. Delivery is at least once, so handlers should be idempotent.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param handler - Processes one job. It may settle the job itself, for example by deleting it in a
+ *   transaction.
+ * @param options - `concurrency` (default 1), claim `ttl` in seconds (default 30), retry policy and stop
+ *   conditions.
+ * @returns A promise that resolves when the consumer has stopped and the jobs in progress have finished.
+ * @throws {@link AccessError}, {@link InvalidRequestError} or {@link UnsupportedError} if the server rejects
+ *   the claim request. Other errors are passed to `onError`.
+ * @example
+ * await consume(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
+ */
+export async function consume<Value>(
+  collection: Collection<Value>,
+  queue: string,
+  handler: (job: Job<Value>) => unknown,
+  options: ConsumeOptions<Value> = {},
+): Promise<void> {
+  const { concurrency = 1, signal } = options;
+  if (!Number.isInteger(concurrency) || concurrency < 1) {
+    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError(`concurrency must be a positive integer, not ${concurrency}`, facts);
+  }
+  const consumer = new Consumer(collection, queue, handler, options);
+  // Each loop has its own signal, because Node.js warns when a signal has more than ten listeners.
+  const loops = Array.from({ length: concurrency }, () => new AbortController());
+  const stop = () => {
+    for (const loop of loops) loop.abort();
+  };
+  signal?.addEventListener('abort', stop);
+  if (signal?.aborted === true) stop();
+  const results = await Promise.allSettled(loops.map((loop) => consumer.run(loop.signal).finally(stop)));
+  signal?.removeEventListener('abort', stop);
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}
+
+class Consumer<Value> {
+  /**
+   * Jobs whose handler stored a new value and then threw. That write ended the claim and reset the attempt
+   * count, so the failure could not be reported. This consumer reports it when it next receives the job.
+   */
+  private readonly rewritten = new Map<
+    string,
+    { job: FailedJob<Value>; error: unknown; isReported: boolean }
+  >();
+  private readonly onError: NonNullable<ConsumeOptions<Value>['onError']>;
+
+  constructor(
+    private readonly collection: Collection<Value>,
+    private readonly queue: string,
+    private readonly handler: (job: Job<Value>) => unknown,
+    private readonly options: ConsumeOptions<Value>,
+  ) {
+    this.onError = options.onError ?? logError;
+  }
+
+  /** Processes one job at a time until `signal` aborts, or until the queue is empty if that was requested. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { ttl, maxAttempts, retryAfter, maxRetryAfter, untilEmpty = false } = this.options;
+    const isStopped = () => signal.aborted;
+    let isIdle = false;
+    while (!isStopped()) {
+      const startedAt = performance.now();
+      const idleWaitMs = isIdle ? emptyCheckMs : 0;
+      const waitMs = untilEmpty ? idleWaitMs : maxClaimWaitMs;
+      const options = { ttl, maxAttempts, retryAfter, maxRetryAfter, waitMs, signal };
+      let delivery: Delivery | undefined;
+      try {
+        delivery = await requestDelivery(this.collection, this.queue, options);
+        if (delivery === undefined && untilEmpty && !(await this.hasJobs(signal))) break;
+      } catch (error) {
+        if (isStopped()) break;
+        if (permanentErrors.some((kind) => error instanceof kind)) throw error;
+        this.onError(error, undefined);
+      }
+      isIdle = delivery === undefined;
+      if (delivery !== undefined) await this.process(delivery);
+      else if (performance.now() - startedAt < minPollMs)
+        await sleep(minPollMs, signal).catch(() => undefined);
+    }
+  }
+
+  private async process(delivery: Delivery): Promise<void> {
+    if (await this.reportMissedFailure(delivery)) return;
+    const { key, version } = delivery.job;
+    const { ttl = defaultClaimTtl } = this.options;
+    const what = `The claim on job ${JSON.stringify(key)}`;
+    const kept = {
+      token: version,
+      since: delivery.since,
+      locks: this.collection,
+      key,
+      what,
+      ttlMs: 1_000 * ttl,
+    };
+    const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
+    const handle = async (claim: Lock) => {
+      attempt.claim = claim;
+      const value = await decodeRowValue(unwrapCollection(this.collection), delivery.row);
+      attempt.value = value;
+      await this.handler({
+        ...delivery.job,
+        value,
+        remainingMs: claim.remainingMs,
+        // Each access checks the clock, which matters after synchronous work.
+        get signal() {
+          return claim.signal;
+        },
+      });
+      attempt.hasReturned = true;
+    };
+    // A conflict before the claim can have expired means that the job was deleted, released or rewritten.
+    const earlyConflict = (error: unknown) => {
+      const { cause } = (attempt.claim?.signal.reason ?? {}) as Partial<Error>;
+      if (cause instanceof ConflictError) return cause;
+      return error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0 ? error : undefined;
+    };
+    try {
+      await runWithKeepalive({ ...kept, signal: undefined }, handle, () => Promise.resolve());
+      await this.collection.delete(key, { ifMatch: version });
+    } catch (error) {
+      if (attempt.hasReturned !== true || earlyConflict(error) === undefined) {
+        // An expiring claim counts as a failed attempt without a request, and the cluster may be unreachable.
+        const isLost = attempt.claim?.signal.aborted !== false;
+        const outcome = isLost ? undefined : await release(this.collection, delivery.job).catch(asError);
+        const deadLettered = outcome !== undefined && 'deadLettered' in outcome && outcome.deadLettered;
+        const failed = { ...delivery.job, value: attempt.value, deadLettered };
+        // A conflict has a version only if the job still exists.
+        if (earlyConflict(outcome)?.version === undefined) this.rewritten.delete(key);
+        else this.noteRewritten(failed, error);
+        this.onError(error, failed);
+        return;
+      }
+    }
+    this.rewritten.delete(key);
+  }
+
+  private noteRewritten(job: FailedJob<Value>, error: unknown): void {
+    if (this.rewritten.size >= maxRewrittenJobs) this.rewritten.clear();
+    const attempt = Math.max(job.attempt, (this.rewritten.get(job.key)?.job.attempt ?? 0) + 1);
+    this.rewritten.set(job.key, { job: { ...job, attempt }, error, isReported: false });
+  }
+
+  /** Releases a job to report the failure that the server missed (see `rewritten`). Returns whether it did. */
+  private async reportMissedFailure({ job }: Delivery): Promise<boolean> {
+    const failure = this.rewritten.get(job.key);
+    if (failure === undefined || failure.isReported) return false;
+    failure.isReported = true;
+    const { attempt } = failure.job;
+    // The server has kept the count, for example because the handler released the job itself.
+    if (job.attempt > attempt) return false;
+    const outcome = await release(this.collection, job, { minAttempt: attempt }).catch(() => undefined);
+    if (outcome?.deadLettered === true) {
+      this.rewritten.delete(job.key);
+      this.onError(failure.error, { ...failure.job, deadLettered: true });
+    }
+    return true;
+  }
+
+  /** Returns whether the queue contains any job that is not dead-lettered. */
+  private async hasJobs(signal: AbortSignal): Promise<boolean> {
+    const store = unwrapCollection(this.collection);
+    const prefix = store.prefix + this.queue;
+    let after: string | undefined;
+    do {
+      // The delimiter collapses the dead-letter queue into one row without a key.
+      const target = buildRequestTarget('/v1/keys', {
+        prefix,
+        delimiter: deadLetterSegment,
+        limit: '10',
+        after,
+      });
+      const call = { method: 'GET', target, field: 'keys', signal } as const;
+      const page = await requestJson<{ keys: { key?: string }[]; nextAfter?: string }>(store, call);
+      if (page.keys.some(({ key }) => key !== undefined && belongsToQueue(prefix, key))) return true;
+      after = page.nextAfter;
+    } while (after !== undefined);
+    return false;
+  }
+}
+
+function asError(error: unknown): Error {
+  return error as Error;
+}
+
+function logError(error: unknown, job: FailedJob<unknown> | undefined): void {
+  if (job === undefined) console.error('Cannot claim a job:', error);
+  else
+    console.error(
+      `Job ${job.key} failed in attempt ${job.attempt}${job.deadLettered ? ' and was dead-lettered' : ''}:`,
+      error,
+    );
+}

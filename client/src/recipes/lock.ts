@@ -1,0 +1,154 @@
+/** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
+import { acquire } from './acquire.js';
+import { text } from '../codecs.js';
+import type { Collection } from '../collection.js';
+import {
+  ConflictError,
+  KvorumError,
+  LockTimeoutError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../errors.js';
+import { unwrapCollection } from '../transport/json-request.js';
+import { readClocks, runWithKeepalive, type HeldResource } from './keepalive.js';
+import { sleep } from '../transport/timeout.js';
+import { pollChanges } from '../operations/watch.js';
+
+/** Options for {@link withLock}. */
+export interface LockOptions {
+  /**
+   * TTL of the lock in seconds: how long it stays held after its holder dies.
+   *
+   * @defaultValue 15
+   */
+  ttl?: number | undefined;
+  /**
+   * Maximum time to wait for the lock, in milliseconds. Defaults to the client's timeout. May be `Infinity`.
+   */
+  waitMs?: number | undefined;
+  /** Cancels waiting for the lock. Once it is acquired, aborts {@link Lock.signal} with the same reason. */
+  signal?: AbortSignal | undefined;
+  /** Value stored in the lock's key, for example to identify the holder. Defaults to an empty string. */
+  holder?: string | undefined;
+}
+
+/** A held lock, as passed to the callback of {@link withLock}. */
+export interface Lock {
+  /**
+   * Aborts before another client can acquire the lock. Reading this property checks the clock, so synchronous
+   * work can call `lock.signal.throwIfAborted()` between its steps.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Fencing token: the version of the lock's key, which increases with each holder. It has the form
+   * `epoch-seq`, so compare the two numbers in that order rather than the strings.
+   */
+  readonly token: string;
+  /**
+   * Reports how long the lock is still certainly held.
+   *
+   * @returns The milliseconds until `signal` aborts, unless a renewal succeeds first.
+   * @example
+   * if (lock.remainingMs() > 1000) await step();
+   */
+  readonly remainingMs: () => number;
+}
+
+const ttlUsual = 15;
+/** Delay after a failed poll. */
+const againMs = 250;
+/** Maximum duration of one long poll. */
+const waitSecondsMax = 20;
+
+/**
+ * Acquires a distributed lock, runs `work`, and releases the lock. The TTL is renewed while `work` runs.
+ *
+ * A paused process can lose the lock without noticing. To protect an external resource, send {@link
+ * Lock.token} with each write and have the resource reject older tokens.
+ *
+ * @param collection - The collection that contains the lock's key.
+ * @param key - The lock's key.
+ * @param work - Runs while the lock is held. It should stop when {@link Lock.signal} aborts.
+ * @param options - `ttl` in seconds (default 15), `waitMs` (default: the client's timeout), holder and abort
+ *   signal.
+ * @returns The result of `work`.
+ * @throws {@link LockTimeoutError} if another client still holds the lock after `waitMs`.
+ * @throws {@link LockLostError} if the lock was lost before `work` finished.
+ * @throws Any error that `work` throws.
+ * @example
+ * await withLock(kv, 'jobs/nightly', (lock) => report(lock.signal, lock.token), { ttl: 15 });
+ */
+export async function withLock<Result>(
+  collection: Collection<unknown>,
+  key: string,
+  work: (lock: Lock) => Result | Promise<Result>,
+  options: LockOptions = {},
+): Promise<Result> {
+  const { ttl = ttlUsual, signal } = options;
+  const locks = collection.collection('', text);
+  const held = await take(locks, key, options);
+  const what = `The lock ${JSON.stringify(key)}`;
+  const giveBack = (timeoutMs: number) => locks.delete(key, { ifMatch: held.token, timeoutMs });
+  return runWithKeepalive({ ...held, locks, key, what, ttlMs: ttl * 1_000, signal }, work, giveBack);
+}
+
+async function take(locks: Collection<string>, key: string, options: LockOptions): Promise<HeldResource> {
+  const { ttl = ttlUsual, signal, holder = '' } = options;
+  const store = unwrapCollection(locks);
+  const { waitMs = store.transport.options.timeoutMs } = options;
+  const giveUpAt = performance.now() + waitMs;
+  let cursor: string | undefined;
+  for (;;) {
+    const since = readClocks();
+    try {
+      const { version } = await acquire(
+        signal,
+        (inner) => locks.put(key, holder, { ttl, ifAbsent: true, signal: inner }),
+        (taken, limits) => locks.delete(key, { ...limits, ifMatch: taken.version }),
+      );
+      return { token: version, since };
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      const leftMs = giveUpAt - performance.now();
+      if (leftMs <= 0) {
+        if (!(error instanceof ConflictError)) throw error;
+        throw new LockTimeoutError(`Another has the lock ${JSON.stringify(key)}`, error);
+      }
+    }
+    cursor = await gone(locks, key, { cursor, giveUpAt, signal });
+  }
+}
+
+/** Returns whether an acquisition error is transient. */
+function mayPass(error: unknown): boolean {
+  return [ConflictError, UnavailableError, UnknownOutcomeError].some((kind) => error instanceof kind);
+}
+
+/**
+ * Waits until the lock's key changes or a poll times out, and returns the next cursor. Without a cursor, it
+ * only fetches one and returns, because the lock may have been released before that position.
+ */
+async function gone(
+  locks: Collection<string>,
+  key: string,
+  {
+    cursor,
+    giveUpAt,
+    signal,
+  }: { cursor: string | undefined; giveUpAt: number; signal: AbortSignal | undefined },
+): Promise<string | undefined> {
+  const store = unwrapCollection(locks);
+  const watched = { key: store.prefix + key, ...(cursor === undefined ? {} : { since: cursor }) };
+  const leftMs = Math.max(0, giveUpAt - performance.now());
+  const limits = { signal, timeoutMs: Math.min(store.transport.options.timeoutMs, leftMs) };
+  try {
+    const leftSeconds = Math.ceil(leftMs / 1_000);
+    const seconds = cursor === undefined ? 0 : Math.min(waitSecondsMax, leftSeconds);
+    return (await pollChanges(store, watched, limits, seconds)).cursor;
+  } catch (error) {
+    signal?.throwIfAborted();
+    if (!(error instanceof KvorumError)) throw error;
+    await sleep(againMs, signal);
+    return undefined;
+  }
+}

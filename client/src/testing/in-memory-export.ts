@@ -1,0 +1,129 @@
+/** Export and import for the in-memory store. */
+import { decodeBase64 } from '../transport/base64.js';
+import { KvorumError } from '../errors.js';
+import { readExport, type ExportLine, type ExportRow } from '../operations/export-format.js';
+import type { FetchInit } from '../transport/fetch.js';
+import {
+  okResponse,
+  toBytes,
+  validateKey,
+  problemResponse,
+  rowFields,
+  type MemoryResponse,
+} from './in-memory-responses.js';
+import type { MemoryTable } from './in-memory-table.js';
+import { canOwnDependents } from './in-memory-write.js';
+
+type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
+
+const samplesMax = 10;
+
+/** Responds with all rows of a prefix as one page. */
+export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+  const all = table.keys(parameters.get('prefix') ?? '').flatMap((key) => {
+    const row = table.get(key);
+    if (row === undefined) return [];
+    const { owner } = row;
+    const leftMs = (table.get(owner ?? key)?.endsAt ?? 0) - performance.now();
+    const expiresAt = leftMs === Infinity ? undefined : new Date(Date.now() + leftMs).toISOString();
+    const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
+    const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
+    const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
+    return [{ key, ...rowFields(row), ttl, expiresAt, notBefore, owner }];
+  });
+  const omits = parameters.get('omitExpiring') === 'true';
+  const keys = all.filter((row) => !omits || (row.ttl ?? row.owner) === undefined);
+  return okResponse({ keys, omitted: all.length - keys.length });
+}
+
+/** Stores the rows of one request of `importKeys`. */
+export async function importRows(
+  table: MemoryTable,
+  parameters: URLSearchParams,
+  { body = '' }: FetchInit,
+): Promise<MemoryResponse> {
+  const onConflict = parameters.get('onConflict');
+  const isDryRun = parameters.get('dryRun') === 'true';
+  if (isDryRun && onConflict === null)
+    return problemResponse(400, 'malformed-query', 'dryRun requires onConflict.');
+  const lines: ExportLine[] = [];
+  try {
+    for await (const line of readExport([body], true)) lines.push(line);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return problemResponse(400, 'invalid-import', error.message);
+  }
+  const fault = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
+  if (fault !== undefined) return fault;
+  const outcomes = new Map<ExportLine, Outcome>();
+  for (const line of lines) outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
+  const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
+  const lastLines = new Map(lines.map((line) => [line.row.key, line]));
+  for (const line of having('ownerMissing')) {
+    if (lastLines.get(line.row.key) !== line) outcomes.set(line, 'replaced');
+    else outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
+  }
+  const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);
+  const [created, replaced, skipped] = [names('created'), names('replaced'), names('skipped')];
+  const compared = {
+    ...{ created: created.length, replaced: replaced.length, skipped: skipped.length },
+    unchanged: having('unchanged').length,
+    sampleKeys: {
+      created: created.slice(0, samplesMax),
+      replaced: replaced.slice(0, samplesMax),
+      skipped: skipped.slice(0, samplesMax),
+    },
+  };
+  return okResponse({
+    rows: isDryRun ? 0 : created.length + replaced.length,
+    expired: having('expired').length,
+    conflicts: having('conflict').length,
+    ownerMissingLines: having('ownerMissing').map(({ number }) => number),
+    ...(onConflict === null ? {} : compared),
+  });
+}
+
+function importRow(
+  table: MemoryTable,
+  row: ExportRow,
+  onConflict: string | null,
+  isDryRun: boolean,
+): Outcome {
+  const { key, value: text, valueBase64 = '', contentType = '', ttl = Infinity, expiresAt } = row;
+  const current = table.get(key);
+  const ttlMs = ttl === 'keep' ? (current?.endsAt ?? Infinity) - performance.now() : ttl * 1_000;
+  const leftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
+  if (leftMs <= 0) return 'expired';
+  if (!isConditionMet(row, current?.version)) return 'conflict';
+  const owner = ttl === 'keep' ? current?.owner : row.owner;
+  const value = toBytes(text ?? decodeBase64(valueBase64));
+  if (onConflict !== null && current !== undefined) {
+    const isEqual = current.contentType === contentType && current.value.join() === value.join();
+    if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';
+    const hasSameTtl = owner !== undefined || Number.isFinite(current.endsAt) === Number.isFinite(leftMs);
+    if (isEqual && current.owner === owner && hasSameTtl) return 'unchanged';
+  }
+  const outcome = current === undefined ? 'created' : 'replaced';
+  if (isDryRun) return outcome;
+  if (owner !== undefined && !canOwnDependents(table.get(owner))) return 'ownerMissing';
+  const version = table.nextVersion();
+  const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
+  const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();
+  const heldUntil = delayMs > 0 ? performance.now() + delayMs : undefined;
+  if (row.deleted === true) table.delete(key, version);
+  else table.put(key, { value, contentType, version, endsAt, owner, heldUntil });
+  return outcome;
+}
+
+function isConditionMet(
+  { ifAbsent, ifMatch, ifNoneMatch, ttl }: ExportRow,
+  version: string | undefined,
+): boolean {
+  if (version === undefined) return ifMatch === undefined && ttl !== 'keep';
+  return (
+    ifAbsent !== true &&
+    [undefined, '*', version].includes(ifMatch) &&
+    ifNoneMatch !== '*' &&
+    ifNoneMatch !== version
+  );
+}

@@ -1,0 +1,37 @@
+/** Version history operations of the in-memory store. */
+import {
+  okResponse,
+  problemResponse,
+  rowFields,
+  valueResponse,
+  type MemoryResponse,
+} from './in-memory-responses.js';
+import type { MemoryTable } from './in-memory-table.js';
+
+export function readPastVersion(table: MemoryTable, key: string, version: string): MemoryResponse {
+  const row = table.changesOf(key).find((change) => change.version === version)?.row;
+  if (row !== undefined) return valueResponse(row);
+  return problemResponse(404, 'key-not-found', 'That version has no value, or never was one of this key.');
+}
+
+export function listVersions(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+  const key = parameters.get('key') ?? '';
+  const changes = table.changesOf(key);
+  const from = Number(parameters.get('after') ?? 0);
+  const limit = Number(parameters.get('limit') ?? 100);
+  const numberOf = ({ version }: { version: string }) => Number(version.slice(2));
+  const left = changes.filter((change) => from === 0 || numberOf(change) <= from);
+  const versions = left.slice(0, limit).map((change) => {
+    const { row, version } = change;
+    if (row === undefined) return { version, deleted: true };
+    const before = changes[changes.indexOf(change) + 1];
+    return {
+      ...rowFields(row),
+      bytes: row.value.length,
+      ...(row.endsAt < Infinity || row.owner !== undefined ? { expiring: true } : {}),
+      ...(before?.row === undefined ? { created: true } : {}),
+    };
+  });
+  const next = left[limit];
+  return okResponse({ key, versions, ...(next === undefined ? {} : { nextAfter: String(numberOf(next)) }) });
+}

@@ -1,0 +1,230 @@
+/** Multi-key operations of the in-memory store, by request path. */
+import { decodeBase64 } from '../transport/base64.js';
+import type { FetchInit } from '../transport/fetch.js';
+import {
+  okResponse,
+  toBytes,
+  validateKey,
+  computeIncrement,
+  problemResponse,
+  rowFields,
+  type IncrementArguments,
+  type MemoryResponse,
+} from './in-memory-responses.js';
+import { exportRows, importRows } from './in-memory-export.js';
+import { listVersions } from './in-memory-history.js';
+import { claimJob, isValidDelay, redriveJob, storeJob } from './in-memory-queue.js';
+import type { MemoryChange, MemoryRow, MemoryTable } from './in-memory-table.js';
+import {
+  canOwnDependents,
+  expiryAfterWrite,
+  validateExpiry,
+  extendTtl,
+  unmetCondition,
+  type MemoryWrite,
+} from './in-memory-write.js';
+
+type Answering = (
+  table: MemoryTable,
+  parameters: URLSearchParams,
+  init: FetchInit,
+) => MemoryResponse | Promise<MemoryResponse>;
+
+interface Operation extends Partial<IncrementArguments>, MemoryWrite {
+  value?: string;
+  valueBase64?: string;
+  contentType?: string;
+  delay?: number;
+}
+
+interface Condition {
+  key: string;
+  version?: string;
+  absent?: true;
+}
+
+interface Transaction {
+  if?: Condition[];
+  do?: Operation[];
+  read?: string[];
+}
+
+export const multiKeyHandlers: Record<string, Answering | undefined> = {
+  '/v1/batch': performBatch,
+  '/v1/claim': claimJob,
+  '/v1/export': exportRows,
+  '/v1/history': listVersions,
+  '/v1/import': importRows,
+  '/v1/keys': listKeys,
+  '/v1/redrive': redriveJob,
+  '/v1/txn': transact,
+  '/v1/watch': waitForChanges,
+};
+
+const pageRowsMax = 1_000;
+
+function performBatch(
+  table: MemoryTable,
+  _parameters: URLSearchParams,
+  { body = '' }: FetchInit,
+): MemoryResponse {
+  const operations = JSON.parse(String(body)) as Operation[];
+  const fault = problemIn(operations);
+  if (fault !== undefined) return fault;
+  return okResponse({ results: operations.map((operation) => resultOf(table, operation)) });
+}
+
+function problemIn(operations: readonly Operation[]): MemoryResponse | undefined {
+  return operations
+    .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
+    .find((found) => found !== undefined);
+}
+
+/** Returns whether a write meets its conditions. Its owner can be written by the same `transaction`. */
+function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
+  if (unmetCondition(write, table.get(write.key)) !== undefined) return false;
+  if (write.owner === undefined) return true;
+  const stored = table.get(write.owner);
+  const written = transaction.find(({ key }) => key === write.owner);
+  return written === undefined
+    ? canOwnDependents(stored)
+    : written.op !== 'delete' && canOwnDependents(expiryAfterWrite(written, stored));
+}
+
+function resultOf(table: MemoryTable, operation: Operation): object {
+  const { op, key, ttl } = operation;
+  const row = table.get(key);
+  if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowFields(row) };
+  if (!isWritable(table, operation)) return { status: 412, version: row?.version };
+  if (op === 'renew' && row !== undefined)
+    return { status: 200, version: row.version, ...extendTtl(row, Number(ttl)) };
+  if (op === 'delete' && row === undefined) return { status: 404 };
+  const version = table.nextVersion();
+  if (op === 'delete') table.delete(key, version);
+  else table.put(key, rowOf(operation, version, row));
+  return { status: row === undefined ? 201 : 200, version };
+}
+
+function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryResponse {
+  if ((prefix === '') !== isAll) {
+    return problemResponse(400, 'malformed-query', 'This would delete every key: say all=true if it should.');
+  }
+  const keys = table.keys(prefix);
+  for (const key of keys) table.delete(key, table.nextVersion());
+  return okResponse({ deleted: keys.length, complete: true });
+}
+
+function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: FetchInit): MemoryResponse {
+  const text = (name: string) => parameters.get(name) ?? '';
+  const [prefix, delimiter, after] = ['prefix', 'delimiter', 'after'].map(text) as [string, string, string];
+  if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');
+  const keys = table.keys(prefix);
+  if (text('count') === 'true') return okResponse({ count: keys.length });
+  const levelOf = (key: string) => {
+    const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
+    return at < 0 ? key : key.slice(0, at + delimiter.length);
+  };
+  const names = [...new Set(keys.map(levelOf))];
+  if (text('reverse') === 'true') names.reverse();
+  const left = names.slice(after === '' ? 0 : names.indexOf(after) + 1);
+  const page = left.slice(0, Number(parameters.get('limit') ?? pageRowsMax));
+  const rows = page.flatMap((key): object[] => {
+    const isLevel = delimiter !== '' && key.length > prefix.length && key.endsWith(delimiter);
+    if (isLevel) return [{ prefix: key }];
+    const row = table.get(key);
+    if (row === undefined) return [];
+    return [{ key, ...(text('values') === 'true' ? rowFields(row) : { version: row.version }) }];
+  });
+  return okResponse({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
+}
+
+function transact(
+  table: MemoryTable,
+  _parameters: URLSearchParams,
+  { body = '' }: FetchInit,
+): MemoryResponse {
+  const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
+  const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
+  const fault = keys.map(validateKey).find((found) => found !== undefined) ?? problemIn(operations);
+  if (fault !== undefined) return fault;
+  const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
+  if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
+    return problemResponse(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
+  }
+  if (!operations.every(({ delay = 0 }) => isValidDelay(delay)))
+    return problemResponse(400, 'malformed-body', 'Invalid delay.');
+  const isMet = conditions.every(({ key, version }) => table.get(key)?.version === version);
+  if (!isMet || !operations.every((operation) => isWritable(table, operation, operations))) {
+    return problemResponse(412, 'precondition-failed', 'A condition is not met.');
+  }
+  const rows = read.map((key) => {
+    const row = table.get(key);
+    return row === undefined ? { key, absent: true } : { key, ...rowFields(row) };
+  });
+  const numbers: number[] = [];
+  for (const { op, key, by = 0, min = null, max = null } of operations) {
+    if (op !== 'increment') continue;
+    const number = computeIncrement(table.get(key), { by, min, max });
+    if (typeof number !== 'number') return number;
+    numbers.push(number);
+  }
+  const updates = operations.filter(
+    ({ op, ttl, ifAbsent, ifMatch }) =>
+      op === 'increment' || ttl === 'keep' || ifAbsent === true || ifMatch !== undefined,
+  );
+  const owners = [...conditions, ...updates, ...rows].map(({ key }) => table.get(key)?.owner);
+  if (operations.some(({ op, key }) => op === 'delete' && owners.includes(key)))
+    return problemResponse(
+      400,
+      'malformed-body',
+      'A transaction that deletes an owner cannot read its dependent keys.',
+    );
+  if (operations.length === 0) return okResponse({ rows });
+  const version = table.nextVersion();
+  const sums = numbers.values();
+  for (const operation of operations) {
+    const { op, key } = operation;
+    if (op === 'delete') table.delete(key, version);
+    else if (op === 'put') table.put(key, rowOf(operation, version, table.get(key)));
+    else if (op === 'enqueue') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
+    else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
+  }
+  return okResponse({ version, incrementResults: numbers, rows });
+}
+
+async function waitForChanges(
+  table: MemoryTable,
+  parameters: URLSearchParams,
+  { signal }: FetchInit,
+): Promise<MemoryResponse> {
+  const giveUpAt = performance.now() + 1_000 * Number(parameters.get('wait'));
+  const since = Number(parameters.get('since') ?? table.position);
+  const [key, prefix] = [parameters.get('key'), parameters.get('prefix')];
+  const isWatched = (change: MemoryChange) =>
+    change.key === key || (prefix !== null && change.key.startsWith(prefix));
+  for (;;) {
+    const changes = table.since(since)?.filter(isWatched);
+    if (changes === undefined)
+      return problemResponse(410, 'history-compacted', 'The requested changes have been compacted.');
+    const leftMs = giveUpAt - performance.now();
+    if (changes.length > 0 || leftMs <= 0 || signal.aborted) {
+      return okResponse({ changes: changes.map(told), cursor: String(table.position) });
+    }
+    await table.changed(leftMs, signal);
+  }
+}
+
+function told({ row, ...change }: MemoryChange): object {
+  return row === undefined ? { ...change, deleted: true } : { ...change, ...rowFields(row) };
+}
+
+function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
+  const { op, value, valueBase64 = '', contentType: type = '' } = operation;
+  const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
+  return {
+    value: toBytes(value ?? decodeBase64(valueBase64)),
+    contentType,
+    version,
+    ...expiryAfterWrite(operation, before),
+  };
+}

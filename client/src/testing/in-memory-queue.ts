@@ -1,0 +1,136 @@
+/** Queue operations of the in-memory store. The delivery state of a job is part of its row. */
+import type { FetchInit } from '../transport/fetch.js';
+import {
+  okResponse,
+  toBytes,
+  problemResponse,
+  rowFields,
+  type MemoryResponse,
+} from './in-memory-responses.js';
+import type { MemoryRow, MemoryTable } from './in-memory-table.js';
+import { belongsToQueue, originalJobKey } from '../operations/queue-keys.js';
+
+const numberDigits = 16;
+const jobNumber = /^0\d{15}(?=\.|$)/;
+const claimSecondsMax = 86_400;
+const delaySecondsMax = 365 * 86_400;
+const tag = /\{[^}]+\}/;
+const none: MemoryResponse = { status: 204 };
+
+/** Returns whether `seconds` is a valid delay for a new job. */
+export function isValidDelay(seconds: number): boolean {
+  return seconds >= 0 && seconds <= delaySecondsMax;
+}
+
+/** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
+export function storeJob(table: MemoryTable, queue: string, row: MemoryRow, delaySeconds: number): string {
+  const [epoch = 0, seq = 0] = row.version.split('-').map(Number);
+  const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
+  const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
+  const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
+  const key = `${queue}${String(number).padStart(numberDigits, '0')}.${suffix}`;
+  table.put(key, delaySeconds > 0 ? { ...row, heldUntil: performance.now() + 1_000 * delaySeconds } : row);
+  return key;
+}
+
+export function enqueueJob(
+  table: MemoryTable,
+  queue: string,
+  parameters: URLSearchParams,
+  { headers, body = '' }: FetchInit,
+): MemoryResponse {
+  if (!tag.test(queue))
+    return problemResponse(400, 'malformed-key', 'The name of a queue must contain a {tag}.');
+  const delay = Number(parameters.get('delay'));
+  if (!isValidDelay(delay)) return outOfRange('delay', delaySecondsMax);
+  const version = table.nextVersion();
+  const row = { value: toBytes(body), contentType: headers['Content-Type'] ?? '', version, endsAt: Infinity };
+  return { ...okResponse({ key: storeJob(table, queue, row, delay), version }, version), status: 201 };
+}
+
+/** Ends a claim. The parameter `release` is `backoff`, `cancel`, or a delay in seconds. */
+export function releaseJob(table: MemoryTable, key: string, parameters: URLSearchParams): MemoryResponse {
+  const mode = parameters.get('release') ?? '';
+  const minAttempt = Number(parameters.get('minAttempt'));
+  const isValid = mode === 'backoff' && Number.isInteger(minAttempt) && minAttempt >= 1 && minAttempt <= 1e6;
+  if (parameters.has('minAttempt') && !isValid)
+    return problemResponse(
+      400,
+      'malformed-query',
+      'minAttempt requires release=backoff and a positive integer.',
+    );
+  const row = table.get(key);
+  if (row === undefined) return problemResponse(412, 'precondition-failed', 'The job does not exist.');
+  const { delivery } = row;
+  const attempts = Math.max(row.attempts ?? 0, minAttempt);
+  const { retryAfter = 1, maxRetryAfter = 900 } = delivery ?? {};
+  const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(Math.max(attempts - 1, 0), 32));
+  const seconds = { backoff, cancel: 0 }[mode] ?? Number(mode);
+  if (!(seconds >= 0 && seconds <= claimSecondsMax)) return outOfRange('release', claimSecondsMax);
+  if (seconds === 0 && row.heldUntil === undefined)
+    return okResponse({ key, version: row.version }, row.version);
+  const isCanceled = mode === 'cancel' && delivery !== undefined;
+  const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : { ...row, attempts };
+  const receipt = table.endClaim(key, ended, seconds);
+  return okResponse(receipt.key === key ? receipt : { ...receipt, deadLettered: true }, receipt.version);
+}
+
+export function redriveJob(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+  const deadKey = parameters.get('key') ?? '';
+  const [key, row] = [originalJobKey(deadKey), table.get(deadKey)];
+  if (key === undefined)
+    return problemResponse(400, 'malformed-key', 'The key is not in a dead-letter queue.');
+  if (row === undefined)
+    return problemResponse(404, 'key-not-found', 'The dead-lettered job does not exist.');
+  if (table.get(key) !== undefined)
+    return problemResponse(412, 'precondition-failed', 'The original key is in use.');
+  const version = table.nextVersion();
+  table.move(deadKey, key, row, version);
+  return okResponse({ key, version }, version);
+}
+
+export async function claimJob(
+  table: MemoryTable,
+  parameters: URLSearchParams,
+  { signal }: FetchInit,
+): Promise<MemoryResponse> {
+  const queue = parameters.get('prefix') ?? '';
+  const number = (name: string, otherwise: number) => Number(parameters.get(name) ?? otherwise);
+  const [ttl, maxAttempts, retryAfter] = [
+    number('ttl', 30),
+    number('maxAttempts', 5),
+    number('retryAfter', 1),
+  ];
+  const maxRetryAfter = number('maxRetryAfter', Math.max(900, retryAfter));
+  if (!tag.test(queue))
+    return problemResponse(400, 'malformed-query', 'The name of a queue must contain a {tag}.');
+  if (!(ttl > 0 && ttl <= claimSecondsMax)) return outOfRange('ttl', claimSecondsMax);
+  if (!(Number.isInteger(maxAttempts) && maxAttempts >= 0 && maxAttempts <= 1e6))
+    return outOfRange('maxAttempts', 1e6);
+  if (![retryAfter, maxRetryAfter].every((seconds) => seconds >= 0 && seconds <= claimSecondsMax))
+    return outOfRange('retryAfter and maxRetryAfter', claimSecondsMax);
+  const delivery = { queue, maxAttempts, retryAfter, maxRetryAfter };
+  const begunAt = performance.now();
+  for (;;) {
+    const now = performance.now();
+    const key = table
+      .keys(queue)
+      .find((job) => belongsToQueue(queue, job) && table.get(job)?.heldUntil === undefined);
+    const row = key === undefined || signal.aborted ? undefined : table.get(key);
+    if (key !== undefined && row !== undefined) {
+      const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
+      const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
+      table.put(key, claimed);
+      const answer = okResponse({ key, ...rowFields(claimed), claimExpiresIn: ttl, attempt }, version);
+      const waited = String((now - begunAt) / 1_000);
+      return { ...answer, headers: { ...answer.headers, 'kvorum-waited-seconds': waited } };
+    }
+    const leftMs = begunAt + 1_000 * number('wait', 0) - now;
+    if (leftMs <= 0 || signal.aborted) return none;
+    await table.changed(leftMs, signal);
+  }
+}
+
+function outOfRange(name: string, max: number): MemoryResponse {
+  return problemResponse(400, 'malformed-query', `Invalid ${name}: expected a number up to ${max}.`);
+}

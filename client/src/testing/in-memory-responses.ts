@@ -1,0 +1,74 @@
+/** Response builders and validation shared by the handlers of the in-memory store. */
+import { encodeBase64 } from '../transport/base64.js';
+import type { MemoryRow } from './in-memory-table.js';
+
+const keyBytesMax = 1_024;
+
+export interface MemoryResponse {
+  status: number;
+  headers?: Record<string, string>;
+  body?: Uint8Array<ArrayBuffer>;
+}
+
+export interface IncrementArguments {
+  by: number;
+  min: number | null;
+  max: number | null;
+}
+
+export function toBytes(body: string | Uint8Array): Uint8Array<ArrayBuffer> {
+  return typeof body === 'string' ? new TextEncoder().encode(body) : new Uint8Array(body);
+}
+
+/** Builds a 200 JSON response, with `version` as its ETag if given. */
+export function okResponse(content: object, version = ''): MemoryResponse {
+  const headers: Record<string, string> = version === '' ? {} : { etag: `"${version}"` };
+  return { status: 200, headers, body: toBytes(JSON.stringify(content)) };
+}
+
+export function problemResponse(
+  status: number,
+  code: string,
+  detail: string,
+  headers: Record<string, string> = {},
+): MemoryResponse {
+  return { status, headers, body: toBytes(JSON.stringify({ code, detail, status, applied: 'nothing' })) };
+}
+
+/** Returns the error response for an invalid key, or undefined if the key is valid. */
+export function validateKey(key: string): MemoryResponse | undefined {
+  const bytes = new TextEncoder().encode(key).length;
+  if (bytes > 0 && bytes <= keyBytesMax && !key.includes('\0')) return undefined;
+  return problemResponse(400, 'malformed-key', `A key has 1 to ${keyBytesMax} bytes and none that is zero.`);
+}
+
+/** Returns the result of an increment, or an error response. */
+export function computeIncrement(
+  row: MemoryRow | undefined,
+  { by, min, max }: IncrementArguments,
+): number | MemoryResponse {
+  const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
+  const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
+  if (!Number.isSafeInteger(number)) {
+    return problemResponse(409, 'not-an-integer', 'The value is not an integer.');
+  }
+  if (number < (min ?? -Infinity) || number > (max ?? Infinity)) {
+    return problemResponse(409, 'out-of-bounds', 'The increment would exceed min or max.');
+  }
+  return number;
+}
+
+export function valueResponse({ value, contentType, version }: MemoryRow): MemoryResponse {
+  return { status: 200, headers: { etag: `"${version}"`, 'content-type': contentType }, body: value };
+}
+
+/** Returns the JSON fields of a row, except its key. */
+export function rowFields({ value, contentType, version }: MemoryRow): object {
+  const type = contentType === '' ? {} : { contentType };
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
+    return { value: text, ...type, version };
+  } catch {
+    return { valueBase64: encodeBase64(value), ...type, version };
+  }
+}

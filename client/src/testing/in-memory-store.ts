@@ -1,0 +1,180 @@
+/**
+ * In-memory implementation of the HTTP API. Handles single-key requests, and delegates the others to
+ * `in-memory-multi-key.ts`.
+ */
+import type { FetchInit, FetchResponse } from '../transport/fetch.js';
+import { readPastVersion } from './in-memory-history.js';
+import { multiKeyHandlers } from './in-memory-multi-key.js';
+import {
+  okResponse,
+  toBytes,
+  validateKey,
+  computeIncrement,
+  problemResponse,
+  valueResponse,
+  type MemoryResponse,
+} from './in-memory-responses.js';
+import { enqueueJob, releaseJob } from './in-memory-queue.js';
+import { MemoryTable } from './in-memory-table.js';
+import {
+  canOwnDependents,
+  expiryAfterWrite,
+  validateExpiry,
+  extendTtl,
+  unmetCondition,
+  type MemoryWrite,
+} from './in-memory-write.js';
+
+const valueBytesMax = 2 ** 20;
+const answersMax = 10_000;
+
+/**
+ * In-memory fake of a cluster, for tests. Use it instead of {@link memoryStore} to share data between several
+ * clients or to inject network failures.
+ */
+export class MemoryStore {
+  private readonly table = new MemoryTable();
+  /** Idempotency records: responses by idempotency key. */
+  private readonly answers = new Map<string, MemoryResponse>();
+
+  /**
+   * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
+   * test an application's error handling.
+   *
+   * @param address - The request URL. Its host is ignored.
+   * @param init - The request's method, headers and body.
+   * @returns The response. API errors are returned as error responses, not thrown.
+   * @example
+   * const store = new MemoryStore();
+   * const kv = connect('http://memory', { fetch: store.fetch });
+   */
+  readonly fetch = async (address: string, init: FetchInit): Promise<FetchResponse> => {
+    const url = new URL(address);
+    const { status, headers = {}, body = new Uint8Array() } = await this.answer(url, init);
+    return {
+      status,
+      headers: { get: (name: string) => headers[name.toLowerCase()] ?? null },
+      arrayBuffer: () => Promise.resolve(body.slice().buffer),
+    };
+  };
+
+  private answer(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+    if (init.method === 'GET') return this.perform(url, init);
+    const name = init.headers['Idempotency-Key'] ?? '';
+    const earlier = this.answers.get(name);
+    if (earlier !== undefined) return earlier;
+    const answer = this.perform(url, init);
+    const remembered = (done: MemoryResponse) => {
+      // A claim that found no job has applied nothing.
+      const isEmptyClaim = answer instanceof Promise && done.status === 204;
+      if (done.status < 300 && !isEmptyClaim) this.remember(name, done);
+      return done;
+    };
+    return answer instanceof Promise ? answer.then(remembered) : remembered(answer);
+  }
+
+  private perform(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+    const path = multiKeyHandlers[url.pathname];
+    if (path !== undefined) return path(this.table, url.searchParams, init);
+    if (url.pathname !== '/v1/kv') return problemResponse(404, 'unknown-path', 'Path not found.');
+    const key = url.searchParams.get('key') ?? '';
+    const fault = validateKey(key);
+    if (fault !== undefined) return fault;
+    const version = url.searchParams.get('version');
+    if (version !== null) return readPastVersion(this.table, key, version);
+    return init.method === 'GET' ? this.read(key, url.searchParams) : this.write(key, url.searchParams, init);
+  }
+
+  private read(key: string, parameters: URLSearchParams): MemoryResponse {
+    const row = this.table.get(key);
+    if (row === undefined) return problemResponse(404, 'key-not-found', 'There is no value under this key.');
+    const answer = valueResponse(row);
+    if (parameters.get('includeTtl') !== 'true' || row.endsAt === Infinity) return answer;
+    const seconds = ((row.endsAt - performance.now()) / 1_000).toFixed(3);
+    return { ...answer, headers: { ...answer.headers, 'kvorum-expires-in': seconds } };
+  }
+
+  private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+    const { method, headers, body = '' } = init;
+    const row = this.table.get(key);
+    const write = writeOf(key, parameters, init);
+    const fault = validateExpiry(write, 'malformed-query');
+    if (fault !== undefined) return fault;
+    const unmet = unmetCondition(write, row);
+    if (unmet !== undefined) {
+      const tag: Record<string, string> = row === undefined ? {} : { etag: `"${row.version}"` };
+      return problemResponse(412, 'precondition-failed', unmet, tag);
+    }
+    if (method === 'POST') return this.change(write, parameters, init);
+    if (method === 'DELETE' && row === undefined) {
+      return problemResponse(404, 'key-not-found', 'There was nothing to delete.');
+    }
+    const value = toBytes(body);
+    if (value.length > valueBytesMax) {
+      return problemResponse(413, 'value-too-large', `A value is at most ${valueBytesMax} bytes.`);
+    }
+    const version = this.table.nextVersion();
+    if (method === 'DELETE') {
+      this.table.delete(key, version);
+      return { status: 204, headers: { 'kvorum-version': version } };
+    }
+    if (write.owner !== undefined && !canOwnDependents(this.table.get(write.owner))) {
+      return problemResponse(412, 'precondition-failed', 'The key that `owner` names does not exist.');
+    }
+    this.table.put(key, {
+      value,
+      contentType: headers['Content-Type'] ?? '',
+      version,
+      ...expiryAfterWrite(write, row),
+    });
+    return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
+  }
+
+  /** Performs a POST: an enqueue, a release, a renewal or an increment. */
+  private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+    const { key } = write;
+    const row = this.table.get(key);
+    if (parameters.has('enqueue')) return enqueueJob(this.table, key, parameters, init);
+    if (parameters.has('release')) return releaseJob(this.table, key, parameters);
+    if (write.op === 'renew' && row !== undefined) {
+      return okResponse({ key, version: row.version, ...extendTtl(row, Number(write.ttl)) }, row.version);
+    }
+    const [by = 0, min = null, max = null] = ['increment', 'min', 'max'].map((name) => {
+      const text = parameters.get(name);
+      return text === null ? null : Number(text);
+    });
+    if (![by, min ?? 0, max ?? 0].every(Number.isSafeInteger)) {
+      return problemResponse(400, 'malformed-query', 'increment, min and max are whole numbers.');
+    }
+    const number = computeIncrement(row, { by: by ?? 0, min, max });
+    if (typeof number !== 'number') return number;
+    const version = this.table.nextVersion();
+    const contentType = row?.contentType ?? '';
+    this.table.put(key, {
+      value: toBytes(String(number)),
+      contentType,
+      version,
+      ...expiryAfterWrite(write, row),
+    });
+    return okResponse({ key, value: number, version }, version);
+  }
+
+  private remember(name: string, answer: MemoryResponse): void {
+    if (name !== '') this.answers.set(name, answer);
+    const [oldest = ''] = this.answers.keys();
+    if (this.answers.size > answersMax) this.answers.delete(oldest);
+  }
+}
+
+/** Returns a single-key request in the form of a batch operation. */
+function writeOf(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): MemoryWrite {
+  const ttl = parameters.get('renew') ?? parameters.get('ttl') ?? undefined;
+  return {
+    op: ['renew', 'increment'].find((name) => parameters.has(name)) ?? method.toLowerCase(),
+    key,
+    ifMatch: headers['If-Match']?.replaceAll('"', ''),
+    ifAbsent: headers['If-None-Match'] !== undefined,
+    ttl: ttl === undefined || ttl === 'keep' ? ttl : Number(ttl),
+    owner: parameters.get('owner') ?? undefined,
+  };
+}

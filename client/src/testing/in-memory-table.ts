@@ -1,0 +1,165 @@
+/** Storage of the in-memory store: rows, their expiry, and a change log for watches and history. */
+import { deadLetterSegment } from '../operations/queue-keys.js';
+
+export interface MemoryRow {
+  value: Uint8Array<ArrayBuffer>;
+  contentType: string;
+  version: string;
+  /** Expiry time on the `performance.now()` clock, or Infinity if the key has no TTL. */
+  endsAt: number;
+  /** When the claim or delay of a job ends. */
+  heldUntil?: number | undefined;
+  /** Number of deliveries of a job. */
+  attempts?: number;
+  /** The parameters of the job's current claim. Times are in seconds. */
+  delivery?: { queue: string; maxAttempts: number; retryAfter: number; maxRetryAfter: number } | undefined;
+  /** The owner, if this is a dependent key. */
+  owner?: string | undefined;
+}
+
+export interface MemoryChange {
+  key: string;
+  version: string;
+  /** The new row, or undefined for a deletion. */
+  row?: MemoryRow;
+  expired?: true;
+}
+
+const changesMax = 10_000;
+
+export class MemoryTable {
+  private readonly rows = new Map<string, MemoryRow>();
+  private readonly changes: MemoryChange[] = [];
+  /** Number of changes dropped from the start of the log. */
+  private forgotten = 0;
+  private writes = 0;
+  private readonly waiting = new Set<() => void>();
+
+  /** Allocates a version for one write or one transaction. */
+  nextVersion(): string {
+    return `1-${(this.writes += 1)}`;
+  }
+
+  get(key: string): MemoryRow | undefined {
+    this.end();
+    return this.rows.get(key);
+  }
+
+  put(key: string, row: MemoryRow): void {
+    this.rows.set(key, row);
+    this.tell({ key, row, version: row.version });
+  }
+
+  delete(key: string, version: string): void {
+    this.endTied(key);
+    if (this.rows.delete(key)) this.tell({ key, version });
+  }
+
+  /** Moves a job's value and expiry time to another key. */
+  move(from: string, to: string, { value, contentType, endsAt }: MemoryRow, version: string): void {
+    this.delete(from, version);
+    this.put(to, { value, contentType, endsAt, version });
+  }
+
+  /** Ends a claim or delay: dead-letters the job after its last attempt, and otherwise delays it. */
+  endClaim(key: string, row: MemoryRow, delaySeconds: number): { key: string; version: string } {
+    const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
+    const version = this.nextVersion();
+    const isExhausted = maxAttempts > 0 && (row.attempts ?? 0) >= maxAttempts;
+    const isMovable = () =>
+      row.owner === undefined && ![...this.rows.values()].some(({ owner }) => owner === key);
+    if (isExhausted && isMovable()) {
+      const suffix = version.replace(/\d+/g, (part) => Number(part).toString(36));
+      const deadKey = `${queue}${deadLetterSegment}${key.slice(queue.length)}~${suffix}`;
+      this.move(key, deadKey, row, version);
+      return { key: deadKey, version };
+    }
+    const seconds = isExhausted ? maxRetryAfter : delaySeconds;
+    const heldUntil = seconds > 0 ? performance.now() + 1_000 * seconds : undefined;
+    this.put(key, { ...row, version, heldUntil, delivery: undefined });
+    return { key, version };
+  }
+
+  /** Deletes the dependent keys of `owner`. Called before the owner is deleted. */
+  private endTied(owner: string): void {
+    for (const [key, row] of this.rows) {
+      if (row.owner !== owner) continue;
+      this.rows.delete(key);
+      this.tell({ key, version: this.nextVersion(), expired: true });
+    }
+  }
+
+  /** Returns the keys with `prefix`, in byte order. */
+  keys(prefix: string): string[] {
+    this.end();
+    return [...this.rows.keys()].filter((key) => key.startsWith(prefix)).sort(compareBytes);
+  }
+
+  /** The log position after the latest change. */
+  get position(): number {
+    this.end();
+    return this.forgotten + this.changes.length;
+  }
+
+  /** Returns the changes from `position` on, or undefined if some have been dropped. */
+  since(position: number): MemoryChange[] | undefined {
+    this.end();
+    return position < this.forgotten ? undefined : this.changes.slice(position - this.forgotten);
+  }
+
+  /** Returns the retained changes of a key, latest first. */
+  changesOf(key: string): MemoryChange[] {
+    this.end();
+    return this.changes.filter((change) => change.key === key).reverse();
+  }
+
+  /** Resolves on the next change or expiry, after `withinMs`, or when `signal` aborts. */
+  async changed(withinMs: number, signal: AbortSignal): Promise<void> {
+    const ends = [...this.rows.values()].map(
+      ({ endsAt, heldUntil = Infinity }) => Math.min(endsAt, heldUntil) - performance.now(),
+    );
+    const waitMs = Math.max(0, Math.min(withinMs, ...ends)) + 1;
+    await new Promise<void>((resolve) => {
+      const done = () => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', done);
+        this.waiting.delete(done);
+        resolve();
+      };
+      const timer = setTimeout(done, waitMs);
+      signal.addEventListener('abort', done);
+      this.waiting.add(done);
+    });
+  }
+
+  /** Expires keys and claims. Runs lazily on access, so that no timer keeps the process alive. */
+  private end(): void {
+    const now = performance.now();
+    for (const [key, row] of this.rows) {
+      const { endsAt, heldUntil = Infinity } = row;
+      if (endsAt <= now) {
+        this.endTied(key);
+        this.rows.delete(key);
+        this.tell({ key, version: this.nextVersion(), expired: true });
+      } else if (heldUntil <= now) {
+        this.endClaim(key, row, 0);
+      }
+    }
+  }
+
+  private tell(change: MemoryChange): void {
+    this.changes.push(change);
+    if (this.changes.length > changesMax) {
+      this.changes.shift();
+      this.forgotten += 1;
+    }
+    for (const done of [...this.waiting]) done();
+  }
+}
+
+/** Compares strings by UTF-8 bytes. The default UTF-16 order differs for characters above U+FFFF. */
+function compareBytes(one: string, other: string): number {
+  const [a, b] = [one, other].map((key) => new TextEncoder().encode(key)) as [Uint8Array, Uint8Array];
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at < 0 ? a.length - b.length : (a[at] ?? 0) - (b[at] ?? -1);
+}

@@ -1,0 +1,81 @@
+/** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
+import { problemResponse, type MemoryResponse } from './in-memory-responses.js';
+import type { MemoryRow } from './in-memory-table.js';
+
+/** A write, in the form of a batch operation. */
+export interface MemoryWrite {
+  op: string;
+  key: string;
+  /** A version or `*`. */
+  ifMatch?: string | undefined;
+  ifAbsent?: boolean | undefined;
+  ttl?: number | 'keep' | undefined;
+  owner?: string | undefined;
+}
+
+type Expiry = Pick<MemoryRow, 'endsAt' | 'owner'>;
+
+const ttlSecondsMax = 315_360_000;
+const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
+
+/**
+ * Returns the error for invalid expiry options, or undefined if they are valid.
+ *
+ * @param code - The error code, which depends on whether the options are in the query or in the body.
+ */
+export function validateExpiry(write: MemoryWrite, code: string): MemoryResponse | undefined {
+  const { op, key, ttl, owner, ifAbsent } = write;
+  if (ttl !== undefined && owner !== undefined)
+    return problemResponse(400, code, 'ttl and owner exclude each other.');
+  if (owner === key) return problemResponse(400, code, 'owner must be another key.');
+  if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
+    const isQuery = code === 'malformed-query';
+    return problemResponse(
+      isQuery ? 409 : 400,
+      isQuery ? 'hash-tag-mismatch' : code,
+      'Both keys need the same {tag}.',
+    );
+  }
+  if (ttl === 'keep' && op === 'put') {
+    return ifAbsent === true ? problemResponse(400, code, 'ttl=keep requires an existing key.') : undefined;
+  }
+  if (ttl === undefined || (typeof ttl === 'number' && ttl > 0 && ttl <= ttlSecondsMax)) return undefined;
+  return problemResponse(400, code, `ttl must be a number of seconds above 0, up to ${ttlSecondsMax}.`);
+}
+
+/** Returns why a write fails its preconditions, or undefined if it meets them. */
+export function unmetCondition(
+  { op, ifMatch, ifAbsent, ttl }: MemoryWrite,
+  row: MemoryRow | undefined,
+): string | undefined {
+  const matches =
+    ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
+  if (!matches || (ifAbsent === true && row !== undefined)) return 'The key does not meet the condition.';
+  if (ttl === 'keep' && row === undefined) return 'ttl=keep requires an existing key.';
+  const isPermanent = row?.delivery === undefined && (row?.endsAt ?? Infinity) === Infinity;
+  return op === 'renew' && isPermanent ? 'The key has no TTL or claim that can be renewed.' : undefined;
+}
+
+/** Returns whether a key can own dependent keys. */
+export function canOwnDependents(owner: Expiry | undefined): boolean {
+  return owner !== undefined && owner.owner === undefined;
+}
+
+/** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
+export function expiryAfterWrite({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
+  if (row !== undefined && (ttl === 'keep' || op === 'increment'))
+    return { endsAt: row.endsAt, owner: row.owner };
+  return { endsAt: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
+}
+
+/** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
+export function extendTtl(
+  row: MemoryRow,
+  seconds: number,
+): { expiresIn: number } | { claimExpiresIn: number } {
+  const now = performance.now();
+  const field = row.delivery === undefined ? 'endsAt' : 'heldUntil';
+  const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);
+  row[field] = now + 1_000 * left;
+  return field === 'endsAt' ? { expiresIn: left } : { claimExpiresIn: left };
+}

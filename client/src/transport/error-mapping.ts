@@ -1,0 +1,59 @@
+/** Converts the final outcome of a failed call to the matching error class. */
+import {
+  AccessError,
+  ConflictError,
+  InvalidRequestError,
+  UnavailableError,
+  UnknownOutcomeError,
+  UnsupportedError,
+  type Applied,
+  type KvorumError,
+} from '../errors.js';
+import type { FailedAttempt } from './retry-policy.js';
+import type { ParsedResponse } from './response.js';
+
+const failures: Record<FailedAttempt['type'], string> = {
+  unsendable: 'It cannot be sent: a header is not ASCII, or `fetch` blocks the port.',
+  untrusted: 'Its certificate is not trusted: the runtime has to know its CA, as by NODE_EXTRA_CA_CERTS.',
+  refused: 'No connection came about.',
+  broken: 'The connection broke before the answer was whole.',
+  dead: 'Nothing answers there.',
+  silent: 'No answer came in time.',
+};
+
+interface FailedCall {
+  applied: Applied;
+  attempts: number;
+  url: string;
+  /** Whether the condition specifies a version, so that no attempt can succeed after it has failed. */
+  namesVersion?: boolean;
+}
+
+export function toClientError(
+  outcome: ParsedResponse | FailedAttempt,
+  { applied, attempts, url, namesVersion = false }: FailedCall,
+): KvorumError {
+  const isAnswer = outcome.type === 'answer';
+  const isUnsendable = outcome.type === 'unsendable';
+  const code = isAnswer ? outcome.code : isUnsendable ? 'malformed-request' : 'no-response';
+  const { text, cause } = isAnswer
+    ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
+    : { text: failures[outcome.type], cause: outcome.cause };
+  const isConflict = isAnswer && outcome.status === 412 && (namesVersion || applied === 'nothing');
+  const effect = isConflict
+    ? ' An earlier attempt may have deleted dependent keys.'
+    : ' The write may have been applied, or may still be.';
+  const unsure = applied === 'unknown' ? effect : '';
+  const message = `${text}${unsure} Attempts: ${attempts}, the last at ${url}`;
+  const facts = { code, applied, attempts, cause, requestId: isAnswer ? outcome.requestId : undefined };
+  if (isConflict) return new ConflictError(message, { ...facts, version: outcome.version });
+  if (applied === 'unknown') return new UnknownOutcomeError(message, facts);
+  if (!isAnswer) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, facts);
+  return new (classOf(outcome))(message, facts);
+}
+
+function classOf({ status, code }: ParsedResponse): typeof KvorumError {
+  if (status === 401 || status === 403) return AccessError;
+  if (status === 501 || status === 505 || code === 'unknown-path') return UnsupportedError;
+  return status >= 500 || status === 408 || status === 429 ? UnavailableError : InvalidRequestError;
+}

@@ -1,0 +1,143 @@
+/** Helpers for requests with JSON responses, and for the JSON representation of values. */
+import { encodeBase64, decodeBase64 } from './base64.js';
+import type { Collection, WriteOptions } from '../collection.js';
+import { InvalidRequestError } from '../errors.js';
+import { upgradeResponse } from '../operations/legacy-names.js';
+import type { ParsedResponse } from './response.js';
+import type { HttpCollection } from '../http-collection.js';
+import type { Call } from './transport.js';
+
+/** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
+export interface Row {
+  key: string;
+  value?: string;
+  valueBase64?: string;
+  contentType?: string;
+  version?: string;
+}
+
+export interface JsonRequest extends Omit<Call, 'body' | 'headers' | 'read'> {
+  /** Request body, sent as JSON. */
+  content?: object;
+  /** Request body in NDJSON, sent instead of `content`. */
+  lines?: string;
+  /** Name of a field that every successful response contains. */
+  field: string;
+}
+
+/** The result of a batch operation that could not be executed. */
+interface FailedResult {
+  status: number;
+  code?: string;
+  detail?: string;
+}
+
+/** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
+export function unwrapCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
+  if ('transport' in collection) return collection as HttpCollection<Value>;
+  throw new InvalidRequestError('This is no collection that connect() gave', notSent);
+}
+
+const notSent = { code: 'malformed-request', applied: 'nothing' } as const;
+
+/** Builds a request target from a path and query parameters, omitting undefined ones. */
+export function buildRequestTarget(path: string, parameters: Record<string, string | undefined>): string {
+  try {
+    const given = Object.entries(parameters).flatMap(([name, text]) =>
+      text === undefined ? [] : `${name}=${encodeURIComponent(text)}`,
+    );
+    return `${path}?${given.join('&')}`;
+  } catch (cause) {
+    throw new InvalidRequestError('Half a surrogate pair is no text', { ...notSent, cause });
+  }
+}
+
+/** Sends a request and returns the parsed JSON response. Throws a `KvorumError` on failure. */
+export async function requestJson<Answer>(
+  { transport }: HttpCollection<unknown>,
+  { content, lines, field, ...call }: JsonRequest,
+): Promise<Answer> {
+  let answer: Record<string, unknown> = {};
+  const read = (reply: ParsedResponse): ParsedResponse => {
+    answer = objectIn(reply.body);
+    if (reply.status === 200) return answer[field] === undefined ? reply : { ...reply, code: 'done' };
+    // Other operations in the batch may have succeeded, so the overall outcome is unknown.
+    const { results } = answer as { results?: FailedResult[] };
+    const failed = results?.find(({ status }) => status === reply.status);
+    if (failed === undefined) return reply;
+    return { ...reply, code: failed.code ?? '', detail: failed.detail ?? '', applied: 'unknown' };
+  };
+  const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
+  const body = lines ?? (content && JSON.stringify(content));
+  const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
+  await transport.send({ ...call, ...sent, read });
+  upgradeResponse(answer);
+  return answer as Answer;
+}
+
+/**
+ * Like {@link requestJson}, for multi-key writes. Records the versions that `versionsIn` extracts in the session.
+ * Keys without a version, or all keys if the call fails, are next read from the primary.
+ */
+export async function requestJsonWrite<Answer>(
+  store: HttpCollection<unknown>,
+  keys: readonly string[],
+  call: JsonRequest,
+  versionsIn: (answer: Answer) => readonly (string | undefined)[],
+): Promise<Answer> {
+  const { memory } = store;
+  const begunAt = memory?.notes ?? 0;
+  let versions: readonly (string | undefined)[] = [];
+  try {
+    const answer = await requestJson<Answer>(store, call);
+    versions = versionsIn(answer);
+    return answer;
+  } finally {
+    for (const [at, key] of keys.entries()) memory?.note(store.targetOf(key), versions[at] ?? '', begunAt);
+  }
+}
+
+function objectIn(body: Uint8Array): Record<string, unknown> {
+  try {
+    return (JSON.parse(new TextDecoder().decode(body)) ?? {}) as Record<string, unknown>;
+  } catch {
+    return {};
+  }
+}
+
+/** Encodes a value as the `value` or `valueBase64` and `contentType` fields of a JSON row. */
+export async function encodeRowValue<Value>(
+  store: HttpCollection<Value>,
+  value: Value,
+): Promise<Pick<Row, 'value' | 'valueBase64' | 'contentType'>> {
+  const encoded = await store.encoded(value);
+  const { contentType } = store.codec;
+  return typeof encoded === 'string'
+    ? { value: encoded, contentType }
+    : { valueBase64: encodeBase64(encoded), contentType };
+}
+
+/** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
+export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<Row>): Promise<Value> {
+  return store.decoded(rowBytes(row), row.key?.slice(store.prefix.length));
+}
+
+/** Returns the stored bytes of a row. */
+export function rowBytes({ value, valueBase64 = '' }: Partial<Row>): Uint8Array {
+  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
+}
+
+/** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
+export function writeOptionFields(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
+  const { ifAbsent, ifMatch, ttl, owner } = options;
+  // `ifMatch: found?.version` for an absent key must not become an unconditional write.
+  if ('ifMatch' in options && typeof ifMatch !== 'string') {
+    throw new InvalidRequestError('ifMatch is no version', { ...notSent, code: 'malformed-header' });
+  }
+  return {
+    ...(ifAbsent === true ? { ifAbsent } : {}),
+    ...(ifMatch === undefined ? {} : { ifMatch }),
+    ...(ttl === undefined ? {} : { ttl }),
+    ...(owner === undefined ? {} : { owner: store.prefix + owner }),
+  };
+}

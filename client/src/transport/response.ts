@@ -1,0 +1,64 @@
+/**
+ * Parses HTTP responses. A response without a Kvorum version header or error code, such as one from a proxy,
+ * gets the code `unexpected-response`.
+ */
+import type { Applied } from '../errors.js';
+import type { FetchResponse } from './fetch.js';
+
+export interface ParsedResponse {
+  type: 'answer';
+  status: number;
+  /** `done` for success, the server's error code, or `unexpected-response`. */
+  code: string;
+  applied: Applied;
+  retryAfterMs: number;
+  /** How long the server waited before executing a blocking request. */
+  waitedMs: number;
+  /** The remaining TTL in seconds, for a read with `includeTtl=true` of a key that has one. */
+  expiresIn?: number;
+  /** Human-readable error description. */
+  detail: string;
+  requestId: string | undefined;
+  /** Version of the value or of the deletion. */
+  version: string | undefined;
+  contentType?: string | undefined;
+  body: Uint8Array;
+}
+
+interface Problem {
+  code: string;
+  applied?: Applied;
+  detail?: string;
+}
+
+const tag = /^(?:W\/)?"(\d+-\d+)"$/;
+
+export function parseResponse({ status, headers }: FetchResponse, body: Uint8Array): ParsedResponse {
+  const version = tag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
+  const succeeded = status >= 200 && status < 300;
+  const problem = succeeded ? undefined : problemIn(body);
+  const expiresIn = headers.get('kvorum-expires-in');
+  return {
+    ...(expiresIn === null ? {} : { expiresIn: Number(expiresIn) }),
+    type: 'answer',
+    status,
+    code: problem?.code ?? (succeeded && version !== undefined ? 'done' : 'unexpected-response'),
+    applied: problem?.applied ?? (status >= 300 && status < 500 ? 'nothing' : 'unknown'),
+    retryAfterMs: 1_000 * (Number(headers.get('retry-after')) || 0),
+    waitedMs: 1_000 * (Number(headers.get('kvorum-waited-seconds')) || 0),
+    detail: problem?.detail ?? 'This is no answer of a store.',
+    requestId: headers.get('x-request-id') ?? undefined,
+    version,
+    contentType: headers.get('content-type') ?? undefined,
+    body,
+  };
+}
+
+function problemIn(body: Uint8Array): Problem | undefined {
+  try {
+    const problem = JSON.parse(new TextDecoder().decode(body)) as Problem | null;
+    return typeof problem?.code === 'string' ? problem : undefined;
+  } catch {
+    return undefined;
+  }
+}

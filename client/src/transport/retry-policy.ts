@@ -1,0 +1,121 @@
+/**
+ * Retry policy: decides whether to return, retry or fail after an attempt, and what may have been applied. It
+ * is pure, so that every case can be tested without a network.
+ *
+ * Every write has an idempotency key, so retrying is always safe. Failing needs care, because an attempt
+ * without a response may still be in flight. A later response resolves that uncertainty only if it is a
+ * success, which the server records under the idempotency key, or a failed condition on a specific version,
+ * which can never hold again. A deletion is the exception: an earlier attempt may have deleted dependent keys.
+ */
+import type { Applied } from '../errors.js';
+import type { ParsedResponse } from './response.js';
+
+/** An attempt that received no complete response. */
+export interface FailedAttempt {
+  type:
+    /** `fetch` cannot send this request, so retrying is pointless. */
+    | 'unsendable'
+    /** The server's certificate is not trusted. Nothing was sent, and retrying is pointless. */
+    | 'untrusted'
+    /** No connection was established, so nothing was sent. */
+    | 'refused'
+    /** The connection closed before the response was complete. */
+    | 'broken'
+    /** There was no response, and the endpoint also failed a liveness probe. */
+    | 'dead'
+    /** The attempt timed out, although the endpoint did not fail a liveness probe. */
+    | 'silent';
+  cause?: unknown;
+}
+
+export type AttemptOutcome =
+  Pick<ParsedResponse, 'type' | 'status' | 'code' | 'applied' | 'retryAfterMs'> | FailedAttempt;
+
+export interface CallState {
+  isWrite: boolean;
+  /** Whether the condition specifies a version. Once it fails, it can never hold again. */
+  namesVersion: boolean;
+  /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
+  isDelete: boolean;
+  attempts: number;
+  /** Whether an earlier attempt may have been or may still be applied. */
+  uncertain: boolean;
+}
+
+export interface RetryInput {
+  /** Time until the call's deadline. */
+  remainingMs: number;
+  /** Remaining retry budget; see `retry-budget.ts`. */
+  credit: number;
+  /** Random number from 0 to 1 for jitter, so that clients that failed together do not retry together. */
+  chance: number;
+  /** Whether the token can be refreshed and this call has not refreshed it yet. */
+  mayRenewToken: boolean;
+}
+
+export type RetryDecision =
+  | { type: 'return' }
+  | { type: 'repeat'; pauseMs: number; elsewhere: boolean; cost: number }
+  /** The retry budget is exhausted: pause, then decide again. */
+  | { type: 'wait'; pauseMs: number }
+  | { type: 'fail'; applied: Applied };
+
+const passingStatuses = new Set([408, 429, 502, 503, 504]);
+/** How long a worker tries to serve a request before it returns 503. */
+const storeMsMax = 5_000;
+/** Time within which a connection is expected to be established or refused. */
+const connectMs = 250;
+const firstPauseMs = 50;
+const pauseMsMax = 1_000;
+
+/** Returns the call state updated with the outcome of an attempt. */
+export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallState {
+  const settled =
+    outcome.type === 'answer'
+      ? outcome.applied === 'nothing'
+      : ['refused', 'untrusted', 'unsendable'].includes(outcome.type);
+  return {
+    ...call,
+    attempts: call.attempts + 1,
+    uncertain: call.uncertain || (call.isWrite && !settled),
+  };
+}
+
+/** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */
+export function decideRetry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision {
+  if (outcome.type === 'answer') {
+    const { status, code } = outcome;
+    if (code === 'done') return { type: 'return' };
+    if (code === 'key-not-found' && !call.uncertain) return { type: 'return' };
+    if (status === 401 && facts.mayRenewToken) {
+      return { type: 'repeat', pauseMs: 0, elsewhere: false, cost: 0 };
+    }
+    if (status === 412 && call.namesVersion && !call.isDelete) return { type: 'fail', applied: 'nothing' };
+  }
+  return retry(call, outcome, facts) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
+}
+
+/**
+ * Plans a retry, or returns undefined to fail. Retries that cannot amplify an overload cost no budget: those
+ * of unsent requests, and the first after a worker failure, which all of its pending calls need at once.
+ */
+function retry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision | undefined {
+  const answered = outcome.type === 'answer';
+  const isFinal = answered
+    ? !passingStatuses.has(outcome.status)
+    : outcome.type === 'unsendable' || outcome.type === 'untrusted';
+  if (isFinal) return undefined;
+  const atOnce = call.attempts === 1 && !answered && outcome.type !== 'silent';
+  const cost = atOnce || outcome.type === 'refused' ? 0 : 1;
+  const growing = atOnce ? 0 : Math.min(pauseMsMax, firstPauseMs * 2 ** call.attempts);
+  const pauseMs = (answered ? outcome.retryAfterMs : 0) + facts.chance * growing;
+  // An attempt cut off by the deadline would turn a definite failure into an unknown outcome.
+  const isSettled = call.isWrite && !call.uncertain && !atOnce;
+  const attemptMs = !answered ? connectMs : outcome.status === 503 ? storeMsMax : 0;
+  const neededMs = pauseMs + (isSettled ? attemptMs : 0);
+  if (neededMs >= facts.remainingMs) return undefined;
+  if (cost > facts.credit) {
+    return { type: 'wait', pauseMs: Math.min(facts.remainingMs, firstPauseMs * (1 + facts.chance)) };
+  }
+  return { type: 'repeat', pauseMs, elsewhere: !answered || outcome.status !== 429, cost };
+}

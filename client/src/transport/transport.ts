@@ -1,0 +1,261 @@
+/**
+ * Sends requests with retries and endpoint failover until they succeed or time out. All network I/O happens
+ * here. The retry decisions are made in `retry-policy.ts`.
+ */
+import { nextEndpoint, firstEndpoint } from './endpoint-selection.js';
+import { InvalidRequestError } from '../errors.js';
+import { toClientError } from './error-mapping.js';
+import type { Fetch, FetchInit } from './fetch.js';
+import { recordAttempt, decideRetry, type CallState, type FailedAttempt } from './retry-policy.js';
+import { parseResponse, type ParsedResponse } from './response.js';
+import { RetryBudget } from './retry-budget.js';
+import { sleep, withTimeout } from './timeout.js';
+import { TokenSource, type Token } from './token-source.js';
+
+/** Cancellation and timeout options accepted by most calls. */
+export interface CallOptions {
+  /** Aborts the call, which then throws the signal's reason. An aborted write may still be applied. */
+  signal?: AbortSignal | undefined;
+  /**
+   * Timeout including retries, in milliseconds. Writes are limited to 50,000. Defaults to the client's {@link
+   * ConnectOptions.timeoutMs}, which is 15,000 unless configured.
+   */
+  timeoutMs?: number | undefined;
+}
+
+export interface Call extends CallOptions {
+  method: 'GET' | 'PUT' | 'DELETE' | 'POST';
+  /** Marks a POST request as read-only. */
+  isRead?: boolean;
+  /** Path and query. */
+  target: string;
+  headers?: Record<string, string>;
+  body?: string | Uint8Array;
+  /** Whether the condition specifies a version. */
+  namesVersion?: boolean;
+  /** How long the server may hold a blocking request before it responds. */
+  waitMs?: number;
+  /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
+  retry?: { target: string; timeoutMs: number };
+  /** Post-processes a response, to recognize a success that has no version header. */
+  read?: (reply: ParsedResponse) => ParsedResponse;
+}
+
+export interface TransportOptions {
+  endpoints: readonly string[];
+  fetch: Fetch;
+  token: Token | undefined;
+  timeoutMs: number;
+}
+
+/**
+ * Timeout for the response headers of one attempt. Exceeds the five seconds for which a worker itself tries.
+ */
+const answerMsMax = 7_000;
+/** Additional time per request byte, which allows for an upload rate of 64 KiB/s. */
+const sendMsPerByte = 1_000 / 2 ** 16;
+/** Maximum duration of a write. The server retains idempotency records for at least a minute. */
+const writeMsMax = 50_000;
+/** Time without a response after which an endpoint is probed for liveness. Also the probe's timeout. */
+const silenceMs = 1_000;
+/** Maximum time for which a starting watch delays the writes of its client. */
+const writeDelayMsMax = 5_000;
+/**
+ * Header values that every `fetch` accepts. Trailing line breaks, as in a token file, are stripped by
+ * `fetch`.
+ */
+const headerText = /^[ -~]*[\t\r\n]*$/;
+const refusal = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
+
+/** Matches certificate validation errors, which occur before the request is sent. */
+const distrust = /CERT|certificate|LEAF_SIGNATURE/;
+
+const asItIs = (reply: ParsedResponse) => reply;
+const silent: FailedAttempt = { type: 'silent' };
+// These count as `refused` because no request was sent.
+const noToken: FailedAttempt = { type: 'refused', cause: new Error('No token came') };
+const tooLate: FailedAttempt = { type: 'refused', cause: new Error('No time was left') };
+
+export class Transport {
+  private endpoint: number;
+  private readonly budget = new RetryBudget();
+  /**
+   * Random prefix of idempotency keys. A counter follows it, which gives the server's index good locality.
+   */
+  private readonly client = randomText();
+  private writes = 0;
+  private readonly questions = new Map<string, Promise<boolean>>();
+  private readonly tokens: TokenSource;
+  private readonly startingWatches = new Set<Promise<unknown>>();
+
+  constructor(readonly options: TransportOptions) {
+    this.tokens = new TokenSource(options.token);
+    this.endpoint = firstEndpoint(options.endpoints.length, Math.random());
+  }
+
+  /** Delays writes until `start` has settled, so that they cannot overtake the start of a watch. */
+  delayWritesUntil(start: Promise<unknown>): void {
+    const settled = withTimeout<unknown>(writeDelayMsMax, undefined, undefined, () =>
+      start.catch(() => undefined),
+    );
+    this.startingWatches.add(settled);
+    void settled.then(() => this.startingWatches.delete(settled));
+  }
+
+  /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
+  async send(call: Call): Promise<ParsedResponse> {
+    const { endpoints, timeoutMs } = this.options;
+    const isWrite = call.method !== 'GET' && call.isRead !== true;
+    let remainingMs = createCountdown(call.timeoutMs ?? timeoutMs, isWrite);
+    if (isWrite && this.startingWatches.size > 0)
+      await withTimeout(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
+    const headers = { ...call.headers };
+    const request = { ...call, headers };
+    if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
+    this.budget.recordRequest();
+    const namesVersion = call.namesVersion === true;
+    const isDelete = call.method === 'DELETE';
+    let state: CallState = { isWrite, namesVersion, isDelete, attempts: 0, uncertain: false };
+    let spent = 0;
+    let mayRenewToken = typeof this.options.token === 'function';
+    for (;;) {
+      const at = this.endpoint;
+      const url = endpoints[at] ?? '';
+      const token = this.tokens.current();
+      const outcome = await this.attempt(url, request, token, remainingMs);
+      state = recordAttempt(state, outcome);
+      if (call.retry !== undefined && state.attempts === 1) {
+        Object.assign(request, call.retry, { waitMs: 0 });
+        remainingMs = createCountdown(call.retry.timeoutMs, false);
+      }
+      const decide = () =>
+        decideRetry(state, outcome, {
+          remainingMs: remainingMs(),
+          credit: this.budget.available(performance.now()),
+          chance: Math.random(),
+          mayRenewToken,
+        });
+      let next = decide();
+      for (; next.type === 'wait'; next = decide()) await sleep(next.pauseMs, call.signal);
+      if (next.type === 'return') {
+        this.budget.refund(spent);
+        return outcome as ParsedResponse;
+      }
+      if (next.type === 'fail') {
+        throw toClientError(outcome, { applied: next.applied, attempts: state.attempts, url, namesVersion });
+      }
+      if (outcome.type === 'answer' && outcome.status === 401) {
+        this.tokens.drop(token);
+        mayRenewToken = false;
+      }
+      this.budget.spend(next.cost);
+      spent += next.cost;
+      if (next.elsewhere) this.endpoint = nextEndpoint(this.endpoint, at, endpoints.length);
+      if (next.pauseMs > 0) await sleep(next.pauseMs, call.signal);
+    }
+  }
+
+  private async attempt(
+    url: string,
+    call: Call,
+    asked: Promise<string | FailedAttempt>,
+    remainingMs: () => number,
+  ): Promise<ParsedResponse | FailedAttempt> {
+    const { signal } = call;
+    const token = await withTimeout<string | FailedAttempt>(remainingMs(), signal, noToken, () => asked);
+    if (typeof token === 'object') {
+      this.tokens.drop(asked);
+      return token;
+    }
+    // The preceding steps may have overrun the deadline.
+    const leftMs = remainingMs();
+    if (leftMs <= 0) return tooLate;
+    const headers = token === '' ? call.headers : { ...call.headers, Authorization: `Bearer ${token}` };
+    const { waitMs = 0 } = call;
+    const answerMs = answerMsMax + waitMs + sendMsPerByte * bytesIn(call.body);
+    // Downloading a value may use the call's entire remaining time.
+    const limitMs = call.method === 'GET' ? leftMs : Math.min(answerMs, leftMs);
+    return withTimeout<ParsedResponse | FailedAttempt>(limitMs, signal, silent, (inner) =>
+      Promise.race([
+        this.exchange(url, { ...call, headers }, answerMs, inner),
+        this.death(url, silenceMs + waitMs / 4, inner),
+      ]),
+    );
+  }
+
+  /** Sends one request and returns the complete response, or the kind of failure. */
+  private async exchange(
+    url: string,
+    call: Call,
+    answerMs: number,
+    signal: AbortSignal,
+  ): Promise<ParsedResponse | FailedAttempt> {
+    const { method, target, headers = {}, body, read = asItIs } = call;
+    const init: FetchInit = { method, headers, signal, redirect: 'manual', cache: 'no-store' };
+    if (body !== undefined) init.body = body;
+    if (!Object.values(headers).every((text) => headerText.test(text))) return { type: 'unsendable' };
+    try {
+      const reply = await withTimeout(answerMs, signal, undefined, async () =>
+        this.options.fetch(url + target, init),
+      );
+      if (reply === undefined) return silent;
+      return read(parseResponse(reply, new Uint8Array(await reply.arrayBuffer())));
+    } catch (cause) {
+      const { message, code, cause: inner } = cause as Error & { code?: string };
+      const { message: reason, code: innerCode } = (inner ?? {}) as { message?: string; code?: string };
+      if (reason === 'bad port') return { type: 'unsendable', cause };
+      const text = `${message} ${code} ${innerCode}`;
+      if (distrust.test(text)) return { type: 'untrusted', cause };
+      return { type: refusal.test(text) ? 'refused' : 'broken', cause };
+    }
+  }
+
+  /** Resolves when an endpoint fails a liveness probe, which distinguishes a dead one from a slow request. */
+  private async death(url: string, askAfterMs: number, signal: AbortSignal): Promise<FailedAttempt> {
+    do await sleep(askAfterMs, signal);
+    while (await this.lives(url));
+    return { type: 'dead' };
+  }
+
+  /** Probes `/livez`. Concurrent calls to the same endpoint share one probe. */
+  private lives(url: string): Promise<boolean> {
+    let question = this.questions.get(url);
+    if (question === undefined) {
+      question = withTimeout(silenceMs, undefined, false, async (signal) => {
+        const init = { method: 'GET', headers: {}, signal, redirect: 'manual', cache: 'no-store' } as const;
+        await this.options.fetch(`${url}/livez`, { ...init, mode: 'no-cors' });
+        return true;
+      }).catch(() => false);
+      this.questions.set(url, question);
+      void question.then(() => this.questions.delete(url));
+    }
+    return question;
+  }
+}
+
+/**
+ * Returns a function that reports the remaining milliseconds. Writes are also limited by the wall clock,
+ * because the monotonic clock can stop during suspend, and a retry after the idempotency record has expired
+ * would be applied twice.
+ */
+export function createCountdown(limitMs: number, isWrite: boolean): () => number {
+  // NaN, for example from a missing setting, would disable the limit.
+  if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
+    throw new InvalidRequestError('timeoutMs is no time', { code: 'malformed-timeout', applied: 'nothing' });
+  }
+  const [steady, wall] = [performance.now(), Date.now()];
+  return () => {
+    const leftMs = limitMs - (performance.now() - steady);
+    return isWrite ? Math.min(leftMs, writeMsMax - (Date.now() - wall)) : leftMs;
+  };
+}
+
+/** Returns an upper bound for the body size. A UTF-16 code unit takes at most three bytes. */
+function bytesIn(body: string | Uint8Array = ''): number {
+  return typeof body === 'string' ? 3 * body.length : body.length;
+}
+
+/** Returns a random ID. `crypto.randomUUID` is unavailable in insecure browser contexts. */
+function randomText(): string {
+  return Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('');
+}

@@ -1,0 +1,99 @@
+/**
+ * Permission checks. Access rules only allow, and they are additive. For each verb, they are merged into a
+ * sorted list of disjoint, non-adjacent key ranges, so a range is allowed exactly if one of them contains it.
+ */
+import { positionAfterKey, type KeyRange } from '../protocol/model/key-range.js';
+
+export const accessVerbs = ['read', 'write', 'delete', 'view'] as const;
+/**
+ * An action that a rule can allow. `view` covers cluster status and involves no key; the other verbs apply to
+ * keys.
+ */
+export type AccessVerb = (typeof accessVerbs)[number];
+
+/**
+ * A permission that a request requires. `keys` is the key or range that it changes or reveals, or null for
+ * `view`.
+ */
+export interface RequiredPermission {
+  verb: AccessVerb;
+  keys: Uint8Array | KeyRange | null;
+}
+
+/** An access rule, which allows `verbs` on `keys`. */
+export interface PermissionRule {
+  verbs: readonly AccessVerb[];
+  keys: readonly KeyRange[];
+}
+
+/** The combined permissions that a set of access rules grants. */
+export class Permissions {
+  private readonly allowed: ReadonlyMap<AccessVerb, readonly KeyRange[]>;
+  private readonly mayView: boolean;
+
+  constructor(rules: readonly PermissionRule[]) {
+    const of = (verb: AccessVerb) => rules.filter((rule) => rule.verbs.includes(verb));
+    this.allowed = new Map(accessVerbs.map((verb) => [verb, joined(of(verb).flatMap(({ keys }) => keys))]));
+    this.mayView = of('view').length > 0;
+  }
+
+  /** Returns the first required permission that is missing, or null if all are granted. */
+  lacking(needs: readonly RequiredPermission[]): RequiredPermission | null {
+    for (const need of needs) if (!this.allows(need)) return need;
+    return null;
+  }
+
+  private allows({ verb, keys }: RequiredPermission): boolean {
+    if (keys === null) return verb === 'view' && this.mayView;
+    const isKey = keys instanceof Uint8Array;
+    const start = isKey ? keys : keys.start;
+    const range = this.lastFrom(this.allowed.get(verb) ?? [], start);
+    if (range === undefined) return false;
+    if (range.end === null) return true;
+    // A single key is allowed if it is below the exclusive end of the range.
+    if (isKey) return compareBytes(start, range.end) < 0;
+    return keys.end !== null && compareBytes(keys.end, range.end) <= 0;
+  }
+
+  /** Returns the last range that starts at or before `place`, using binary search. */
+  private lastFrom(ranges: readonly KeyRange[], place: Uint8Array): KeyRange | undefined {
+    let low = 0;
+    let high = ranges.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes(ranges[middle]?.start ?? place, place) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return ranges[low - 1];
+  }
+}
+
+/** Sorts ranges and merges those that are adjacent or overlap. */
+function joined(ranges: readonly KeyRange[]): KeyRange[] {
+  const sorted = [...ranges].sort((a, b) => compareBytes(a.start, b.start));
+  const found: KeyRange[] = [];
+  for (const range of sorted) {
+    const last = found.at(-1);
+    if (last === undefined || (last.end !== null && compareBytes(last.end, range.start) < 0)) {
+      found.push({ ...range });
+    } else if (last.end !== null && (range.end === null || compareBytes(last.end, range.end) < 0)) {
+      last.end = range.end;
+    }
+  }
+  return found;
+}
+
+/** Returns the range that contains exactly one key. */
+export function rangeOfKey(key: Uint8Array): KeyRange {
+  return { start: key, end: positionAfterKey(key) };
+}
+
+/** Compares byte arrays lexicographically, which is the order of keys. */
+export function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const length = Math.min(a.length, b.length);
+  for (let at = 0; at < length; at += 1) {
+    const difference = (a[at] ?? 0) - (b[at] ?? 0);
+    if (difference !== 0) return difference;
+  }
+  return a.length - b.length;
+}

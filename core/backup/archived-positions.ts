@@ -1,0 +1,133 @@
+/**
+ * Tracks the contiguous range of each partition's log that is stored in the backup target.
+ *
+ * Overlapping files are harmless. A gap is always recorded: the next restore point starts a new log range,
+ * which only later backups can use.
+ *
+ *     sinceSeq                               namedSeq                                 throughSeq
+ *        |--- files listed by restore points ---|--- files for the next restore point ---|
+ */
+import { isRuleEnabled } from '../safety-rules.js';
+import type { ArchivedLogFile, ArchivedPosition } from './restore-point.js';
+import type { LogArchiveReportOf, LatestRestorePoint } from './log-archive-message.js';
+import type { ConsistentCut, CutPosition } from './consistent-cut.js';
+
+interface Part {
+  sinceSeq: number;
+  namedSeq: number;
+  throughSeq: number;
+}
+
+/** The archive state that the next restore point will record. */
+export interface RestorePointDraft {
+  partitions: ArchivedPosition[];
+  files: ArchivedLogFile[];
+  /** Whether the restore point starts a new log range, because there was a gap since the previous one. */
+  isFirst: boolean;
+  gaps: number;
+  /** Last archived position, indexed by partition. It may be beyond the cut. */
+  throughSeqs: number[];
+}
+
+/**
+ * Maximum number of files in one restore point. If more accumulate, which takes days without a restore point,
+ * a new log range starts.
+ */
+const filesMax = 20_000;
+const unknown: Part = { sinceSeq: -1, namedSeq: -1, throughSeq: -1 };
+
+export class ArchivedPositionTracker {
+  private readonly parts: Part[];
+  private files: ArchivedLogFile[] = [];
+  /** Number of times that a partition's log was compacted before its entries were archived. */
+  lossCount = 0;
+  /** Number of times that a new log range started, in any partition. */
+  private gaps = 0;
+  /** Value of `gaps` that the latest restore point has recorded. */
+  private gapsTold = 0;
+
+  /** @param marked - Positions of the latest restore point, or null to start a new archive. */
+  constructor(partitionCount: number, marked: LatestRestorePoint['partitions'] | null) {
+    this.parts = Array.from({ length: partitionCount }, (_, partition) => {
+      const found = marked?.[partition];
+      if (found === undefined) return { ...unknown };
+      const { seq, sinceSeq } = found;
+      return { sinceSeq, namedSeq: seq, throughSeq: seq };
+    });
+    if (marked === null) this.gaps = 1;
+  }
+
+  isKnown(partition: number): boolean {
+    return (this.parts[partition]?.throughSeq ?? -1) >= 0;
+  }
+
+  /** Returns the position after which a worker must resume archiving the partition, or 0 if it is unknown. */
+  throughOf(partition: number): number {
+    return Math.max(0, this.parts[partition]?.throughSeq ?? 0);
+  }
+
+  /** Records that archiving continues after `afterSeq`. If that is beyond the archived range, it is a gap. */
+  begun(partition: number, afterSeq: number): void {
+    const part = this.parts[partition];
+    if (part === undefined || afterSeq <= part.throughSeq) return;
+    part.throughSeq = afterSeq;
+    if (part.sinceSeq >= 0 && !isRuleEnabled('archive-records-gaps')) return;
+    if (part.sinceSeq >= 0) this.lossCount += 1;
+    part.sinceSeq = afterSeq;
+    this.gaps += 1;
+  }
+
+  stored({ name, bytes, sha256, rows, ranges }: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
+    const partitions = new Set<number>();
+    for (const { partition, afterSeq, throughSeq } of ranges) {
+      const part = this.parts[partition];
+      if (part === undefined || throughSeq <= part.throughSeq) continue;
+      this.begun(partition, afterSeq);
+      part.throughSeq = throughSeq;
+      partitions.add(partition);
+    }
+    if (partitions.size > 0) this.files.push({ name, bytes, sha256, rows, partitions: [...partitions] });
+    if (this.files.length > filesMax) this.beginAnew();
+  }
+
+  /** Starts a new log range at the current positions, which does not depend on any file written so far. */
+  beginAnew(): void {
+    this.files = [];
+    for (const part of this.parts) part.sinceSeq = part.throughSeq;
+    this.gaps += 1;
+  }
+
+  /**
+   * Returns whether the archive has reached the cut. `passed` means that the cut is in a gap and unusable.
+   */
+  reach({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
+    if (positions.some(({ partition, seq }) => (this.parts[partition]?.sinceSeq ?? 0) > seq)) return 'passed';
+    const isWhole =
+      !positions.some((position) => this.isBehind(position)) || !isRuleEnabled('restore-point-after-files');
+    return isWhole ? 'reached' : 'waiting';
+  }
+
+  isBehind({ partition, seq }: Pick<CutPosition, 'partition' | 'seq'>): boolean {
+    return (this.parts[partition]?.throughSeq ?? -1) < seq;
+  }
+
+  /** Builds the content of the restore point for a cut that the archive has reached. */
+  draft({ positions }: Pick<ConsistentCut, 'positions'>): RestorePointDraft {
+    const isFirst = this.gaps > this.gapsTold;
+    // Entries up to `namedSeq` are in files of earlier restore points, which are not part of the new range.
+    if (isFirst) for (const part of this.parts) part.sinceSeq = Math.max(part.sinceSeq, part.namedSeq);
+    const partitions = positions.map(({ partition, epoch, seq }): ArchivedPosition => {
+      return [epoch, seq, Math.max(0, this.parts[partition]?.sinceSeq ?? 0)];
+    });
+    const throughSeqs = this.parts.map(({ throughSeq }) => throughSeq);
+    return { partitions, files: [...this.files], isFirst, gaps: this.gaps, throughSeqs };
+  }
+
+  /** Records that the restore point built from this draft has been stored in the target. */
+  named({ throughSeqs, files, gaps }: RestorePointDraft): void {
+    this.parts.forEach((part, partition) => (part.namedSeq = throughSeqs[partition] ?? 0));
+    const told = new Set(files);
+    this.files = this.files.filter((file) => !told.has(file));
+    this.gapsTold = gaps;
+  }
+}

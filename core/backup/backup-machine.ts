@@ -1,0 +1,421 @@
+/**
+ * Controller-side state machine for one full backup. It assigns partitions to workers, takes the consistent
+ * cut and decides the outcome. It performs no I/O: the caller sends its commands and delivers the reports.
+ *
+ *   archiving --all rows written--> taking cut --cut--> finishing --written up to cut--> publishing --> Completed
+ *       ^                               |                   |                                     \--> Partial
+ *       +-- worker disconnects, or its log has a gap -------+           deadline, publish error: --> Failed
+ *
+ * `Completed`, `Partial` and `FailedAttempt` are final. Late reports are ignored, and the next backup starts from
+ * scratch.
+ */
+import type { WorkerId } from '../ring/ring-record.js';
+import { highestRingCounter } from '../ring/epoch-bounds.js';
+import { isRuleEnabled } from '../safety-rules.js';
+import {
+  sanitizeReason,
+  type BackupCommand,
+  type BackupReport,
+  type BackupReportOf,
+} from './backup-message.js';
+import {
+  totalBackupBytes,
+  encodeManifest,
+  manifestFormat,
+  type BackupFile,
+  type Manifest,
+} from './manifest.js';
+import type { ConsistentCut, CutPosition } from './consistent-cut.js';
+import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
+
+/** Takes a consistent cut. `begin` starts or restarts it, and `tick` must then be called on every tick. */
+export interface ConsistentCutProvider {
+  begin(now: number): void;
+  tick(now: number): ConsistentCut | 'waiting' | { refused: string };
+}
+
+export interface BackupMachineOptions {
+  /** Backup ID. See `formatBackupId`. */
+  id: string;
+  /** Unique ID of this backup session. */
+  run: string;
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
+  target: string;
+  /** Directory of this cluster incarnation, relative to the target. */
+  folder: string;
+  release: string;
+  clusterId: string;
+  life: string;
+  begunAtMs: number;
+  keepUntilMs: number;
+  encryption?: Pick<Manifest, 'recipients'>;
+  /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
+  deadline: number;
+  mark: ConsistentCutProvider;
+}
+
+export type BackupPhase = 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
+
+export interface BackupProgress {
+  id: string;
+  phase: BackupPhase;
+  /** Message that describes the latest problem, or '' if there is none. */
+  reason: string;
+  begunAtMs: number;
+  /** Wall-clock completion time, or 0 while the backup is in progress. */
+  endedAtMs: number;
+  /** Wall-clock time of the consistent cut, or null if none has been taken yet. */
+  markMs: number | null;
+  partitions: number;
+  archived: number;
+  bytes: number;
+}
+
+/** A backup command and the worker to send it to. */
+export interface AddressedBackupCommand {
+  worker: WorkerId;
+  order: BackupCommand;
+}
+
+interface Part {
+  state: 'waiting' | 'asked' | 'archived' | 'finished' | 'missing';
+  worker: WorkerId | null;
+  waitingSince: number;
+  /** Workers that have failed to back up this partition. */
+  readonly failed: Set<WorkerId>;
+  failures: number;
+  /** Monotonic time of the first failure, or null if there was none. */
+  failingSince: number | null;
+  files: BackupFile[];
+  position: CutPosition | null;
+  /** Whether the worker dropped the partition after finishing it, so its files cannot reach a later cut. */
+  isCut: boolean;
+}
+
+/**
+ * Time to wait for a partition's primary. After that the partition is read from any replica, or omitted from
+ * the backup if no replica is available.
+ */
+const patienceMs = 60_000;
+/**
+ * A partition is omitted only after more than `failuresMax` failures that span at least `failingMs`, because
+ * the target may be temporarily unreachable or too slow for the current write load.
+ */
+const failuresMax = 8;
+const failingMs = 1_800_000;
+/** Number of immediate attempts, preferably on different workers, before exponential backoff starts. */
+const promptTries = 3;
+const pauseMs = 1_000;
+const pauseMsMax = 60_000;
+/** Time for a replica to reach the cut. After that it is assumed to be disconnected or hung. */
+const finishMs = 600_000;
+
+/** Coordinates one full backup from the first assignment to the manifest. */
+export class BackupMachine {
+  private readonly parts: Part[];
+  private phase: BackupPhase = 'Running';
+  private reason = '';
+  private endedAtMs = 0;
+  private marking = false;
+  private mark: ConsistentCut | null = null;
+  /** Reason why the backup will have no consistent cut, or '' while one is still possible. */
+  private noMark = '';
+  /** Whether the `finish` commands for the current cut have been sent. */
+  private finishing = false;
+  private finishingSince = 0;
+  /** Number of the current round of `finish` commands. Responses to earlier rounds are ignored. */
+  private round = 0;
+  private publisher: WorkerId | null = null;
+  private manifest: Manifest | null = null;
+  private readonly tails = new Map<WorkerId, BackupFile[]>();
+  /** All workers that were sent a command in this session. */
+  private readonly involved = new Set<WorkerId>();
+  private orders: AddressedBackupCommand[] = [];
+
+  constructor(
+    private readonly options: BackupMachineOptions,
+    partitionCount: number,
+    now: number,
+  ) {
+    this.parts = Array.from({ length: partitionCount }, () => ({
+      ...{ state: 'waiting' as const, worker: null, waitingSince: now, failed: new Set<WorkerId>() },
+      ...{ failures: 0, failingSince: null, files: [], position: null, isCut: false },
+    }));
+  }
+
+  get isOver(): boolean {
+    return this.endedAtMs > 0;
+  }
+
+  progress(): BackupProgress {
+    const { id, begunAtMs } = this.options;
+    const files = this.files();
+    return {
+      ...{ id, phase: this.phase, reason: this.reason, begunAtMs, endedAtMs: this.endedAtMs },
+      markMs: this.mark?.wallMs ?? null,
+      partitions: this.parts.length,
+      archived: this.parts.filter(({ state }) => state === 'archived' || state === 'finished').length,
+      bytes: totalBackupBytes({ files }),
+    };
+  }
+
+  /**
+   * Advances the backup and returns the commands to send. Call it a few times per second.
+   *
+   * @param facts - The cluster state, or null if the controller has no usable ring.
+   */
+  tick(now: number, wallMs: number, facts: SourceSelectionInput | null): AddressedBackupCommand[] {
+    if (this.isOver) return [];
+    if (now >= this.options.deadline) this.end('Failed', this.lateReason(), wallMs);
+    else if (facts !== null) this.advance(now, wallMs, facts);
+    return this.orders.splice(0);
+  }
+
+  private advance(now: number, wallMs: number, facts: SourceSelectionInput): void {
+    this.assign(now, facts);
+    if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
+    if (!this.has('archived') && !this.has('finished'))
+      return this.end('Failed', `No partition could be backed up.${this.lastTrouble()}`, wallMs);
+    if (this.has('missing'))
+      this.noMark ||= `${this.count('missing')} partitions could not be backed up.${this.lastTrouble()}`;
+    if (this.mark === null && this.noMark === '') return this.takeMark(now);
+    if (!this.finishing) return this.finishParts(now);
+    if (now - this.finishingSince >= finishMs && this.has('archived')) return this.giveUpLate(now);
+    if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, facts);
+  }
+
+  private has(state: Part['state']): boolean {
+    return this.parts.some((part) => part.state === state);
+  }
+
+  private count(state: Part['state']): number {
+    return this.parts.filter((part) => part.state === state).length;
+  }
+
+  private assign(now: number, facts: SourceSelectionInput): void {
+    const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
+    this.parts.forEach((part, partition) => {
+      if (part.state !== 'waiting' || now < part.waitingSince) return;
+      const isUrgent = now - part.waitingSince >= patienceMs;
+      const groups = listSourceCandidates(facts, partition, isUrgent);
+      const fresh = groups.map((group) => group.filter((worker) => !part.failed.has(worker)));
+      const found = fresh.some((group) => group.length > 0) ? fresh : groups;
+      if (found.some((group) => group.length > 0)) candidates.set(partition, found);
+      else if (isUrgent) part.state = 'missing';
+    });
+    if (candidates.size === 0) return;
+    const load = new Map<WorkerId, number>();
+    for (const { state, worker } of this.parts)
+      if (state !== 'waiting' && worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
+    for (const [worker, partitions] of assignBackupSources(candidates, load)) {
+      for (const partition of partitions) this.become(partition, 'asked', worker);
+      const { run, target, folder, id } = this.options;
+      this.send(worker, { type: 'archive', run, target, folder, id, partitions });
+    }
+  }
+
+  private become(partition: number, state: Part['state'], worker: WorkerId | null): void {
+    const part = this.parts[partition];
+    if (part !== undefined) Object.assign(part, { state, worker });
+  }
+
+  private send(worker: WorkerId, order: BackupCommand): void {
+    this.involved.add(worker);
+    this.orders.push({ worker, order });
+  }
+
+  private takeMark(now: number): void {
+    const { mark } = this.options;
+    if (!this.marking) mark.begin(now);
+    this.marking = true;
+    const found = mark.tick(now);
+    if (found === 'waiting') return;
+    this.marking = false;
+    if ('refused' in found) this.noMark = found.refused;
+    else this.mark = found;
+  }
+
+  /** Commands each worker to write the entries of its partitions that were committed up to the cut. */
+  private finishParts(now: number): void {
+    this.finishing = true;
+    this.finishingSince = now;
+    this.round += 1;
+    const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
+    const items = new Map<WorkerId, { partition: number; seq: number }[]>();
+    this.parts.forEach(({ state, worker }, partition) => {
+      if (worker === null || state === 'missing') return;
+      const share = items.get(worker) ?? [];
+      items.set(worker, [...share, { partition, seq: marked.get(partition)?.seq ?? 0 }]);
+    });
+    const { run } = this.options;
+    for (const [worker, share] of items)
+      this.send(worker, { type: 'finish', run, round: this.round, items: share });
+  }
+
+  private giveUpLate(now: number): void {
+    const late = this.parts.flatMap(({ state, worker }, partition) =>
+      state === 'archived' && worker !== null ? [{ partition, worker }] : [],
+    );
+    for (const { partition, worker } of late)
+      this.lost(partition, worker, now, `${worker} did not catch up to the recovery point.`);
+  }
+
+  private publish(wallMs: number, facts: SourceSelectionInput): void {
+    const { run, target, folder, id } = this.options;
+    const publisher = [...this.involved].find((worker) => facts.workers.get(worker)?.connected === true);
+    if (publisher === undefined) return;
+    this.phase = 'Verifying';
+    this.publisher = publisher;
+    this.manifest = this.manifestOf(wallMs, facts);
+    const manifest = encodeManifest(this.manifest);
+    this.send(publisher, { type: 'publish', run, target, folder, id, manifest });
+  }
+
+  private manifestOf(wallMs: number, { record }: SourceSelectionInput): Manifest {
+    const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
+    const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
+    const positions = this.parts.flatMap(({ position }, partition) => {
+      const found = marked.get(partition) ?? position;
+      return position === null || found === null ? [] : [found];
+    });
+    return {
+      format: manifestFormat,
+      ...{ release, clusterId, life, id, ...encryption },
+      outcome: this.noMark === '' ? 'good' : 'partial',
+      reason: this.noMark,
+      ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },
+      dataFormat: record.formatVersion,
+      partitionCount: record.partitionCount,
+      highestEpoch: highestRingCounter(record),
+      mark: this.mark === null ? null : { wallMs: this.mark.wallMs },
+      partitions: positions,
+      files: this.files(),
+    };
+  }
+
+  /**
+   * Returns the files of the backup. A worker's tail files count only for the partitions that it finished.
+   */
+  private files(): BackupFile[] {
+    const own = new Map<WorkerId, number[]>();
+    this.parts.forEach(({ worker, state }, partition) => {
+      if (worker !== null && state === 'finished') own.set(worker, [...(own.get(worker) ?? []), partition]);
+    });
+    const tails = [...own].flatMap(([worker, partitions]) => {
+      const counted = new Set(partitions);
+      return (this.tails.get(worker) ?? []).map((file) => {
+        return { ...file, partitions: file.partitions.filter((partition) => counted.has(partition)) };
+      });
+    });
+    const used = tails.filter(({ partitions }) => partitions.length > 0);
+    return [...this.parts.flatMap(({ files }) => files), ...used];
+  }
+
+  reported(worker: WorkerId, report: BackupReport, now: number, wallMs: number): void {
+    if (this.isOver || report.run !== this.options.run) return;
+    switch (report.type) {
+      case 'archived':
+        return this.archived(worker, report);
+      case 'lost':
+        return report.partitions.forEach((partition) => this.lost(partition, worker, now, report.reason));
+      case 'finished':
+        return this.finished(worker, report);
+      case 'published':
+        return this.published(worker, report.reason, wallMs);
+      case 'surveyed':
+        return undefined;
+    }
+  }
+
+  private archived(worker: WorkerId, { partition, files }: BackupReportOf<'archived'>): void {
+    const part = this.parts[partition];
+    if (part?.worker !== worker || part.state !== 'asked') return;
+    part.files = files;
+    part.state = 'archived';
+  }
+
+  private finished(worker: WorkerId, { round, items, files }: BackupReportOf<'finished'>): void {
+    if (round !== this.round || !this.finishing) return;
+    this.tails.set(worker, files);
+    for (const position of items) {
+      const part = this.parts[position.partition];
+      if (part?.worker !== worker || part.state !== 'archived') continue;
+      part.position = position;
+      part.state = 'finished';
+    }
+  }
+
+  private published(worker: WorkerId, reason: string, wallMs: number): void {
+    if (this.publisher !== worker || this.manifest === null) return;
+    if (reason !== '') this.end('Failed', reason, wallMs);
+    else if (this.manifest.outcome === 'good') this.end('Completed', '', wallMs);
+    else this.end('Partial', this.manifest.reason, wallMs);
+  }
+
+  /** Handles a closed connection. The worker has discarded its session state. */
+  disconnected(worker: WorkerId, now: number): void {
+    if (this.isOver) return;
+    // The manifest may or may not have been written. Another worker writes it again, which is safe.
+    if (this.publisher === worker) this.publisher = null;
+    this.parts.forEach((_, partition) => this.lost(partition, worker, now, `${worker} disconnected.`));
+  }
+
+  private lost(partition: number, worker: WorkerId, now: number, reason: string): void {
+    const part = this.parts[partition];
+    if (part?.worker !== worker) return;
+    if (part.state === 'finished') {
+      part.isCut = true;
+      return;
+    }
+    part.failed.add(worker);
+    part.failures += 1;
+    part.failingSince ??= now;
+    this.reason = sanitizeReason(reason);
+    this.readAnew(part, now);
+    this.beginMarkAnew(now);
+  }
+
+  private readAnew(part: Part, now: number): void {
+    const late = part.failures - promptTries;
+    const waitingSince = now + (late < 0 ? 0 : Math.min(pauseMs * 2 ** late, pauseMsMax));
+    Object.assign(part, { worker: null, files: [], position: null, isCut: false, waitingSince });
+    const isHopeless = part.failures > failuresMax && now - (part.failingSince ?? now) >= failingMs;
+    part.state = isHopeless ? 'missing' : 'waiting';
+  }
+
+  /** Discards the current cut, because rows that are read from now on may be newer than it. */
+  private beginMarkAnew(now: number): void {
+    this.marking = false;
+    this.mark = null;
+    this.finishing = false;
+    for (const part of this.parts) {
+      if (part.state !== 'finished') continue;
+      if (part.isCut) this.readAnew(part, now);
+      else part.state = 'archived';
+    }
+  }
+
+  /** Fails the backup unless it has already completed, and returns the commands to send. */
+  cancel(reason: string, wallMs: number): AddressedBackupCommand[] {
+    if (!this.isOver) this.end('Failed', reason, wallMs);
+    return this.orders.splice(0);
+  }
+
+  private end(phase: BackupPhase, reason: string, wallMs: number): void {
+    this.phase = phase;
+    this.reason = reason;
+    this.endedAtMs = wallMs;
+    const { run } = this.options;
+    for (const worker of this.involved) this.orders.push({ worker, order: { type: 'end', run } });
+  }
+
+  private lateReason(): string {
+    const open = this.parts.length - this.count('finished');
+    const what = `${open} of ${this.parts.length} partitions were incomplete.`;
+    return `The backup timed out: ${what}${this.lastTrouble()}`;
+  }
+
+  private lastTrouble(): string {
+    return this.reason === '' ? '' : ` Last error: ${this.reason}`;
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * Controller side of the consistent cut protocol. The controller asks all primaries to pause new writes and
+ * report their positions, resumes them as soon as all have responded, and waits for each to confirm its
+ * positions. No primary sequences a write between the last response and the first resumption, so all
+ * positions describe that moment.
+ *
+ *   waiting ─▶ paused ──all responded──▶ confirming ──all confirmed──▶ consistent cut
+ *      ▲          └── timeout, rejection, worker down ──┘
+ *      └─────────────── discard and retry ◀─────────────┘
+ *
+ * Writes resume after one round trip. The time limit of the pause only matters if a worker or the controller
+ * does not respond, so it starts short, and grows only when all workers responded but too slowly.
+ */
+import type { ControlRequest } from '../protocol/messages/control-message.js';
+import { hasCapability } from '../protocol/model/boot-id.js';
+import type { RingRecord, WorkerId } from '../ring/ring-record.js';
+import {
+  writePauseExpiredReason,
+  maxWritePauseMs,
+  writePauseMs,
+  cutConfirmTimeoutMs,
+  type ConsistentCut,
+  type CutPosition,
+} from './consistent-cut.js';
+import type { ConsistentCutReport } from './consistent-cut-message.js';
+
+/** Dependencies of {@link ConsistentCutCoordinator}. */
+export interface ConsistentCutDependencies {
+  /** Returns the ring, or null if the controller has no usable one. */
+  record: () => RingRecord | null;
+  /** Returns the ID of the worker's current boot, or '' if no heartbeat has been received. */
+  runIdOf: (worker: WorkerId) => string;
+  send: (worker: WorkerId, request: ControlRequest) => void;
+}
+
+export type ConsistentCutOutcome = 'waiting' | ConsistentCut | { refused: string };
+
+interface Attempt {
+  requestId: number;
+  startedAt: number;
+  primaries: WorkerId[];
+  /** Primaries that have not yet responded to the latest request. */
+  awaited: Set<WorkerId>;
+  /** Positions from each primary's first response. */
+  positions: Map<WorkerId, readonly CutPosition[]>;
+  partitionCount: number;
+  /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
+  letGo: { at: number; wallMs: number } | null;
+}
+
+const triesMax = 20;
+const pauseFirstMs = 100;
+const pauseMaxMs = 2_000;
+
+/** Takes a consistent cut, retrying with exponential backoff up to `triesMax` times. */
+export class ConsistentCutCoordinator {
+  private outcome: ConsistentCutOutcome = { refused: 'nobody has asked for a mark' };
+  private attempt: Attempt | null = null;
+  private requestId = 0;
+  private tries = 0;
+  private tryAt = 0;
+  private wall = 0;
+  /** Time limit of the write pause in the next attempt. */
+  private holdMs = writePauseMs;
+
+  constructor(private readonly around: ConsistentCutDependencies) {}
+
+  /** Updates the wall-clock time. Call it on every step of the controller. */
+  tell(wall: number): void {
+    this.wall = wall;
+  }
+
+  begin(now: number): void {
+    this.abandon();
+    this.outcome = 'waiting';
+    this.tries = 0;
+    this.tryAt = now;
+  }
+
+  /** Advances the protocol and returns its outcome. Call it on every tick while a cut is needed. */
+  tick(now: number): ConsistentCutOutcome {
+    if (this.outcome !== 'waiting') return this.outcome;
+    const { attempt } = this;
+    if (attempt === null) {
+      if (now >= this.tryAt) this.start(now);
+    } else if (attempt.letGo === null) {
+      if (now - attempt.startedAt >= maxWritePauseMs) {
+        // A longer pause would only delay the writes of the workers that do respond.
+        this.holdMs = writePauseMs;
+        this.fail(`${nameFirst(attempt)} did not answer`, now);
+      }
+    } else if (now - attempt.letGo.at >= maxWritePauseMs + cutConfirmTimeoutMs) {
+      this.fail(`${nameFirst(attempt)} did not vouch for its positions`, now);
+    }
+    return this.outcome;
+  }
+
+  private start(now: number): void {
+    const record = this.around.record();
+    this.tries += 1;
+    if (record === null) return this.fail('the controller does not know the newest ring', now);
+    const unserved = record.partitions.findIndex(({ epoch }) => epoch === 0);
+    if (unserved >= 0) return this.fail(`partition ${unserved} has no primary`, now);
+    const primaries = [...new Set(record.partitions.map(({ primary }) => primary.id))];
+    const silent = primaries.find((id) => this.around.runIdOf(id) === '');
+    if (silent !== undefined) return this.fail(`${silent} has not sent a heartbeat`, now);
+    this.requestId += 1;
+    const { requestId } = this;
+    const { partitionCount } = record;
+    const awaited = new Set(primaries);
+    const positions = new Map<WorkerId, CutPosition[]>();
+    this.attempt = {
+      requestId,
+      startedAt: now,
+      primaries,
+      awaited,
+      positions,
+      partitionCount,
+      letGo: null,
+    };
+    const { holdMs } = this;
+    const isLong =
+      holdMs > writePauseMs && primaries.every((id) => hasCapability(this.around.runIdOf(id), 'rpo'));
+    if (isLong) for (const id of primaries) this.around.send(id, { type: 'longHold', requestId, holdMs });
+    else this.ask(this.attempt, 'hold');
+  }
+
+  answered(worker: WorkerId, report: ConsistentCutReport, now: number): void {
+    const { attempt } = this;
+    if (attempt?.requestId !== report.requestId) return;
+    if (report.step !== (attempt.letGo === null ? 'held' : 'vouched')) return;
+    if (!attempt.awaited.delete(worker)) return;
+    if (report.refused === writePauseExpiredReason)
+      this.holdMs = Math.min(maxWritePauseMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
+    if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
+    // A duplicated request makes the worker pause again, possibly at later positions.
+    const told = attempt.positions.get(worker) ?? report.positions;
+    if (!areSame(told, report.positions)) return this.fail(`${worker} has told two positions`, now);
+    attempt.positions.set(worker, told);
+    if (attempt.awaited.size > 0) return;
+    if (attempt.letGo === null) {
+      attempt.letGo = { at: now, wallMs: this.wall };
+      for (const id of attempt.primaries) attempt.awaited.add(id);
+      this.ask(attempt, 'letGo');
+    } else {
+      this.finish(attempt, attempt.letGo.wallMs, now);
+    }
+  }
+
+  private finish({ positions: told, partitionCount }: Attempt, wallMs: number, now: number): void {
+    const positions = [...told.values()].flat();
+    const found = new Map(positions.map((position) => [position.partition, position]));
+    const isWhole = found.size === partitionCount && positions.length === partitionCount;
+    if (!isWhole) return this.fail('partitions were moving', now);
+    this.attempt = null;
+    this.holdMs = writePauseMs;
+    this.outcome = { wallMs, positions: positions.sort((a, b) => a.partition - b.partition) };
+  }
+
+  private fail(reason: string, now: number): void {
+    this.abandon();
+    if (this.tries >= triesMax) this.outcome = { refused: reason };
+    this.tryAt = now + Math.min(pauseMaxMs, pauseFirstMs * 2 ** (this.tries - 1));
+  }
+
+  /** Discards the current attempt, and immediately resumes writes if they are still paused. */
+  private abandon(): void {
+    const { attempt } = this;
+    this.attempt = null;
+    if (attempt?.letGo === null) this.ask(attempt, 'letGo');
+  }
+
+  private ask({ requestId, primaries }: Attempt, step: 'hold' | 'letGo'): void {
+    for (const id of primaries) this.around.send(id, { type: 'mark', requestId, step });
+  }
+}
+
+function nameFirst({ awaited }: Attempt): string {
+  return [...awaited][0] ?? 'a worker';
+}
+
+function areSame(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
+  return (
+    one.length === other.length &&
+    one.every(({ partition, epoch, seq }, at) => {
+      const same = other[at];
+      return same?.partition === partition && same.epoch === epoch && same.seq === seq;
+    })
+  );
+}

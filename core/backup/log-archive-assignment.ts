@@ -1,0 +1,79 @@
+/** Tracks which worker archives the log of each partition, and reassigns partitions when a worker fails. */
+import type { WorkerId } from '../ring/ring-record.js';
+import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
+
+interface Part {
+  worker: WorkerId | null;
+  /** Workers that failed to archive it. They are chosen again only if there is no other candidate. */
+  readonly failed: Set<WorkerId>;
+  restUntil: number;
+}
+
+export interface AssignedPartition {
+  partition: number;
+  /** Every candidate has failed before, so the worker must accept a gap. */
+  isLastResort: boolean;
+}
+
+export class LogArchiveAssignment {
+  private readonly parts: Part[];
+
+  constructor(readonly partitionCount: number) {
+    this.parts = Array.from({ length: partitionCount }, () => {
+      return { worker: null, failed: new Set(), restUntil: -Infinity };
+    });
+  }
+
+  workerOf(partition: number): WorkerId | null {
+    return this.parts[partition]?.worker ?? null;
+  }
+
+  get workers(): Set<WorkerId> {
+    return new Set(this.parts.flatMap(({ worker }) => worker ?? []));
+  }
+
+  /** Assigns the partitions that have no worker, and returns the new assignments. */
+  assign(now: number, facts: SourceSelectionInput): [WorkerId, AssignedPartition[]][] {
+    const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
+    const load = new Map<WorkerId, number>();
+    const exhausted = new Set<number>();
+    this.parts.forEach(({ worker, failed, restUntil }, partition) => {
+      if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
+      if (worker !== null || now < restUntil) return;
+      const groups = listSourceCandidates(facts, partition, false);
+      const others = groups.map((group) => group.filter((id) => !failed.has(id)));
+      if (!others.some((group) => group.length > 0)) exhausted.add(partition);
+      const found = exhausted.has(partition) ? groups : others;
+      if (found.some((group) => group.length > 0)) candidates.set(partition, found);
+    });
+    return [...assignBackupSources(candidates, load)].map(([worker, partitions]) => {
+      for (const partition of partitions) Object.assign(this.parts[partition] ?? {}, { worker });
+      return [worker, partitions.map((partition) => ({ partition, isLastResort: exhausted.has(partition) }))];
+    });
+  }
+
+  /** Records that a worker has started to archive the partition. */
+  confirm(partition: number): void {
+    this.parts[partition]?.failed.clear();
+  }
+
+  /** Takes the partition from `worker`, if assigned to it. It is not reassigned before `restUntil`. */
+  release(partition: number, worker: WorkerId, restUntil: number): void {
+    const part = this.parts[partition];
+    if (part?.worker !== worker) return;
+    part.failed.add(worker);
+    Object.assign(part, { worker: null, restUntil });
+  }
+
+  releaseAll(worker: WorkerId, now: number): void {
+    this.parts.forEach((_, partition) => this.release(partition, worker, now));
+  }
+
+  /** Takes the partition from its worker if that replica is out of sync and another one is in sync. */
+  releaseIfLagging(partition: number, now: number, facts: SourceSelectionInput): void {
+    const worker = this.workerOf(partition);
+    const inSync = listSourceCandidates(facts, partition, false).flat();
+    if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
+      this.release(partition, worker, now);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Format of a restore point in the log archive: a consistent cut to which a backup can be rolled forward, and
+ * the log files needed for that. Like a backup's manifest, it is written only after all of its files are in
+ * the target. Files that no restore point lists are ignored.
+ *
+ * Restore points are numbered. Those from `first` onwards form a contiguous log range: together, their files
+ * contain every entry from the start of the range up to the latest cut.
+ */
+import { isRuleEnabled } from '../safety-rules.js';
+import { isPartitionNumber, type BackupFile, type Manifest } from './manifest.js';
+import {
+  encodeMetadata,
+  hasFields,
+  isNonNegativeInteger,
+  isListOf,
+  isString,
+  isTimestamp,
+  parseMetadata,
+} from './metadata.js';
+import { isSafePath, timelineDirectory } from './target-layout.js';
+
+/**
+ * A file in the log archive. `name` is relative to the log directory, and `partitions` lists the partitions
+ * whose entries it contains.
+ */
+export type ArchivedLogFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
+
+/** A partition's position at the cut. The archive contains all of its entries after `sinceSeq`. */
+export type ArchivedPosition = [epoch: number, seq: number, sinceSeq: number];
+
+/** A restore point, as stored in the backup target. */
+export interface RestorePoint {
+  format: 1;
+  /** The Kvorum release that wrote the restore point. */
+  release: string;
+  /** Sequence number, one higher than that of the previous restore point. */
+  number: number;
+  /** Number of the first restore point in this contiguous log range. */
+  first: number;
+  /** Wall-clock time of restore point `first`. */
+  sinceMs: number;
+  /** Minimum `highestEpoch` of a base backup. Backups below it may predate an accepted data loss. */
+  fromEpoch: number;
+  /** Timeline number, which changes after each accepted data loss. */
+  branch: number;
+  /** Time of the cut on the controller's wall clock, in milliseconds since the Unix epoch. */
+  wallMs: number;
+  /** The ring's data format version, which determines what the entries may contain. */
+  dataFormat: number;
+  /** Upper bound of all epochs allocated so far. */
+  highestEpoch: number;
+  /** Positions of all partitions, indexed by partition. */
+  partitions: ArchivedPosition[];
+  /** Files written since the previous restore point. */
+  files: ArchivedLogFile[];
+  /** The timeline directory that the restore point was written to. Absent in files without a checksum. */
+  timeline?: string;
+}
+
+export const restorePointFormat = 1;
+
+const isFile = hasFields({
+  name: (name) => typeof name === 'string' && isSafePath(name),
+  partitions: isListOf(isPartitionNumber),
+  bytes: isNonNegativeInteger,
+  sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
+  rows: isNonNegativeInteger,
+});
+
+const checks = {
+  release: isString,
+  number: isNonNegativeInteger,
+  first: isNonNegativeInteger,
+  sinceMs: isTimestamp,
+  fromEpoch: isNonNegativeInteger,
+  branch: isNonNegativeInteger,
+  wallMs: isTimestamp,
+  dataFormat: isNonNegativeInteger,
+  highestEpoch: isNonNegativeInteger,
+  partitions: isListOf((place) => isListOf(isNonNegativeInteger)(place) && (place as unknown[]).length === 3),
+  files: isListOf(isFile),
+  timeline: (timeline: unknown) => timeline === undefined || isString(timeline),
+};
+
+const schema = {
+  subject: 'The mark',
+  format: restorePointFormat,
+  checks,
+  uncheckedMembers: [
+    ...['format', 'release', 'number', 'first', 'sinceMs', 'fromEpoch', 'branch', 'wallMs', 'dataFormat'],
+    ...['highestEpoch', 'partitions', 'files'],
+  ],
+};
+
+/** Returns the content of a restore point file in the directory `timeline`, including its checksum. */
+export function encodeRestorePoint(mark: RestorePoint, timeline: string): Uint8Array {
+  return encodeMetadata({ ...mark, timeline });
+}
+
+/** Parses a restore point file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
+export function parseRestorePoint(text: string): RestorePoint {
+  return parseMetadata(text, schema) as RestorePoint;
+}
+
+/** Returns false if the restore point was written by a different cluster or timeline than the backup. */
+export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life }: Manifest): boolean {
+  return timeline === undefined || `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
+}
+
+type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
+
+/** Returns whether the archive contains every entry committed between the backup and the restore point. */
+export function coversRestorePoint(backup: Reached, { fromEpoch, partitions }: RestorePoint): boolean {
+  if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
+  if (!isRuleEnabled('replay-without-gaps')) return true;
+  return (
+    backup.highestEpoch >= fromEpoch &&
+    backup.partitions.every(({ partition, seq }) => {
+      const [, markedSeq = -1, sinceSeq = Infinity] = partitions[partition] ?? [];
+      return sinceSeq <= seq && seq <= markedSeq;
+    })
+  );
+}
+
+/**
+ * Returns whether the backup is at or beyond the restore point in all of its partitions. If so, it needs no
+ * file of this or an earlier restore point.
+ */
+export function isCoveredByBackup(
+  { partitions }: RestorePoint,
+  backup: Pick<Manifest, 'partitions'>,
+): boolean {
+  return backup.partitions.every(({ partition, seq }) => (partitions[partition]?.[1] ?? Infinity) <= seq);
+}

@@ -1,0 +1,37 @@
+/** Specifies the backup from which to restore. It is transmitted as ASCII JSON and parsed by its consumer. */
+import { validateTargetSpec, type TargetSpec } from './target-spec.js';
+
+export interface RestoreSpec {
+  target: TargetSpec;
+  /** ID of the source cluster. It may be '' if the target has backups of only one cluster. */
+  store: string;
+  /** Backup ID, such as 2026-12-18T03-17-02Z, or '' for the latest complete backup. */
+  backup: string;
+  /**
+   * Point in time to restore, in milliseconds since the Unix epoch. Defaults to the latest recovery point, or
+   * to the cut of `backup` if that is set.
+   */
+  at?: number;
+}
+
+/** Serializes the request as JSON, escaping everything except printable ASCII. */
+export function formatRestoreSpec(wanted: RestoreSpec): string {
+  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(wanted).replace(/[^ -~]/g, escaped);
+}
+
+/** Parses the output of {@link formatRestoreSpec}. Returns null if the text is invalid. */
+export function parseRestoreSpec(text: string): RestoreSpec | null {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    return null;
+  }
+  if (typeof value !== 'object' || value === null) return null;
+  const { target, store, backup, at } = value as Record<string, unknown>;
+  const spec = validateTargetSpec(target);
+  if (spec === null || typeof store !== 'string' || typeof backup !== 'string') return null;
+  const wanted = { target: spec, store, backup };
+  return typeof at === 'number' ? { ...wanted, at } : wanted;
+}

@@ -1,0 +1,90 @@
+/**
+ * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
+ * followers. The primary is used only as a last resort, because load on it delays clients.
+ */
+import { isWorkerUp, type WorkerDirectory, type WorkerRecord } from '../control/workers/worker-directory.js';
+import {
+  sameIdentity,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../ring/ring-record.js';
+
+/** The cluster state from which backup sources are selected. */
+export interface SourceSelectionInput {
+  record: RingRecord;
+  workers: WorkerDirectory;
+}
+
+/** Groups of equally suitable workers, best group first. */
+type Candidates = readonly (readonly WorkerId[])[];
+
+/**
+ * Returns the workers that can read a partition for a backup.
+ *
+ * @param isUrgent - Accept any intact replica if no primary is serving to report which ones are in sync.
+ */
+export function listSourceCandidates(
+  { record, workers }: SourceSelectionInput,
+  partition: number,
+  isUrgent: boolean,
+): Candidates {
+  const configuration = record.partitions[partition];
+  if (configuration === undefined || configuration.epoch === 0) return [];
+  const fit = configuration.voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
+  const level = levelVoters(configuration, workers, partition);
+  if (level === null) return isUrgent ? [fit.map(({ id }) => id)] : [];
+  const isLevel = (voter: ReplicaIdentity) => level.some((other) => sameIdentity(other, voter));
+  const primary = fit.filter((voter) => sameIdentity(voter, configuration.primary));
+  return [fit.filter(isLevel).map(({ id }) => id), primary.map(({ id }) => id)];
+}
+
+/** Returns whether the worker can accept backup commands. */
+export function canRunBackup({ connected, leaving, runId }: WorkerRecord): boolean {
+  return connected && !leaving && runId !== '';
+}
+
+function canArchive(facts: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
+  if (facts === undefined || !isWorkerUp(facts, voter)) return false;
+  const replica = facts.replicas.get(partition);
+  const isWhole = replica !== undefined && !replica.corrupt && !replica.copying;
+  return isWhole && canRunBackup(facts);
+}
+
+/** Returns the followers that the primary reports as in sync, or null if no primary is serving. */
+function levelVoters(
+  { epoch, primary }: PartitionRecord,
+  workers: WorkerDirectory,
+  partition: number,
+): readonly ReplicaIdentity[] | null {
+  const facts = workers.get(primary.id);
+  if (!isWorkerUp(facts, primary) || facts?.bootCount !== primary.bootCount) return null;
+  const report = facts.replicas.get(partition);
+  if (report?.serving !== true || report.syncedEpoch !== epoch) return null;
+  return report.followers.filter(({ caughtUp }) => caughtUp);
+}
+
+/**
+ * Assigns each partition to the least loaded of its best candidates, starting with the partitions that have
+ * the fewest. Partitions without a candidate are omitted.
+ *
+ * @param load - Number of partitions already assigned to each worker. It is updated in place.
+ */
+export function assignBackupSources(
+  candidates: ReadonlyMap<number, Candidates>,
+  load: Map<WorkerId, number>,
+): Map<WorkerId, number[]> {
+  const shares = new Map<WorkerId, number[]>();
+  const choices = [...candidates].map(([partition, groups]) => {
+    return { partition, workers: groups.find((group) => group.length > 0) ?? [] };
+  });
+  choices.sort((a, b) => a.workers.length - b.workers.length || a.partition - b.partition);
+  for (const { partition, workers } of choices) {
+    const [chosen] = [...workers].sort((a, b) => (load.get(a) ?? 0) - (load.get(b) ?? 0));
+    if (chosen === undefined) continue;
+    load.set(chosen, (load.get(chosen) ?? 0) + 1);
+    shares.set(chosen, [...(shares.get(chosen) ?? []), partition]);
+  }
+  return shares;
+}

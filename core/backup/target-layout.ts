@@ -1,0 +1,126 @@
+/**
+ * File and directory layout of a backup target. Each cluster incarnation has its own timeline directory, so a
+ * cloned or restored cluster never writes among the backups of its origin.
+ *
+ *   CLUSTER/TIMELINE/backups/2026-12-18T03-17-02Z/   p017-1-3fa9c1.sqlite.gz …   manifest.json, written last
+ *   CLUSTER/TIMELINE/log/2026-12-18/                 14-03-07-worker-2-3fa9c1-1.sqlite.gz …
+ *   CLUSTER/TIMELINE/log/marks/                      0000000042-2026-12-18T14-03-07.812Z-3fa9c1.json
+ *   CLUSTER/TIMELINE/                                latest-backup.json   latest-mark.json
+ *
+ * Data file names contain a unique attempt ID, so a delayed upload never overwrites another file. Readers
+ * therefore take the names from the manifest.
+ */
+import { isRuleEnabled } from '../safety-rules.js';
+
+export const manifestFileName = 'manifest.json';
+/** Name that the manifest gets when its backup expires. This starts the grace period for the data files. */
+export const expiredManifestFileName = 'expired';
+
+/** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
+export const pointerFileNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
+
+const homeLength = 8;
+const partitionDigits = 3;
+
+/**
+ * Returns the timeline directory of a cluster incarnation, relative to the target.
+ *
+ * @param life - The cluster incarnation from the ring metadata, or '' if none is recorded.
+ * @param home - The deployment ID of the ring store, or '' if none is configured.
+ */
+export function timelineDirectory(clusterId: string, life: string, home: string): string {
+  const ofHome =
+    home === '' || !isRuleEnabled('directory-per-incarnation') ? '' : `-${home.slice(0, homeLength)}`;
+  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(life === '' ? 'first' : life)}${toSafePathSegment(ofHome)}`;
+}
+
+/** Joins a directory within a target and a name. Both '' and '.' denote the target itself. */
+export function joinTargetPath(folder: string, name: string): string {
+  return folder === '' || folder === '.' ? name : `${folder}/${name}`;
+}
+
+/** Returns the directory of backup `id` within a timeline directory. */
+export function backupDirectory(folder: string, id: string): string {
+  return `${folder}/backups/${id}`;
+}
+
+export function partitionFileName(partition: number, part: number, attempt: string): string {
+  return `p${String(partition).padStart(partitionDigits, '0')}-${part}-${attempt}.sqlite.gz`;
+}
+
+export function tailFileName(worker: string, part: number, attempt: string): string {
+  return `tail-${toSafePathSegment(worker)}-${part}-${attempt}.sqlite.gz`;
+}
+
+/** Returns whether this is the name of a partition file or tail file, encrypted or not. */
+export function isDataFileName(name: string): boolean {
+  return /^(p\d+|tail)-.*\.sqlite\.gz(\.age)?$/.test(name);
+}
+
+/** Returns the log archive directory of a timeline. See `restore-point.ts`. */
+export function logArchiveDirectory(folder: string): string {
+  return joinTargetPath(folder, 'log');
+}
+
+/**
+ * Returns the name of a log archive file, relative to the log directory.
+ *
+ * @param isoTime - A time in the format of `Date.toISOString`.
+ */
+export function logFileName(isoTime: string, worker: string, attempt: string, part: number): string {
+  const [day = '', time = ''] = isoTime.split('T');
+  const second = time.replace(/\..*$/, '').replaceAll(':', '-');
+  return `${day}/${second}-${toSafePathSegment(worker)}-${attempt}-${part}.sqlite.gz`;
+}
+
+const markDigits = 10;
+
+/** Returns the name of a restore point file, relative to the log directory. Names sort by `number`. */
+export function restorePointFileName(number: number, isoTime: string, attempt: string): string {
+  return `${restorePointFilePrefix(number)}${isoTime.replaceAll(':', '-')}-${attempt}.json`;
+}
+
+/** Returns the name prefix of the restore point with this number, relative to the log directory. */
+export function restorePointFilePrefix(number: number): string {
+  return `marks/${String(number).padStart(markDigits, '0')}-`;
+}
+
+/** Parses the name of a restore point into its number and time. Returns null for any other file. */
+export function parseRestorePointFileName(name: string): { number: number; isoTime: string } | null {
+  const found = /(?:^|\/)marks\/(\d+)-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-([\d.]+Z)-\w+\.json$/.exec(name);
+  if (found === null) return null;
+  const [, number = '', day = '', hour = '', minute = '', second = ''] = found;
+  return { number: Number(number), isoTime: `${day}${hour}:${minute}:${second}` };
+}
+
+/** Converts text to a path segment that is valid in every file system and object store. */
+export function toSafePathSegment(text: string): string {
+  const name = text.replace(/[^\w.-]/g, '_');
+  return /^\.+$/.test(name) ? name.replaceAll('.', '_') : name;
+}
+
+/** Returns whether a relative path, such as one from a manifest, is certain to stay inside the target. */
+export function isSafePath(path: string): boolean {
+  return path.split('/').every((part) => /^[\w.-]+$/.test(part) && !/^\.+$/.test(part));
+}
+
+/**
+ * Returns whether a directory within a target is named like a part of the layout: a local cluster, a
+ * timeline, its backups or its log. Skipping such a directory could hide a newer recovery point.
+ */
+export function mayContainBackups(folder: string): boolean {
+  const name = folder.split('/').at(-1) ?? '';
+  const isCluster = /^[0-9a-f]{32}$/.test(name);
+  const isTimeline = /^(first|.+-\d+)-[0-9a-f]{8}$/.test(name);
+  const isInTimeline = /[^/]\/(backups|log)$|(^|\/)log\/(marks|\d{4}-\d\d-\d\d)$/.test(folder);
+  return isCluster || isTimeline || isInTimeline || isBackupId(name);
+}
+
+/** Returns the ID of a backup that started at `isoTime` (`Date.toISOString`). IDs sort chronologically. */
+export function formatBackupId(isoTime: string): string {
+  return isoTime.replace(/\.\d+Z$/, 'Z').replaceAll(':', '-');
+}
+
+export function isBackupId(text: string): boolean {
+  return /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ$/.test(text);
+}

@@ -1,0 +1,128 @@
+/**
+ * Input of the planners: the ring, the workers, the desired placement, and the partitions that must not be
+ * changed at the moment. Planners are pure functions of this input.
+ */
+import type { ReplicaReport } from '../../protocol/messages/control-message.js';
+import type { Limits } from '../../limits.js';
+import type { PartitionPlacement } from '../../ring/placement.js';
+import {
+  commitQuorum,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isEligibleForRole, isWorkerUp, type WorkerDirectory } from '../workers/worker-directory.js';
+
+export interface PlannerInput {
+  now: number;
+  limits: Limits;
+  record: RingRecord;
+  workers: WorkerDirectory;
+  /** The desired placement, or null if no worker is eligible. */
+  desired: readonly PartitionPlacement[] | null;
+  /** Whether another controller changed the ring recently, in which case optional changes are deferred. */
+  unsettled: boolean;
+  /** Whether a data loss has ever been confirmed in this cluster. */
+  hasLoss: boolean;
+  /** Returns the number of consecutive failed planned changes of the partition. */
+  moveFailures(partition: number): number;
+  /** Returns whether the partition is being reconfigured. */
+  isBusy(partition: number): boolean;
+  /**
+   * Returns whether the partition is not reported in sync, although no replica has been down since it was.
+   */
+  isSettling(partition: number): boolean;
+  /** Returns whether a reconfiguration has just finished and the primary's next report is still pending. */
+  isAboutToServe(partition: number): boolean;
+  /**
+   * Returns why the partition is unavailable although enough of its workers are up. Returns '' if it is
+   * available or merely failing over.
+   */
+  unservedBecause(partition: number): string;
+  /** Returns whether the partition's last failover failed because stores had lost acknowledged writes. */
+  hasLostData(partition: number): boolean;
+  /** Returns how long the condition `key` has held, that is, has been queried in every consecutive pass. */
+  lastsMs(key: string): number;
+}
+
+/**
+ * After this many failures, a planned change proceeds without pausing writes, because the pause waits for
+ * in-flight writes that may be unable to commit.
+ */
+const pauseFailuresMax = 2;
+
+export function shouldPauseWrites(view: PlannerInput, partition: number): boolean {
+  const record = view.record.partitions[partition];
+  if (record === undefined || view.moveFailures(partition) >= pauseFailuresMax) return false;
+  return hasQuorum(view, record);
+}
+
+export function liveVoters(view: PlannerInput, record: PartitionRecord): ReplicaIdentity[] {
+  return record.voters.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
+}
+
+/** Returns whether enough voters are up to fence the partition and to sync a majority. */
+export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
+  return liveVoters(view, record).length >= commitQuorum(record.voters.length);
+}
+
+/** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
+export function servingPrimaryReport(view: PlannerInput, partition: number): ReplicaReport | null {
+  const record = view.record.partitions[partition];
+  const facts = record === undefined ? undefined : view.workers.get(record.primary.id);
+  if (record === undefined || !isWorkerUp(facts, record.primary)) return null;
+  if (facts?.bootCount !== record.primary.bootCount) return null;
+  const report = facts.replicas.get(partition);
+  return report?.serving === true && report.syncedEpoch === record.epoch ? report : null;
+}
+
+export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): boolean {
+  return report.followers.some(
+    (entry) => entry.id === identity.id && entry.storeId === identity.storeId && entry.caughtUp,
+  );
+}
+
+/** Returns whether the replica's table has a corrupt row. It should not lead until a snapshot replaces it. */
+export function isCorrupt(view: PlannerInput, partition: number, id: WorkerId): boolean {
+  return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
+}
+
+/** Returns whether every voter is up, free of corruption, and in sync with a serving primary. */
+export function isHealthy(view: PlannerInput, partition: number): boolean {
+  const record = view.record.partitions[partition];
+  const report = servingPrimaryReport(view, partition);
+  if (record === undefined || report === null) return false;
+  return record.voters.every(
+    (voter) =>
+      isWorkerUp(view.workers.get(voter.id), voter) &&
+      !isCorrupt(view, partition, voter.id) &&
+      (voter.id === record.primary.id || isCaughtUp(report, voter)),
+  );
+}
+
+/**
+ * Orders voters by preference as leader, for breaking ties between equally up-to-date replicas: healthy
+ * workers first, then those with the fewest primaries, then the desired primary.
+ */
+export function rankLeaderCandidates(
+  view: PlannerInput,
+  partition: number,
+  voters: readonly ReplicaIdentity[],
+  loads: ReadonlyMap<WorkerId, number>,
+): WorkerId[] {
+  const desired = view.desired?.[partition]?.primary;
+  const isGood = (id: WorkerId) => isEligibleForRole(view.workers.get(id)) && !isCorrupt(view, partition, id);
+  const cost = (id: WorkerId) =>
+    (isGood(id) ? 0 : 1_000_000) + (id === desired ? -0.5 : 0) + (loads.get(id) ?? 0);
+  return voters.map((voter) => voter.id).sort((a, b) => cost(a) - cost(b) || (a < b ? -1 : 1));
+}
+
+/** Returns the number of partitions for which each worker is the primary in the ring. */
+export function countPrimariesPerWorker(view: PlannerInput): Map<WorkerId, number> {
+  const loads = new Map<WorkerId, number>();
+  for (const { epoch, primary } of view.record.partitions) {
+    if (epoch > 0) loads.set(primary.id, (loads.get(primary.id) ?? 0) + 1);
+  }
+  return loads;
+}

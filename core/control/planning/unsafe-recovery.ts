@@ -1,0 +1,248 @@
+/**
+ * Unsafe recovery of partitions that cannot recover automatically, because too many of their disks are gone
+ * or have lost acknowledged writes.
+ *
+ * An administrator confirms the data loss with a token derived from the current state. Only these partitions
+ * are then reinitialized, from the data on the remaining disks. Recovery is not offered while a missing disk
+ * may still return.
+ */
+import type { ReplicaReport } from '../../protocol/messages/control-message.js';
+import { hashKey } from '../../ring/hash.js';
+import {
+  fenceQuorum,
+  hasIdentity,
+  isDataLossConfirmed,
+  hostsAnyReplica,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import {
+  isEligibleForRole,
+  isWorkerUp,
+  type WorkerDirectory,
+  type WorkerRecord,
+} from '../workers/worker-directory.js';
+import { sameConfiguration } from '../reconfiguration/partition-reconfiguration.js';
+import { voterLossReason } from './plan-replacement.js';
+import type { PlannerInput } from './planner-input.js';
+
+export interface LostPartition {
+  partition: number;
+  /** The partition's current configuration in the ring. */
+  record: PartitionRecord;
+  /** The local stores from which it would be reinitialized, most up-to-date first. */
+  voters: ReplicaIdentity[];
+  /** Whether none of these stores has any data of the partition. */
+  isEmpty: boolean;
+}
+
+/** A data loss that an administrator can confirm. */
+export interface UnconfirmedDataLoss {
+  /** Confirmation token. It changes whenever the state that it was derived from changes. */
+  code: string;
+  partitions: LostPartition[];
+  /** Unreachable workers, whose disks may still have the missing data. */
+  away: WorkerId[];
+  /** Workers whose disk was replaced. */
+  replaced: WorkerId[];
+  /** Workers with a stale disk, which has less data than it once had. */
+  older: WorkerId[];
+  /** Workers whose disk belongs to another cluster. */
+  strangers: WorkerId[];
+}
+
+/** Returns the data loss to offer for confirmation, or null if there is none. */
+export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss | null {
+  const partitions = lostPartitions(view);
+  if (partitions.length === 0) return null;
+  const away = new Set<WorkerId>();
+  const replaced = new Set<WorkerId>();
+  const older = new Set<WorkerId>();
+  for (const voter of partitions.flatMap(({ record }) => record.voters)) {
+    const facts = view.workers.get(voter.id);
+    if (facts?.liveness !== 'alive') away.add(voter.id);
+    else if (facts.storeId !== voter.storeId) replaced.add(voter.id);
+    else if (facts.doubt !== '') older.add(voter.id);
+  }
+  const names = { away: [...away].sort(), replaced: [...replaced].sort(), older: [...older].sort() };
+  return { code: dataLossToken(view.workers, partitions), partitions, ...names, strangers: [] };
+}
+
+/**
+ * Returns the partitions to offer for unsafe recovery. A stale disk that votes again would also be trusted by
+ * the partitions that stay unchanged, so if it is a voter of one of those, recovery is offered without that
+ * disk or not at all.
+ */
+function lostPartitions(view: PlannerInput): LostPartition[] {
+  const { partitions } = view.record;
+  let lost = new Set([...partitions.keys()].filter((partition) => isLost(view, partition)));
+  for (;;) {
+    const offered = [...lost].flatMap((partition) => remainsOf(view, partition, lost) ?? []);
+    if (offered.length === lost.size) return offered;
+    lost = new Set(offered.map(({ partition }) => partition));
+  }
+}
+
+/**
+ * Returns whether the partition is unavailable and cannot recover automatically. Each voter must either be
+ * responding or be known never to return with the same identity.
+ */
+function isLost(view: PlannerInput, partition: number): boolean {
+  const record = view.record.partitions[partition];
+  if (record === undefined || (record.epoch === 0 && !isDataLossConfirmed(record))) return false;
+  if (view.unservedBecause(partition) === '') return false;
+  const answering = record.voters.filter((voter) => isKnown(view.workers.get(voter.id), voter));
+  const others = record.voters.filter((voter) => !answering.includes(voter));
+  if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
+  const trusted = answering.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
+  const { length } = record.voters;
+  const needed = isDataLossConfirmed(record) ? length : fenceQuorum(length);
+  return trusted.length < needed || view.hasLostData(partition);
+}
+
+/** Deduplicates by worker, because each worker has only one vote. */
+function distinct(remains: readonly Remains[]): ReplicaIdentity[] {
+  const stores = new Map(remains.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
+  return [...stores.values()];
+}
+
+/** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
+function isKnown(facts: WorkerRecord | undefined, { storeId }: ReplicaIdentity): facts is WorkerRecord {
+  return (
+    facts?.storeId === storeId && facts.liveness === 'alive' && facts.complete && !facts.isOfAnotherCluster
+  );
+}
+
+function remainsOf(view: PlannerInput, partition: number, lost: ReadonlySet<number>): LostPartition | null {
+  const record = view.record.partitions[partition];
+  if (record === undefined) return null;
+  const remains = remainsAmong(view, partition, record.voters);
+  // A former or prospective voter may have data that no current voter has.
+  const others = remainsAmong(view, partition, membersBeside(view, record));
+  const [best] = remains;
+  remains.unshift(...others.filter((other) => best === undefined || byContent(other, best) < 0));
+  // A stale disk may vote again only if no unaffected partition would have to trust it too.
+  const usable = remains.filter(
+    ({ voter, doubt }) => doubt === '' || isNeededByNoOther(view.record, voter, lost),
+  );
+  // Never discard data that a reachable disk has: the most up-to-date replica must be among the voters.
+  const [most] = remains;
+  const isKept = usable.some(
+    ({ syncedEpoch, lastSeq }) => syncedEpoch === most?.syncedEpoch && lastSeq === most.lastSeq,
+  );
+  if (most !== undefined && !isKept) return null;
+  const voters = distinct(usable).slice(0, Math.max(1, view.record.replicationFactor));
+  if (voters.length > 0) return { partition, record, voters, isEmpty: false };
+  const fresh = freshVoters(view, partition);
+  return fresh.length === 0 ? null : { partition, record, voters: fresh, isEmpty: true };
+}
+
+interface Remains extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
+  voter: ReplicaIdentity;
+  doubt: string;
+}
+
+/**
+ * Orders by descending (`syncedEpoch`, `lastSeq`). The greater replica has all committed entries of the
+ * other.
+ */
+function byContent(a: Remains, b: Remains): number {
+  return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
+}
+
+function remainsAmong(view: PlannerInput, partition: number, stores: readonly ReplicaIdentity[]): Remains[] {
+  const remains = stores.flatMap((voter) => {
+    const facts = view.workers.get(voter.id);
+    const replica = isKnown(facts, voter) ? facts.replicas.get(partition) : undefined;
+    if (replica === undefined || (replica.syncedEpoch === 0 && replica.lastSeq === 0)) return [];
+    const { syncedEpoch, lastSeq } = replica;
+    return [{ voter, doubt: facts?.doubt ?? '', syncedEpoch, lastSeq }];
+  });
+  return remains.sort(byContent);
+}
+
+/** Returns the stores of this cluster that are not voters, excluding any that may be from another cluster. */
+function membersBeside(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
+  return view.workers.all().filter((facts) => {
+    return facts.doubt === '' && hostsAnyReplica(view.record, facts) && !hasIdentity(voters, facts);
+  });
+}
+
+function isNeededByNoOther(
+  { partitions }: RingRecord,
+  { storeId }: ReplicaIdentity,
+  lost: ReadonlySet<number>,
+): boolean {
+  return partitions.every(
+    ({ voters }, partition) => lost.has(partition) || !voters.some((voter) => voter.storeId === storeId),
+  );
+}
+
+function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
+  return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
+    const facts = view.workers.get(id);
+    return isEligibleForRole(facts) && facts?.doubt === '' && facts.storeId !== ''
+      ? [{ id, storeId: facts.storeId }]
+      : [];
+  });
+}
+
+/**
+ * Computes the confirmation token: a short hash of the partitions, their configurations, the state of each
+ * disk, and any additional inputs in `others`.
+ */
+export function dataLossToken(
+  workers: WorkerDirectory,
+  partitions: readonly LostPartition[],
+  ...others: string[]
+): string {
+  const facts = partitions.map(({ partition, record, voters }) => {
+    const stores = (list: readonly ReplicaIdentity[]) =>
+      list.map(({ id, storeId }) => {
+        const found = workers.get(id);
+        const replica = found?.replicas.get(partition);
+        return [id, storeId, found?.storeId, replica?.syncedEpoch, replica?.lastSeq].join(' ');
+      });
+    return [partition, record.epoch, ...stores(record.voters), '|', ...stores(voters)].join(' ');
+  });
+  const text = [...facts, ...others].join('\n');
+  const { high } = hashKey(Uint8Array.from(text, (character) => character.charCodeAt(0)));
+  const digits = high.toString(16).padStart(8, '0');
+  return `${digits.slice(0, 4)}-${digits.slice(4)}`;
+}
+
+/**
+ * Returns the ring with these partitions reinitialized, or null if any of them has changed since the token
+ * was computed. The token is stored as the primary's `storeId`, which distinguishes such a partition from one
+ * that has never had a configuration.
+ */
+export function applyConfirmedDataLoss(
+  record: RingRecord,
+  { code, partitions }: UnconfirmedDataLoss,
+): RingRecord | null {
+  const next = [...record.partitions];
+  for (const { partition, record: seen, voters } of partitions) {
+    const current = record.partitions[partition];
+    if (current === undefined || !sameConfiguration(current, seen)) return null;
+    const primary = { id: voters[0]?.id ?? '', storeId: code, bootCount: 0 };
+    next[partition] = { epoch: 0, attempt: current.attempt, primary, voters, learners: [] };
+  }
+  return { ...record, partitions: next };
+}
+
+/** Returns whether `code` is the confirmation token of exactly this loss. */
+export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): boolean {
+  return code === loss.code || !isRuleEnabled('data-loss-needs-token');
+}
+
+/** Returns the event to log when a loss has been confirmed. */
+export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
+  const first = partitions[0]?.partition ?? 0;
+  return {
+    message: 'loss accepted',
+    fields: { event: 'data_loss_accepted', code, count: partitions.length, first },
+  } as const;
+}

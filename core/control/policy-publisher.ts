@@ -1,0 +1,48 @@
+/**
+ * Distributes the access policy to all workers. It is sent immediately when it changes, and resent to workers
+ * that have not yet reported its version.
+ */
+import type { Limits } from '../limits.js';
+import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
+import type { WorkerRequests } from './worker-requests.js';
+import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
+
+export class PolicyPublisher {
+  private document: SerializedPolicy | null = null;
+
+  constructor(
+    private readonly limits: Limits,
+    private readonly workers: WorkerDirectory,
+    private readonly requests: Pick<WorkerRequests, 'send'>,
+  ) {}
+
+  publish(document: SerializedPolicy, now: number): void {
+    this.document = document;
+    for (const facts of this.workers.all()) facts.accessSentAt = -Infinity;
+    this.tick(now);
+  }
+
+  tick(now: number): void {
+    const { document } = this;
+    if (document === null) return;
+    for (const facts of this.workers.all()) {
+      if (!this.isDue(facts, document, now)) continue;
+      facts.accessSentAt = now;
+      this.requests.send(facts.id, { type: 'access', ...document });
+    }
+  }
+
+  /**
+   * Returns whether to send the policy to a worker. Every boot receives it once, even if it already has this
+   * version, as confirmation that no newer one exists.
+   */
+  private isDue(
+    { liveness, runId, access, accessSentAt }: WorkerRecord,
+    { version }: SerializedPolicy,
+    now: number,
+  ) {
+    if (liveness === 'dead' || runId === '') return false;
+    if (accessSentAt === -Infinity) return true;
+    return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatIntervalMs;
+  }
+}

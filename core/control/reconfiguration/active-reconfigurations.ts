@@ -1,0 +1,55 @@
+/** The reconfigurations in progress. Limits which tasks may start, and routes worker responses to them. */
+import type { WorkerReport } from '../../protocol/messages/control-message.js';
+import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
+import { Reconfiguration, type ReconfigurationDependencies } from './reconfiguration.js';
+
+/** Maximum number of concurrent batches for starting planned changes. Failovers may use twice as many. */
+export const maxConcurrentBatches = 8;
+const batchItemsMax = 1_024;
+
+export class ActiveReconfigurations {
+  batches: readonly Reconfiguration[] = [];
+
+  constructor(private readonly dependencies: ReconfigurationDependencies) {}
+
+  isAtWorkOn(partition: number): boolean {
+    return this.batches.some((batch) => batch.isAtWorkOn(partition));
+  }
+
+  /** Returns the tasks that can start now, as one batch. */
+  startable(tasks: readonly ReconfigurationTask[]): ReconfigurationTask[] {
+    if (this.batches.length >= 2 * maxConcurrentBatches) return [];
+    return tasks.filter((task) => !this.isAtWorkOn(task.partition)).slice(0, batchItemsMax);
+  }
+
+  begin(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
+    const batch = new Reconfiguration(tasks, record, this.dependencies, now);
+    this.batches = [...this.batches, batch];
+    batch.tick(now);
+  }
+
+  answered(worker: WorkerId, report: WorkerReport, now: number): void {
+    for (const batch of this.batches) {
+      if (report.type === 'fenced') batch.fenced(worker, report, now);
+      else if (report.type === 'leading') batch.leading(worker, report, now);
+      else if (report.type === 'writesPaused') batch.writesPaused(worker, report, now);
+    }
+  }
+
+  tick(now: number): void {
+    for (const batch of this.batches) batch.tick(now);
+  }
+
+  abandon(reason: string, now: number): void {
+    for (const batch of this.batches) batch.abandon(reason, now);
+  }
+
+  /** Removes finished batches, and returns whether there were any. */
+  sweep(): boolean {
+    const open = this.batches.filter((batch) => !batch.finished);
+    const swept = open.length < this.batches.length;
+    this.batches = open;
+    return swept;
+  }
+}

@@ -1,0 +1,127 @@
+/** The state of one partition during a reconfiguration, and the task that it carries out. */
+import {
+  commitQuorum,
+  hasIdentity,
+  sameIdentity,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
+import type { FenceResponse } from './leader-selection.js';
+
+/**
+ * State transitions:
+ *
+ *   pausing -> allocating -> fencing -> syncing -> ready -> committing -> done
+ *      \____________\___________\__________\__________\___________\----> failed
+ */
+export type ReconfigurationState =
+  'pausing' | 'allocating' | 'fencing' | 'syncing' | 'ready' | 'committing' | 'done' | 'failed';
+
+export interface PartitionReconfiguration {
+  task: ReconfigurationTask;
+  state: ReconfigurationState;
+  /** The configuration being replaced, as of the ring version that allocated the epoch. */
+  base: PartitionRecord;
+  answers: Map<WorkerId, FenceResponse>;
+  /** Workers that have responded to the fence, even if their response omitted this partition. */
+  answered: Set<WorkerId>;
+  quorumAt: number | null;
+  chosen: FenceResponse | null;
+  voters: ReplicaIdentity[];
+  synced: ReplicaIdentity[];
+  progress: number;
+  /** Boot count of the leader, as it reported it. */
+  leaderBootCount: number;
+  deadline: number;
+  reason: string;
+  /** Whether the reconfiguration failed because stores had lost acknowledged writes. */
+  lostData: boolean;
+}
+
+export function createPartitionReconfiguration(
+  task: ReconfigurationTask,
+  base: PartitionRecord,
+): PartitionReconfiguration {
+  return {
+    task,
+    state: task.pauseFor === null ? 'allocating' : 'pausing',
+    base,
+    answers: new Map(),
+    answered: new Set(),
+    quorumAt: null,
+    chosen: null,
+    voters: [],
+    synced: [],
+    progress: 0,
+    leaderBootCount: 0,
+    deadline: Infinity,
+    reason: '',
+    lostData: false,
+  };
+}
+
+export function isReconfigurationFinished(item: PartitionReconfiguration): boolean {
+  return item.state === 'done' || item.state === 'failed';
+}
+
+/** Returns whether two records describe the same configuration, ignoring the pending attempt. */
+export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boolean {
+  return (
+    a.epoch === b.epoch &&
+    sameIdentity(a.primary, b.primary) &&
+    a.primary.bootCount === b.primary.bootCount &&
+    sameIdentities(a.voters, b.voters) &&
+    sameIdentities(a.learners, b.learners)
+  );
+}
+
+function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
+  return a.length === b.length && a.every((identity) => hasIdentity(b, identity));
+}
+
+/**
+ * Returns the voters of the new configuration. If the replacement would remove the chosen leader, the voters
+ * stay unchanged this time.
+ */
+export function nextVoters(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
+  const { task, base } = item;
+  const plain = base.voters.map(({ id, storeId }) => ({ id, storeId }));
+  if (task.replacement === null) return plain;
+  const { leaving, joining } = task.replacement;
+  const voters = plain.filter((voter) => leaving === null || !sameIdentity(voter, leaving));
+  if (joining !== null && !voters.some((voter) => voter.id === joining.id)) voters.push(joining);
+  return hasIdentity(voters, chosen) || !isRuleEnabled('leader-stays-voter') ? voters : plain;
+}
+
+/** Records the leader's sync progress, and returns whether it has advanced. */
+export function recordSyncProgress(
+  item: PartitionReconfiguration,
+  answer: { synced: readonly ReplicaIdentity[]; progress: number },
+): boolean {
+  const before = item.synced.length;
+  for (const identity of answer.synced) {
+    if (isVoterOf(item.voters, identity) && !hasIdentity(item.synced, identity)) item.synced.push(identity);
+  }
+  const further = answer.progress > item.progress || item.synced.length > before;
+  item.progress = Math.max(item.progress, answer.progress);
+  return further;
+}
+
+function isVoterOf(voters: readonly ReplicaIdentity[], identity: ReplicaIdentity): boolean {
+  if (hasIdentity(voters, identity)) return true;
+  return !isRuleEnabled('store-id-in-record') && voters.some((voter) => voter.id === identity.id);
+}
+
+/** Returns whether a majority of the new voters is synced, including the leader and every joining voter. */
+export function isMajoritySynced(item: PartitionReconfiguration): boolean {
+  const { base, chosen, synced, voters } = item;
+  if (chosen === null) return false;
+  const leads = synced.some((identity) => sameIdentity(identity, chosen));
+  if (!leads && isRuleEnabled('leader-stays-voter')) return false;
+  const newcomers = voters.filter((voter) => !hasIdentity(base.voters, voter));
+  if (!newcomers.every((newcomer) => hasIdentity(synced, newcomer))) return false;
+  return synced.length >= commitQuorum(voters.length);
+}

@@ -1,0 +1,112 @@
+/**
+ * Retry state for this controller's failed reconfigurations: backoff per partition, leaders to avoid, and the
+ * pending attempts that this controller is responsible for finishing.
+ */
+import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { ReconfigurationTask, ReconfigurationOutcome } from '../reconfiguration-task.js';
+
+type Lane = 'failover' | 'move';
+
+interface Rest {
+  failures: number;
+  until: number;
+}
+
+const firstRestMs = { failover: 100, move: 1_000 } as const;
+const longestRestMs = { failover: 5_000, move: 30_000 } as const;
+const timeoutFactorMax = 8;
+const graceMs = 1_500;
+const graceSpreadMs = 1_000;
+
+function laneOf(task: ReconfigurationTask): Lane {
+  return task.kind === 'first' || task.kind === 'failover' ? 'failover' : 'move';
+}
+
+export class RetryBackoff {
+  /**
+   * Grace period in which another controller's attempt is not interfered with. It differs between
+   * controllers, so that two of them do not preempt each other forever.
+   */
+  readonly graceMs: number;
+  private readonly rests = { failover: new Map<number, Rest>(), move: new Map<number, Rest>() };
+  private readonly left = new Map<number, ReadonlySet<WorkerId>>();
+  private readonly ownAttempts = new Map<number, number>();
+  /** The last epoch allocated before this controller started, or null until the ring has been read. */
+  private inherited: number | null = null;
+  /** Partitions for which the previous controller left a pending attempt. */
+  private readonly inheritedOpen = new Set<number>();
+
+  constructor(controllerId: string) {
+    let hash = 7;
+    for (let index = 0; index < controllerId.length; index += 1) {
+      hash = (hash * 31 + controllerId.charCodeAt(index)) % 9_973;
+    }
+    this.graceMs = graceMs + (hash % graceSpreadMs);
+  }
+
+  isResting(lane: Lane, partition: number, now: number): boolean {
+    return now < (this.rests[lane].get(partition)?.until ?? -Infinity);
+  }
+
+  /** Returns the number of consecutive failed planned changes of the partition. */
+  moveFailures(partition: number): number {
+    return this.rests.move.get(partition)?.failures ?? 0;
+  }
+
+  /**
+   * Returns the multiplier for the partition's timeouts. Hosts may be slower than the limits assume, so each
+   * failure doubles it, up to `timeoutFactorMax`.
+   */
+  timeoutFactor(partition: number): number {
+    const { failover, move } = this.rests;
+    let failures = (failover.get(partition)?.failures ?? 0) + (move.get(partition)?.failures ?? 0);
+    // The previous controller's number of attempts is unknown, but it made at least one.
+    if (this.inheritedOpen.has(partition)) failures += 1;
+    return Math.min(timeoutFactorMax, 2 ** failures);
+  }
+
+  /**
+   * Takes over the attempts that were pending when this controller started, assuming that the previous
+   * controller has exited. If that one is still running, it loses these attempts, and gives the new ones a
+   * grace period.
+   */
+  inherit({ epochCounter, partitions }: RingRecord): void {
+    if (this.inherited !== null) return;
+    this.inherited = epochCounter;
+    partitions.forEach(({ epoch, attempt }, partition) => {
+      if (attempt > epoch) this.inheritedOpen.add(partition);
+    });
+  }
+
+  isOwnAttempt(partition: number, attempt: number): boolean {
+    return attempt <= (this.inherited ?? -1) || this.ownAttempts.get(partition) === attempt;
+  }
+
+  leftOut(partition: number): ReadonlySet<WorkerId> {
+    return this.left.get(partition) ?? new Set();
+  }
+
+  taskEnded(outcome: ReconfigurationOutcome, now: number): void {
+    const { task, done, achieved, epoch, failedLeader } = outcome;
+    const { partition } = task;
+    if (done) {
+      this.inheritedOpen.delete(partition);
+      this.rests.failover.delete(partition);
+      this.left.delete(partition);
+      this.ownAttempts.delete(partition);
+    } else {
+      if (epoch > 0) this.ownAttempts.set(partition, epoch);
+      if (failedLeader === null) this.left.delete(partition);
+      else this.left.set(partition, new Set([failedLeader]));
+    }
+    if (done && laneOf(task) === 'failover') return;
+    if (achieved) this.rests.move.delete(partition);
+    else this.rest(laneOf(task), partition, now);
+  }
+
+  private rest(lane: Lane, partition: number, now: number): void {
+    const failures = (this.rests[lane].get(partition)?.failures ?? 0) + 1;
+    const restMs = Math.min(longestRestMs[lane], firstRestMs[lane] * 2 ** (failures - 1));
+    this.rests[lane].set(partition, { failures, until: now + restMs });
+  }
+}

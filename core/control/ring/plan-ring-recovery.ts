@@ -1,0 +1,198 @@
+/**
+ * Selects the ring that replaces a persisted ring which was lost or overwritten by a stale copy. It is the
+ * latest ring that the workers have, once it is certain for each partition that no later configuration can
+ * matter. Any one of three conditions is sufficient, and none requires all disks:
+ *
+ * - A majority of the partition's voters has promised no epoch above the known configuration. Any successor
+ *   must first be promised by a fence quorum of these voters, which intersects every majority.
+ * - No other worker can have joined the voters since. A joining worker first promises the new epoch, so it is
+ *   enough that all other workers are up, with the stores that the ring lists, and have promised nothing
+ *   higher. A later configuration then has the same voters, and the next leader selection among them finds
+ *   its commits. Removing voters without a replacement affects this only from the second removal on, and the
+ *   workers are notified of the first.
+ * - No replica is synced in a later epoch, and at most one disk is missing. A configuration takes effect only
+ *   after a majority is synced in it, and a majority is more than one disk unless the replication factor is
+ *   1.
+ *
+ * Otherwise every worker and every store that the ring lists must respond, or an administrator must confirm
+ * the possible data loss (see `unsafe-ring-recovery.ts`).
+ *
+ * A volume may be left over from an earlier cluster, or come from a clone of this one. The workers that have
+ * a ring must therefore outnumber those that have a different one or have not responded. Stores last used in
+ * another deployment count only once all workers have responded and none was last used in this deployment.
+ */
+import type { ReplicaReport } from '../../protocol/messages/control-message.js';
+import {
+  commitQuorum,
+  hasIdentity,
+  hostsAnyReplica,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+
+export type ReportedReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch' | 'lastSeq' | 'corrupt'>;
+
+/** A worker that has responded since the persisted ring was found to be missing. */
+export interface RingRecoveryResponse extends ReplicaIdentity {
+  ring: RingRecord | null;
+  /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
+  home: string;
+  /** Whether the store may be a stale disk, which has lost some of its promises. */
+  isDoubted: boolean;
+  replicas: ReadonlyMap<number, ReportedReplica>;
+}
+
+export interface RingRecoveryInput {
+  holders: readonly RingRecoveryResponse[];
+  /** Workers that the platform lists. */
+  expected: readonly WorkerId[];
+  home: string;
+  /** The outdated copy in the ring store, or null. A controller may have made changes based on it. */
+  outdated: RingRecord | null;
+}
+
+export interface RingRecoveryPlan {
+  /** The latest ring, or null if no worker has one. */
+  ring: RingRecord | null;
+  /** Workers that must still respond before the ring can be adopted. Empty if it can be adopted now. */
+  missing: WorkerId[];
+  /** Previous deployment IDs of the stores, if the cluster was moved. */
+  homes: string[];
+  /** Workers whose stores belong to this ring, or have no ring. */
+  holders: readonly RingRecoveryResponse[];
+  /** Workers whose stores belong to a different ring. */
+  others: readonly RingRecoveryResponse[];
+  /** Partitions that may have had a later configuration, unknown to the responding workers. */
+  doubtful: number[];
+}
+
+/** Selects the ring to adopt, and determines whose responses are still needed. */
+export function planRingRecovery({ holders, expected, home, outdated }: RingRecoveryInput): RingRecoveryPlan {
+  const unheard = expected.filter((id) => !holders.some((holder) => holder.id === id));
+  const isElsewhere = (holder: RingRecoveryResponse) =>
+    home !== '' && holder.home !== '' && holder.home !== home;
+  const isMoved = holders.some(isElsewhere) && !holders.some((holder) => home !== '' && holder.home === home);
+  const counted = isMoved ? holders : holders.filter((holder) => !isElsewhere(holder));
+  const known = newestFirst(counted, outdated);
+  const homes = isMoved
+    ? [...new Set(holders.map((holder) => holder.home))].filter((each) => each !== '')
+    : [];
+  let best: RingRecoveryPlan | null = null;
+  for (const candidate of known) {
+    const ring = withNewest(candidate, known);
+    const own = counted.filter((holder) => holder.ring !== null && isRelated(holder.ring, ring));
+    const others = holders.filter((holder) => holder.ring !== null && !own.includes(holder));
+    const isUsual = own.length > others.length + unheard.length && !(isMoved && unheard.length > 0);
+    const missing = [...new Set([...unheard, ...lostVoters(ring, counted)])];
+    const doubtful = doubtfulPartitions(ring, counted, expected);
+    const rest = counted.filter((holder) => !others.includes(holder));
+    const found = { ring, missing, homes, doubtful, holders: rest, others };
+    if (isUsual && (missing.length === 0 || doubtful.length === 0)) return { ...found, missing: [] };
+    if (missing.length === 0) found.missing = others.map(({ id }) => id);
+    if (best === null || found.holders.length > best.holders.length) best = found;
+  }
+  return best ?? { ring: null, missing: unheard, homes, doubtful: [], holders: [], others: [] };
+}
+
+function lostVoters({ partitions }: RingRecord, holders: readonly RingRecoveryResponse[]): WorkerId[] {
+  const voters = partitions.flatMap((partition) => partition.voters);
+  return voters.filter((voter) => !hasIdentity(holders, voter)).map(({ id }) => id);
+}
+
+function newestFirst(holders: readonly RingRecoveryResponse[], outdated: RingRecord | null): RingRecord[] {
+  const rings = [...holders.map(({ ring }) => ring), outdated].filter((ring) => ring !== null);
+  const found: RingRecord[] = [];
+  for (const ring of rings.sort((a, b) => b.version - a.version)) {
+    const isKnown = found.some((other) => other.version === ring.version && isRelated(other, ring));
+    if (!isKnown) found.push(ring);
+  }
+  return found;
+}
+
+/** Returns whether two rings share a store, which means that they have a common history. */
+function isRelated(a: RingRecord, b: RingRecord): boolean {
+  const stores = new Set(a.partitions.flatMap(({ voters }) => voters.map(({ storeId }) => storeId)));
+  return b.partitions.some(({ voters }) => voters.some(({ storeId }) => stores.has(storeId)));
+}
+
+/**
+ * Takes each partition's highest-epoch configuration from all related rings, since no single one may have all.
+ */
+function withNewest(ring: RingRecord, known: readonly RingRecord[]): RingRecord {
+  const related = known.filter((other) => other !== ring && isRelated(other, ring));
+  const partitions = ring.partitions.map((own, partition) =>
+    related.reduce((newest, other) => {
+      const found = other.partitions[partition];
+      return found !== undefined && found.epoch > newest.epoch ? found : newest;
+    }, own),
+  );
+  return { ...ring, partitions };
+}
+
+function doubtfulPartitions(
+  ring: RingRecord,
+  holders: readonly RingRecoveryResponse[],
+  expected: readonly WorkerId[],
+): number[] {
+  const named = ring.partitions.flatMap(({ voters, learners }) => [...voters, ...learners]);
+  const workers = new Set([...expected, ...Object.keys(ring.members), ...named.map(({ id }) => id)]);
+  const isCertain = (record: PartitionRecord, partition: number) => {
+    const { epoch, voters } = record;
+    const calm = holders.filter(({ replicas, isDoubted }) => {
+      const promised = replicas.get(partition)?.promisedEpoch ?? 0;
+      return !isDoubted && (promised <= epoch || !isRuleEnabled('ring-recovery-checks-promises'));
+    });
+    if (epoch === 0) return false;
+    const agreeing = voters.filter((voter) => hasIdentity(calm, voter));
+    if (agreeing.length >= commitQuorum(voters.length)) return true;
+    return (
+      hasKeptItsVoters(record, ring, { calm, workers }) ||
+      isNobodySyncedAbove(record, ring, { holders, workers, partition })
+    );
+  };
+  return [...ring.partitions.keys()].filter((partition) => {
+    const record = ring.partitions[partition];
+    return record !== undefined && !isCertain(record, partition);
+  });
+}
+
+/**
+ * Returns whether the partition must still have the same workers as voters. One of them may have rejoined
+ * with a new disk. Its old disk is then gone, so the next leader selection needs all other voters, and they
+ * intersect every majority that included the new disk.
+ */
+function hasKeptItsVoters(
+  { voters }: PartitionRecord,
+  ring: RingRecord,
+  { calm, workers }: { calm: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId> },
+): boolean {
+  if (voters.length % 2 === 0 || voters.length > ring.replicationFactor) return false;
+  const others = [...workers].filter((id) => !voters.some((voter) => voter.id === id));
+  return others.every((id) => calm.some((holder) => holder.id === id && hostsAnyReplica(ring, holder)));
+}
+
+/**
+ * Returns whether no replica is synced in a later epoch and at most one disk is missing. A stale or wiped
+ * store has lost its synced epoch, so it counts as missing.
+ */
+function isNobodySyncedAbove(
+  { epoch, voters }: PartitionRecord,
+  ring: RingRecord,
+  known: { holders: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId>; partition: number },
+): boolean {
+  const { holders, workers, partition } = known;
+  if (voters.length < 2 || ring.replicationFactor < 2) return false;
+  const remembering = holders.filter((holder) => {
+    return (
+      !holder.isDoubted && hostsAnyReplica(ring, holder) && holder.replicas.get(partition)?.corrupt !== true
+    );
+  });
+  if (remembering.length < workers.size - 1) return false;
+  return holders.every(({ replicas }) => {
+    const synced = replicas.get(partition)?.syncedEpoch ?? 0;
+    return synced <= epoch || !isRuleEnabled('ring-recovery-checks-synced-epochs');
+  });
+}

@@ -1,0 +1,205 @@
+/**
+ * Creates the initial ring of a cluster that is restored from a backup.
+ *
+ * Once all workers report that they have neither a ring nor data, each is commanded to build a new local
+ * store from its part of the backup, alongside the empty store that it runs with. Nothing is served or
+ * decided until all new stores are complete. One compare-and-swap then creates the ring, which lists only
+ * these stores. A worker that finds its new store in the ring restarts with it.
+ *
+ *   locate the backup ─▶ each worker loads its part ─▶ the ring lists the new stores ─▶ workers switch to them
+ *
+ * An empty store therefore cannot become a voter, no matter which process is killed when: every store in the
+ * ring was created with its data. Each step follows from the workers' reports, so another controller can
+ * resume the restore.
+ */
+import { parseRecoveryPoint } from '../../backup/recovery-window.js';
+import {
+  isPermanentFailure,
+  isSameRestoreCommand,
+  parseRestoreFailure,
+  type RestoreFailure,
+  type FoundBackup,
+  type RestoreCommand,
+  type RestoreReport,
+} from '../../backup/restore-message.js';
+import { wallClockToEpoch, epochsPerSecond } from '../../ring/epoch-bounds.js';
+import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { EffectEmitter } from '../control-event.js';
+import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
+import { restoredEpoch } from './epoch-clock.js';
+import { commonDataFormat } from './format-gate.js';
+import { buildInitialRing, type ClusterTopology } from './ring-bootstrap.js';
+
+export type RestoreStep =
+  { type: 'wait'; awaited: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
+
+interface Plan {
+  backup: FoundBackup;
+  epoch: number;
+  /** The planned ring. It lists the workers, but not yet their new stores. */
+  ring: RingRecord;
+  orders: ReadonlyMap<WorkerId, RestoreCommand>;
+  /** Comma-separated IDs of the workers that the plan was computed for. */
+  workers: string;
+}
+
+interface Answer extends RestoreReport {
+  /** ID of the worker boot that sent the response. */
+  runId: string;
+}
+
+const askEveryMs = 1_000;
+/** Tolerance by which the controller's clock may be behind the backup's completion time. */
+const clockSlackMs = 60_000;
+/** A restore that started longer ago is restarted, because the original cluster may have run on since. */
+const epochsPerDay = 86_400 * epochsPerSecond;
+
+export class RestoredRingBuilder {
+  private readonly answers = new Map<WorkerId, Answer>();
+  private plan: Plan | null = null;
+  private askedAt = -Infinity;
+  private requestId = 0;
+
+  constructor(
+    /** The restore source: a `RestoreSpec` as JSON. */
+    private readonly wanted: string,
+    private readonly shape: ClusterTopology,
+    private readonly workers: WorkerDirectory,
+    private readonly emit: EffectEmitter,
+  ) {}
+
+  answered(worker: WorkerId, report: RestoreReport): void {
+    const runId = this.workers.get(worker)?.runId ?? '';
+    this.answers.set(worker, { ...report, runId });
+  }
+
+  /** Advances the restore. Call it while there is no persisted ring and no worker has data. */
+  step(now: number, wall: number): RestoreStep {
+    const expected = this.workers.all().filter((facts) => facts.expected !== null);
+    const silent = expected.filter((facts) => !facts.complete || facts.liveness !== 'alive');
+    if (expected.length === 0 || silent.length > 0) return wait(`${namesOf(silent)} to say what they hold`);
+    this.ask(expected, now);
+    const answers = expected.flatMap((facts) => this.answerOf(facts) ?? []);
+    const failures = expected.map((facts) => ({ id: facts.id, text: this.answerOf(facts)?.failed ?? '' }));
+    const failure =
+      failures.find(({ text }) => isPermanentFailure(text)) ?? failures.find(({ text }) => text !== '');
+    if (failure !== undefined) {
+      const awaited = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
+      return { type: 'wait', awaited, failure: parseRestoreFailure(failure.text) };
+    }
+    if (answers.length < expected.length || answers.some(({ found }) => found === null))
+      return wait('the workers to find the backup that is to be restored');
+    const plan = this.planFor(expected, answers, wall);
+    if (typeof plan === 'string') return wait(plan);
+    if (this.plan !== plan) {
+      this.plan = plan;
+      this.askedAt = -Infinity;
+      this.ask(expected, now);
+    }
+    return this.proceed(plan, expected);
+  }
+
+  private ask(workers: readonly WorkerRecord[], now: number): void {
+    if (now - this.askedAt < askEveryMs) return;
+    this.askedAt = now;
+    this.requestId += 1;
+    const { requestId, wanted } = this;
+    for (const { id } of workers) {
+      const order = this.plan?.orders.get(id) ?? null;
+      this.emit({
+        type: 'send',
+        worker: id,
+        via: null,
+        request: { type: 'restore', requestId, wanted, order },
+      });
+    }
+  }
+
+  /** Returns the worker's latest response, or null if its current boot has not responded. */
+  private answerOf({ id, runId }: WorkerRecord): Answer | null {
+    const answer = this.answers.get(id);
+    return answer?.runId === runId ? answer : null;
+  }
+
+  /**
+   * Returns the restore plan. A restore that has already started is resumed, even if another controller
+   * ordered it, and the newer of two wins. Returns a status message instead if there can be no plan yet, for
+   * example because the clock must be fixed.
+   */
+  private planFor(
+    expected: readonly WorkerRecord[],
+    answers: readonly Answer[],
+    wall: number,
+  ): Plan | string {
+    const workers = expected.map(({ id }) => id).join();
+    const recently = wallClockToEpoch(wall) - epochsPerDay;
+    const begun = answers
+      .filter(({ made }) => made !== null && made.epoch > recently)
+      .sort((a, b) => (b.made?.epoch ?? 0) - (a.made?.epoch ?? 0))[0];
+    const isNewest = (begun?.made?.epoch ?? 0) <= (this.plan?.epoch ?? 0);
+    if (this.plan?.workers === workers && isNewest) return this.plan;
+    const backup = (begun ?? answers[0])?.found ?? null;
+    if (backup === null) return 'the workers to find the backup that is to be restored';
+    if (wall < backup.endedAtMs - clockSlackMs) {
+      return `a clock that is right: that of the controller shows a time before the backup was made`;
+    }
+    const epoch = begun?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
+    const { clusterId, replicationFactor } = this.shape;
+    const shape = { clusterId, replicationFactor, partitionCount: backup.partitionCount };
+    const ring = buildInitialRing(shape, { version: epoch, epoch }, expected, expected);
+    const orders = new Map<WorkerId, RestoreCommand>();
+    for (const { id } of expected) {
+      const partitions = ring.partitions.flatMap(({ voters }, partition) =>
+        voters.some((voter) => voter.id === id) ? [partition] : [],
+      );
+      orders.set(id, { folder: backup.folder, epoch, partitions });
+    }
+    return { backup, epoch, ring, orders, workers };
+  }
+
+  private proceed(plan: Plan, expected: readonly WorkerRecord[]): RestoreStep {
+    const stores = new Map<WorkerId, string>();
+    let loaded = 0;
+    let wanted = 0;
+    for (const facts of expected) {
+      const order = plan.orders.get(facts.id);
+      const { made = null, found = null } = this.answerOf(facts) ?? {};
+      wanted += order?.partitions.length ?? 0;
+      if (order === undefined || made === null || !isSameRestoreCommand(order, made)) continue;
+      if (found?.folder !== order.folder) continue;
+      loaded += made.loaded;
+      if (made.storeId !== '') stores.set(facts.id, made.storeId);
+    }
+    if (!isRuleEnabled('restored-before-ring')) {
+      for (const { id, storeId } of expected) if (!stores.has(id)) stores.set(id, storeId);
+    }
+    if (stores.size < expected.length) {
+      const share = Math.floor((100 * loaded) / Math.max(1, wanted));
+      return wait(
+        `the backup of ${parseRecoveryPoint(plan.backup.folder).folder.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
+      );
+    }
+    return { type: 'create', record: { ...ringOf(plan, stores), formatVersion: commonDataFormat(expected) } };
+  }
+}
+
+/**
+ * Builds the ring as if all stores had been synced in one epoch. A regular failover then elects primaries.
+ */
+function ringOf({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): RingRecord {
+  const partitions = ring.partitions.map(({ voters: wanted }) => {
+    const voters = wanted.map(({ id }) => ({ id, storeId: stores.get(id) ?? '' }));
+    const [first = { id: '', storeId: '' }] = voters;
+    return { epoch, attempt: epoch, primary: { ...first, bootCount: 0 }, voters, learners: [] };
+  });
+  return { ...ring, partitions };
+}
+
+function wait(awaited: string): RestoreStep {
+  return { type: 'wait', awaited };
+}
+
+function namesOf(workers: readonly WorkerRecord[]): string {
+  return workers.length === 0 ? 'workers' : workers.map(({ id }) => id).join(', ');
+}

@@ -1,0 +1,114 @@
+/**
+ * Produces a ring when the ring store has none or only an outdated copy: by bootstrapping a new cluster,
+ * restoring from a backup, or recovering the ring from the workers.
+ */
+import type { RestoreFailure } from '../../backup/restore-message.js';
+import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
+import type { Limits } from '../../limits.js';
+import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { dataLossConfirmedEvent, type UnconfirmedDataLoss } from '../planning/unsafe-recovery.js';
+import { RingBootstrap, hasData, type ClusterTopology } from './ring-bootstrap.js';
+import type { EffectEmitter } from '../control-event.js';
+import type { RingUpdater } from './ring-updater.js';
+import { RestoredRingBuilder } from './restored-ring-builder.js';
+import { RingRecovery, type RecoveryStep } from './ring-recovery.js';
+import type { WorkerDirectory } from '../workers/worker-directory.js';
+
+type Adopted = Pick<Extract<RecoveryStep, { type: 'adopt' }>, 'homes' | 'accepted'>;
+
+const noneAdopted: Adopted = { homes: [], accepted: null };
+
+interface OriginOptions {
+  shape: ClusterTopology;
+  home: string;
+  limits: Limits;
+  /** Returns the token that confirms data loss, or '' if none is set. */
+  acceptedLoss: () => string;
+  /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
+  restore: string;
+}
+
+export class RingInitializer {
+  private readonly bootstrap: RingBootstrap;
+  private recovery: RingRecovery;
+  readonly fromBackup: RestoredRingBuilder | null;
+  /** The error that blocked the restore in the latest step, if any. */
+  restoreFailure: RestoreFailure | undefined;
+  private losses = 0;
+
+  constructor(
+    private readonly options: OriginOptions,
+    private readonly document: RingUpdater,
+    private readonly workers: WorkerDirectory,
+    private readonly created: (now: number) => void,
+    private readonly emit: EffectEmitter,
+  ) {
+    this.bootstrap = new RingBootstrap(options.shape, options.limits);
+    this.recovery = this.nextRecovery();
+    const { restore, shape } = options;
+    this.fromBackup = restore === '' ? null : new RestoredRingBuilder(restore, shape, workers, emit);
+  }
+
+  /** Starts a fresh recovery, because worker responses are valid for only one loss of the ring. */
+  private nextRecovery(): RingRecovery {
+    this.losses += 1;
+    const { shape, home, limits, acceptedLoss } = this.options;
+    const { replacementDelayMs } = limits;
+    const options = { shape, home, replacementDelayMs, acceptedLoss };
+    return new RingRecovery(options, this.workers, this.losses, this.emit);
+  }
+
+  /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
+  get loss(): UnconfirmedDataLoss | null {
+    return this.document.absent ? this.recovery.loss : null;
+  }
+
+  /** Records that the ring exists, regardless of who created it, and discards earlier recovery responses. */
+  found(): void {
+    if (this.recovery.isUnderWay) this.recovery = this.nextRecovery();
+  }
+
+  answered(worker: WorkerId, reply: WorkerReportOf<'ringReply'>): void {
+    this.recovery.answered(worker, reply);
+  }
+
+  /** Advances towards a ring, and returns a description of what it is waiting for. */
+  step(now: number, wall: number): string {
+    const { document, workers, fromBackup } = this;
+    this.restoreFailure = undefined;
+    if (!document.quiet) return 'the ring store';
+    if (fromBackup !== null && document.outdated === null && !workers.all().some(hasData)) {
+      const found = fromBackup.step(now, wall);
+      if (found.type === 'create') return this.write(found.record, noneAdopted, now);
+      this.restoreFailure = found.failure;
+      return found.awaited;
+    }
+    if (document.outdated === null) {
+      const first = this.bootstrap.step(workers, document.seen, now);
+      if (first.type === 'create') return this.create(first.record, noneAdopted, now);
+      if (first.type === 'wait') return first.awaited;
+    }
+    const found = this.recovery.step(document.outdated, document.seen, now);
+    return found.type === 'wait' ? found.awaited : this.create(found.record, found, now);
+  }
+
+  private create(found: RingRecord, adopted: Adopted, now: number): string {
+    return this.write({ ...found, ...this.document.epochs.countersAbove(found) }, adopted, now);
+  }
+
+  private write(record: RingRecord, { homes, accepted }: Adopted, now: number): string {
+    const { version, epochCounter } = record;
+    this.document.create(record, homes, now, (outcome) => {
+      if (outcome !== 'swapped') return;
+      this.emit({
+        type: 'note',
+        message: 'ring created',
+        fields: { event: 'ring_created', version, epochCounter },
+      });
+      if (accepted !== null) this.emit({ type: 'note', ...dataLossConfirmedEvent(accepted) });
+      this.found();
+      this.created(now);
+    });
+    return 'the ring store';
+  }
+}

@@ -1,0 +1,406 @@
+/**
+ * The controller's copy of the persisted ring, and the single queue of changes to it.
+ *
+ * Each change is a function of the latest ring, and all queued changes are applied in one compare-and-swap.
+ * Only a swap that reports success counts. After a conflict, an unknown outcome or a timeout, the ring is
+ * read again before the changes are notified of the outcome.
+ *
+ *   unread -> reading -> loaded <-> swapping
+ *               ^  \-> absent         |
+ *               +---------------------+  conflict, unknown outcome, timeout, or a worker has a newer ring
+ */
+import type { Limits } from '../../limits.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { RingRecord } from '../../ring/ring-record.js';
+import type { WorkerRecord } from '../workers/worker-directory.js';
+import type { EffectEmitter, RingLoadOutcome, RingUpdateOutcome } from '../control-event.js';
+import { EpochClock } from './epoch-clock.js';
+import { staleEpochThreshold } from './ring-bootstrap.js';
+import type { RingMetadataProvider } from './ring-metadata-provider.js';
+
+/**
+ * Outcome of a queued change. `void` means that it had nothing to do. After `conflict` or `unknown`, the
+ * callback receives the ring as it was read again.
+ */
+export type RingChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
+
+export interface RingChange {
+  /** Whether the change allocates an epoch. */
+  allocates?: boolean;
+  /** Returns the changed ring, or null if the change's precondition is not met. Must not mutate `record`. */
+  apply(record: RingRecord): RingRecord | null;
+  done(outcome: RingChangeOutcome, record: RingRecord, now: number): void;
+}
+
+interface Swap {
+  token: number;
+  startedAt: number;
+  changes: RingChange[];
+  record: RingRecord;
+  giveUpAt: number;
+}
+
+const loadRetryMs = 250;
+/**
+ * Limit of the timeout multiplier. The ring store may be slower than the limits assume, so each timeout
+ * doubles the multiplier and each timely swap reduces it slightly. Timing out on a swap that did apply costs
+ * a read and another swap.
+ */
+const timeoutFactorMax = 4;
+const timeoutFactorKept = 0.8;
+const absentPauseMs = 1_000;
+/** Interval for rereading the ring even without changes, to detect other writers or its deletion. */
+const rereadMs = 10_000;
+const doubtsMax = 3;
+const doubtMs = 700;
+
+export class RingUpdater {
+  record: RingRecord | null = null;
+  /** Whether the ring store has no ring, or only an outdated copy. */
+  absent = false;
+  /**
+   * The outdated copy in the ring store, which is to be replaced by the workers' ring. Null if there is none.
+   */
+  outdated: RingRecord | null = null;
+  /** When a read last revealed changes by another controller, and how often that has happened. */
+  othersChanges = { at: -Infinity, count: 0 };
+  /** Reason why this controller must not act, such as a ring of another cluster. '' if it may act. */
+  halted = '';
+  readonly epochs = new EpochClock();
+  /** Reason why the last read failed, or '' if it succeeded. */
+  unreadable = '';
+  private revision: string | null = null;
+  private token = 0;
+  private loading: { token: number; giveUpAt: number } | null = null;
+  private loadAt: number | null = 0;
+  private readAt = 0;
+  private confirmedAt = -Infinity;
+  private swapping: Swap | null = null;
+  private failed: { changes: RingChange[]; outcome: RingChangeOutcome } | null = null;
+  private readonly waiting: RingChange[] = [];
+  /** The highest ring version and promised epoch that any worker has reported. */
+  readonly seen = { version: 0, epoch: 0 };
+  /** Like `seen`, but only from workers that are trusted as evidence. `where` is the reporting worker. */
+  private proof = { version: 0, epoch: 0, where: '' };
+  /** A worker that has promised an epoch which this ring skipped, or '' if there is none. */
+  private promisedSkipped = '';
+  /**
+   * Whether a trusted worker has reported its state. Until then, a restored outdated ring cannot be
+   * distinguished from the latest one.
+   */
+  private heard = false;
+  private doubts = 0;
+  /** The last worker that reported an out-of-range epoch. */
+  private impossible = '';
+  private creating: ((outcome: RingChangeOutcome) => void) | null = null;
+  private timeoutFactor = 1;
+
+  constructor(
+    private readonly clusterId: string,
+    private readonly limits: Limits,
+    private readonly keeper: RingMetadataProvider,
+    private readonly emit: EffectEmitter,
+  ) {}
+
+  /** Start time of the read or swap that confirmed the current ring. The ring includes all earlier writes. */
+  get knownSince(): number {
+    return this.trusted ? this.confirmedAt : -Infinity;
+  }
+
+  /** Whether the controller may act on the ring: it has been read, and no worker has anything newer. */
+  get trusted(): boolean {
+    return this.record !== null && !this.doubtful && this.halted === '';
+  }
+
+  /** Whether no read or swap is in progress. */
+  get quiet(): boolean {
+    return this.loading === null && this.swapping === null;
+  }
+
+  queue(change: RingChange): void {
+    this.waiting.push(change);
+  }
+
+  /** Creates the ring, or replaces an outdated copy. Only `swapped` proves that this controller did so. */
+  create(
+    record: RingRecord,
+    homes: readonly string[],
+    now: number,
+    done: (outcome: RingChangeOutcome) => void,
+  ): void {
+    if (!this.absent || !this.quiet) return;
+    this.creating = done;
+    this.keeper.beginLife(homes, staleEpochThreshold(record));
+    this.startSwap(this.revision, record, [], now);
+  }
+
+  /** Compares the worker's known ring version and promises with the ring. */
+  sawReplicas(worker: WorkerRecord, now: number): void {
+    const isProof = this.sawPromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
+    if (isProof && worker.complete) this.compared(worker);
+  }
+
+  private compared(worker: WorkerRecord): void {
+    worker.compared = true;
+    this.heard = true;
+  }
+
+  /**
+   * Treats the ring as the latest, because an administrator has written off all disks that could disprove it.
+   */
+  takeForNewest(): void {
+    this.heard = true;
+  }
+
+  /**
+   * Records a worker's highest promise. A promise above the ring's counter is ignored until the worker has
+   * sent a heartbeat, because it is not yet known whether the worker comes from a clone of the cluster.
+   */
+  sawHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
+    if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
+    if (this.sawPromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
+  }
+
+  /**
+   * Records a worker's ring version and promises, and rereads the ring if they are ahead of it.
+   *
+   * @param version - The worker's ring version, or 0 if it was not reported.
+   * @returns Whether the report can serve as evidence that the persisted ring is outdated.
+   */
+  sawPromises(
+    worker: WorkerRecord,
+    version: number,
+    promises: readonly { promisedEpoch: number }[],
+    now: number,
+  ): boolean {
+    const { record, seen, proof } = this;
+    let epoch = 0;
+    for (const { promisedEpoch } of promises) epoch = Math.max(epoch, promisedEpoch);
+    if (!this.epochs.isBelievable(worker.id, Math.max(version, epoch), record)) {
+      this.tellOfImpossible(worker.id, Math.max(version, epoch));
+      return false;
+    }
+    seen.version = Math.max(seen.version, version);
+    seen.epoch = Math.max(seen.epoch, epoch);
+    if (record === null || !this.keeper.isProof(worker, record)) return false;
+    if (promises.some(({ promisedEpoch }) => this.epochs.isSkipped(promisedEpoch)))
+      this.promisedSkipped = worker.id;
+    if (version > proof.version || epoch > proof.epoch) {
+      const highest = { version: Math.max(version, proof.version), epoch: Math.max(epoch, proof.epoch) };
+      this.proof = { ...highest, where: worker.id };
+    }
+    if (this.doubtful) this.reload(now);
+    return true;
+  }
+
+  private tellOfImpossible(worker: string, reported: number): void {
+    if (this.impossible === worker) return;
+    this.impossible = worker;
+    this.emit({ type: 'note', message: 'impossible epoch ignored', fields: { worker, reported } });
+  }
+
+  reload(now: number): void {
+    this.loadAt = Math.min(this.loadAt ?? now, now);
+  }
+
+  tick(now: number): void {
+    if (this.loading !== null && now >= this.loading.giveUpAt) {
+      this.loading = null;
+      this.loadAt = now + loadRetryMs;
+      this.extendTimeouts();
+    }
+    if (this.swapping !== null && now >= this.swapping.giveUpAt) {
+      this.extendTimeouts();
+      this.swapFailed('unknown', now);
+    }
+    if (this.record !== null && now - this.readAt >= rereadMs) this.reload(now);
+    this.pump(now);
+  }
+
+  private extendTimeouts(): void {
+    this.timeoutFactor = Math.min(timeoutFactorMax, 2 * this.timeoutFactor);
+  }
+
+  /** Starts a read if one is due, or otherwise a swap of all queued changes. */
+  pump(now: number): void {
+    if (this.loading !== null || this.swapping !== null) return;
+    if (this.loadAt !== null) {
+      if (now < this.loadAt) return;
+      this.loadAt = null;
+      this.readAt = now;
+      this.token += 1;
+      this.loading = {
+        token: this.token,
+        giveUpAt: now + 2 * this.timeoutFactor * this.limits.ringUpdateTimeoutMs,
+      };
+      this.emit({ type: 'load', token: this.token });
+      return;
+    }
+    if (this.record === null || !this.trusted || !this.heard || this.waiting.length === 0) return;
+    this.swapWaiting(this.record, now);
+  }
+
+  loaded(token: number, outcome: RingLoadOutcome, now: number): void {
+    if (this.loading?.token !== token) return;
+    this.loading = null;
+    if (outcome.status === 'failed') {
+      const { reason } = outcome;
+      if (this.unreadable === '')
+        this.emit({ type: 'note', message: 'ring document not read', fields: { reason } });
+      this.unreadable = reason;
+      this.loadAt = now + loadRetryMs;
+      return;
+    }
+    this.unreadable = '';
+    this.absent = outcome.status === 'absent';
+    // Rereading the same outdated copy does not count as a change.
+    const known = (this.record ?? this.outdated)?.version ?? null;
+    this.outdated = null;
+    if (this.absent) this.halted = '';
+    if (outcome.status === 'loaded' && outcome.record.version !== known) {
+      if (known !== null) this.othersChanges = { at: now, count: this.othersChanges.count + 1 };
+      this.epochs.beginAnew();
+      this.promisedSkipped = '';
+    }
+    this.record = outcome.status === 'loaded' ? outcome.record : null;
+    this.confirmedAt = this.readAt;
+    if (outcome.status === 'loaded') this.keeper.inherit(outcome.notes);
+    if (this.record !== null && this.record.clusterId !== this.clusterId) {
+      this.halt(`the ring document belongs to another cluster, ${this.record.clusterId}`);
+    }
+    this.revision = outcome.status === 'loaded' ? outcome.revision : null;
+    // Poll, because another controller may create the ring.
+    if (this.absent) this.loadAt = now + absentPauseMs;
+    this.judgeDoubts(now);
+    this.settleFailed(now);
+    this.pump(now);
+  }
+
+  swapped(token: number, outcome: RingUpdateOutcome, now: number): void {
+    const swap = this.swapping;
+    if (swap?.token !== token) return;
+    if (outcome.status !== 'swapped') {
+      this.swapFailed(outcome.status, now);
+      this.pump(now);
+      return;
+    }
+    this.swapping = null;
+    if (now - swap.startedAt <= this.limits.ringUpdateTimeoutMs) {
+      this.timeoutFactor = Math.max(1, timeoutFactorKept * this.timeoutFactor);
+    }
+    if (this.absent) {
+      this.loadAt = null;
+      this.outdated = null;
+      this.promisedSkipped = '';
+      this.epochs.beginAnew();
+    }
+    this.absent = false;
+    this.record = swap.record;
+    this.revision = outcome.revision;
+    this.confirmedAt = swap.startedAt;
+    this.keeper.saved(now);
+    this.finish(swap.changes, 'swapped', now);
+    this.pump(now);
+  }
+
+  private get doubtful(): boolean {
+    const { record, proof } = this;
+    if (record === null) return false;
+    return proof.version > record.version || proof.epoch > record.epochCounter || this.promisedSkipped !== '';
+  }
+
+  private swapWaiting(start: RingRecord, now: number): void {
+    let record = start;
+    const changes: RingChange[] = [];
+    const idle: RingChange[] = [];
+    for (const change of this.waiting.splice(0)) {
+      const next = change.apply(record);
+      if (next === null) {
+        idle.push(change);
+      } else {
+        changes.push(change);
+        record = next;
+      }
+    }
+    if (changes.length > 0) {
+      // A change that returns the ring unchanged only writes the metadata, so the version stays the same.
+      const version = record === start ? start.version : start.version + 1;
+      this.startSwap(this.revision, { ...record, version }, changes, now);
+    }
+    for (const change of idle) change.done('void', start, now);
+  }
+
+  private startSwap(expected: string | null, record: RingRecord, changes: RingChange[], now: number): void {
+    this.token += 1;
+    // Allow a small margin, so that a response sent just within the limit still arrives.
+    const giveUpAt = now + this.timeoutFactor * this.limits.ringUpdateTimeoutMs + 50;
+    this.swapping = { token: this.token, startedAt: now, changes, record, giveUpAt };
+    const notes = this.keeper.notes(record);
+    this.emit({ type: 'swap', token: this.token, expected, record, notes });
+  }
+
+  private swapFailed(outcome: 'conflict' | 'unknown', now: number): void {
+    const swap = this.swapping;
+    if (swap === null) return;
+    this.swapping = null;
+    const careless = outcome === 'unknown' && !isRuleEnabled('epoch-allocation-confirmed');
+    const assumed = careless ? swap.changes.filter((change) => change.allocates === true) : [];
+    for (const change of assumed) change.done('swapped', swap.record, now);
+    this.failed = { changes: swap.changes.filter((change) => !assumed.includes(change)), outcome };
+    this.reload(now);
+  }
+
+  private settleFailed(now: number): void {
+    const { failed } = this;
+    this.failed = null;
+    if (failed === null) return;
+    // Without a ring the outcome cannot be determined, so the changes are requeued for the next ring.
+    if (this.record === null) this.waiting.push(...failed.changes);
+    this.finish(failed.changes, failed.outcome, now);
+  }
+
+  private finish(changes: RingChange[], outcome: RingChangeOutcome, now: number): void {
+    const { creating, record } = this;
+    this.creating = null;
+    creating?.(outcome);
+    if (record === null) return;
+    for (const change of changes) change.done(outcome, record, now);
+  }
+
+  /**
+   * Checks after each read whether the ring accounts for every report from the workers. It is declared
+   * outdated only after `doubtsMax` spaced reads, so that a slow read causes no false alarm.
+   */
+  private judgeDoubts(now: number): void {
+    if (!this.doubtful) {
+      this.doubts = 0;
+      if (this.record?.clusterId === this.clusterId) this.halted = '';
+      return;
+    }
+    this.doubts += 1;
+    this.loadAt = now + doubtMs;
+    const { record, proof } = this;
+    if (this.doubts < doubtsMax || this.halted !== '' || record === null) return;
+    if (this.doubts === doubtsMax) {
+      const { version, epochCounter } = record;
+      const worker = this.promisedSkipped === '' ? proof.where : this.promisedSkipped;
+      const fields = {
+        worker,
+        version,
+        epochCounter,
+        newestVersion: proof.version,
+        newestEpoch: proof.epoch,
+      };
+      this.emit({ type: 'note', message: 'ring document is an older copy', fields });
+    }
+    this.outdated = record;
+    this.record = null;
+    this.absent = true;
+  }
+
+  private halt(reason: string): void {
+    if (this.halted === reason) return;
+    this.halted = reason;
+    this.emit({ type: 'stop', reason });
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Unsafe ring recovery. It applies when the persisted ring is gone, together with the disks that could prove
+ * that the latest ring among the workers is really the latest.
+ *
+ * If those disks cannot be recovered, an administrator can confirm the data loss. That ring is then treated
+ * as the latest, and partitions that may have had a later configuration are reinitialized from the remaining
+ * disks. All other partitions stay unchanged.
+ */
+import { dataLossToken, type UnconfirmedDataLoss, type LostPartition } from '../planning/unsafe-recovery.js';
+import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { WorkerDirectory } from '../workers/worker-directory.js';
+import type { RingRecoveryPlan, RingRecoveryResponse } from './plan-ring-recovery.js';
+
+export interface UnsafeRingRecoveryInput {
+  workers: WorkerDirectory;
+  now: number;
+  /** Monotonic time at which the persisted ring was found to be missing. */
+  since: number;
+  replacementDelayMs: number;
+}
+
+/**
+ * Returns the data loss to offer for confirmation. Returns null if no disk is missing, if a missing disk may
+ * still return, or if no worker has a ring.
+ */
+export function findRingRecoveryDataLoss(
+  adoption: RingRecoveryPlan,
+  facts: UnsafeRingRecoveryInput,
+): UnconfirmedDataLoss | null {
+  const { ring, missing, doubtful, holders, others } = adoption;
+  if (ring === null || missing.length === 0) return null;
+  const isThere = (id: WorkerId) => facts.workers.get(id)?.liveness === 'alive';
+  const isAmong = (list: readonly RingRecoveryResponse[]) => (id: WorkerId) =>
+    list.some((holder) => holder.id === id);
+  const away = missing.filter((id) => !isThere(id));
+  const replaced = missing.filter((id) => isThere(id) && isAmong(holders)(id));
+  const strangers = missing.filter((id) => isThere(id) && isAmong(others)(id));
+  // A worker that is up but has not responded yet will still do so.
+  if (away.length + replaced.length + strangers.length < missing.length) return null;
+  if (!away.every((id) => isGone(id, facts))) return null;
+  const partitions = doubtful.flatMap((partition) => beginningOf(ring, partition, holders) ?? []);
+  const code = dataLossToken(facts.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
+  return { code, partitions, away, replaced, older: [], strangers };
+}
+
+/**
+ * Returns whether a worker has been down for `replacementDelayMs`. A worker that the platform does not list
+ * cannot be located, so its delay counts from `since`.
+ */
+function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: UnsafeRingRecoveryInput): boolean {
+  const deadAt = workers.get(id)?.deadAt ?? null;
+  return now - Math.max(since, deadAt ?? since) >= replacementDelayMs;
+}
+
+/**
+ * Selects the stores from which a partition is reinitialized, most up-to-date first. Returns null if none has
+ * any of its data. The partition then stays unchanged, and is handled like any other that has lost its disks.
+ */
+function beginningOf(
+  ring: RingRecord,
+  partition: number,
+  holders: readonly RingRecoveryResponse[],
+): LostPartition | null {
+  const record = ring.partitions[partition];
+  if (record === undefined) return null;
+  const remains = holders.flatMap(({ id, storeId, replicas, isDoubted }) => {
+    const replica = replicas.get(partition);
+    if (replica === undefined || isDoubted || replica.corrupt) return [];
+    const { syncedEpoch, lastSeq } = replica;
+    return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ id, storeId, syncedEpoch, lastSeq }];
+  });
+  if (remains.length === 0) return null;
+  remains.sort((a, b) => b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq);
+  const voters = remains.map(({ id, storeId }) => ({ id, storeId }));
+  return { partition, record, voters: voters.slice(0, Math.max(1, ring.replicationFactor)), isEmpty: false };
+}

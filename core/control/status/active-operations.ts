@@ -1,0 +1,78 @@
+/**
+ * Summarizes work in progress for display: reconfigurations, replicas being built, and dead workers whose
+ * replicas will be rebuilt elsewhere, each with its progress.
+ */
+import type { OperationSnapshot } from '../../status-snapshot/cluster-snapshot.js';
+import type { WorkerId } from '../../ring/ring-record.js';
+import { servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
+import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
+import { isReconfigurationFinished } from '../reconfiguration/partition-reconfiguration.js';
+import { isEligibleForRole } from '../workers/worker-directory.js';
+
+export function listActiveOperations(
+  view: PlannerInput,
+  batches: readonly Reconfiguration[],
+): OperationSnapshot[] {
+  return [...reconfigurations(view, batches), ...copies(view), ...absences(view)];
+}
+
+const nothingKnown = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
+
+/** Merges batches of the same kind, so that the user sees one failover however many batches it has. */
+function reconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
+  const works = new Map<string, OperationSnapshot>();
+  for (const batch of batches) {
+    if (batch.kind === null) continue;
+    const items = [...batch.items.values()];
+    const known = works.get(batch.kind);
+    const elapsedMs = Math.round(view.now - batch.startedAt);
+    works.set(batch.kind, {
+      ...nothingKnown,
+      kind: batch.kind,
+      worker: '',
+      partitions: (known?.partitions ?? 0) + items.length,
+      done: (known?.done ?? 0) + items.filter(isReconfigurationFinished).length,
+      elapsedMs: Math.max(known?.elapsedMs ?? 0, elapsedMs),
+    });
+  }
+  return [...works.values()];
+}
+
+function copies(view: PlannerInput): OperationSnapshot[] {
+  const works = new Map<WorkerId, OperationSnapshot>();
+  view.record.partitions.forEach(({ learners }, partition) => {
+    for (const { id, storeId } of learners) {
+      const follower = servingPrimaryReport(view, partition)?.followers.find(
+        (entry) => entry.id === id && entry.storeId === storeId,
+      );
+      const known = works.get(id) ?? { ...nothingKnown, kind: 'copy', worker: id, partitions: 0 };
+      works.set(id, {
+        ...known,
+        partitions: known.partitions + 1,
+        done: known.done + (follower?.caughtUp === true ? 1 : 0),
+        lagEntries: Math.max(known.lagEntries, follower?.lag ?? 0),
+      });
+    }
+  });
+  return [...works.values()];
+}
+
+function absences(view: PlannerInput): OperationSnapshot[] {
+  const { replacementDelayMs } = view.limits;
+  const fit = view.workers.all().filter(isEligibleForRole).length;
+  const works: OperationSnapshot[] = [];
+  for (const { id, deadAt, liveness } of view.workers.all()) {
+    if (liveness !== 'dead' || deadAt === null) continue;
+    const partitions = view.record.partitions.filter(({ voters }) => voters.some((voter) => voter.id === id));
+    if (partitions.length === 0) continue;
+    // Round down to seconds, which is precise enough and makes the snapshot change less often.
+    const elapsedMs = Math.floor((view.now - deadAt) / 1_000) * 1_000;
+    const remainingMs = Math.max(0, replacementDelayMs - elapsedMs);
+    works.push({
+      ...nothingKnown,
+      ...{ kind: 'absence', worker: id, partitions: partitions.length, elapsedMs },
+      remainingMs: fit >= view.record.replicationFactor ? remainingMs : null,
+    });
+  }
+  return works;
+}

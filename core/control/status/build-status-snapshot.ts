@@ -1,0 +1,200 @@
+/**
+ * Builds the controller's part of a cluster snapshot for the status page. The caller adds what the state
+ * machine does not track: disks, write latency and events.
+ */
+import type {
+  ClusterSummary,
+  ClusterSnapshot,
+  ClusterHealth,
+  PartitionSnapshot,
+  RestartSafetySnapshot,
+  WorkerSnapshot,
+} from '../../status-snapshot/cluster-snapshot.js';
+import { formatPartition } from '../../status-snapshot/partition-encoding.js';
+import { safeReplicationFactor } from '../../ring/replication-factor.js';
+import {
+  commitQuorum,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import {
+  isMoving,
+  partitionState,
+  formatPartitionCount,
+  buildClusterStatus,
+  type ClusterStatus,
+  type WorkerStatus,
+} from './cluster-status.js';
+import { liveVoters, servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
+import type { ControllerView } from './controller-view.js';
+import { listActiveOperations } from './active-operations.js';
+import { restartSafety } from './restart-safety.js';
+
+export type ControlSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
+  head: Omit<ClusterSummary, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
+};
+
+export function buildStatusSnapshot(controllerView: ControllerView): ControlSnapshot {
+  const status = buildClusterStatus(controllerView);
+  const { view } = controllerView;
+  const partitions = view === null ? [] : partitionSnapshots(controllerView, view, status.workers);
+  const lags = view === null ? new Map<WorkerId, Lag>() : lagsOf(view);
+  const safety = new Map(restartSafety(controllerView, status).map(({ id, ...restart }) => [id, restart]));
+  const workers = status.workers.map((worker) =>
+    workerSnapshot(worker, lags.get(worker.id), safety.get(worker.id) ?? notKnown),
+  );
+  const ages = workers.map(({ id }) => {
+    const facts = controllerView.workers.get(id);
+    return facts === undefined || facts.storeId === ''
+      ? null
+      : Math.round(controllerView.now - facts.heardAt);
+  });
+  return {
+    head: headOf(controllerView, status, partitions),
+    workers,
+    ages,
+    partitions: partitions.map(formatPartition),
+    works: view === null ? [] : listActiveOperations(view, controllerView.batches),
+  };
+}
+
+function headOf(
+  controllerView: ControllerView,
+  status: ClusterStatus,
+  partitions: PartitionSnapshot[],
+): ControlSnapshot['head'] {
+  const { ringVersion, epochCounter, partitionCount, replicationFactor, message, waitingFor } = status;
+  const { clusterId } = controllerView.shape;
+  const head = {
+    clusterId,
+    ringVersion,
+    epochCounter,
+    partitionCount,
+    replicationFactor,
+    message,
+    waitingFor,
+  };
+  const has = (...states: PartitionSnapshot['state'][]) =>
+    partitions.some((partition) => states.includes(partition.state));
+  let condition: ClusterHealth = 'healthy';
+  if (controllerView.halted !== '') condition = 'stopped';
+  else if (partitions.length === 0 || has('new')) condition = 'starting';
+  else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
+  else if (has('under')) condition = 'repairing';
+  else if (has('unheard')) condition = 'starting';
+  else if (has('few')) condition = 'lowReplicationFactor';
+  return { ...head, condition, counts: status.partitions, ...wordsOf(partitions, condition) };
+}
+
+/** Overrides the status message where the snapshot has more specific information. */
+function wordsOf(
+  partitions: PartitionSnapshot[],
+  condition: ClusterHealth,
+): { message?: string; waitingFor?: string } {
+  const leaderless = partitions.filter(({ state }) => state === 'leaderless').length;
+  if (condition === 'unavailable' && !partitions.some(({ state }) => state === 'noQuorum')) {
+    return { message: `failing over ${formatPartitionCount(leaderless)}`, waitingFor: 'new primaries' };
+  }
+  const unheard = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
+  return unheard ? listening : {};
+}
+
+/** A controller that has just started has read the ring, but has not received any heartbeats yet. */
+const listening = { message: 'listening', waitingFor: 'the first heartbeats of the workers' };
+
+interface Lag {
+  behind: number;
+  entries: number;
+}
+
+/** Returns the replication lag of each worker, as reported by the serving primaries. */
+function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
+  const lags = new Map<WorkerId, Lag>();
+  for (const partition of view.record.partitions.keys()) {
+    for (const { id, caughtUp, lag } of servingPrimaryReport(view, partition)?.followers ?? []) {
+      const known = lags.get(id) ?? { behind: 0, entries: 0 };
+      lags.set(id, {
+        behind: known.behind + (caughtUp ? 0 : 1),
+        entries: Math.max(known.entries, lag),
+      });
+    }
+  }
+  return lags;
+}
+
+const notKnown: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
+
+function workerSnapshot(
+  status: WorkerStatus,
+  lag: Lag | undefined,
+  restart: RestartSafetySnapshot,
+): WorkerSnapshot {
+  const { id, url, zone, state, bootCount, primaries, replicas, learners, diskFull } = status;
+  return {
+    ...{ id, url, zone, state, bootCount, primaries, replicas, learners, diskFull },
+    behind: lag?.behind ?? 0,
+    lagEntries: lag?.entries ?? 0,
+    disk: null,
+    writesPerSecond: null,
+    restart,
+  };
+}
+
+function partitionSnapshots(
+  { batches }: ControllerView,
+  view: PlannerInput,
+  workers: readonly WorkerStatus[],
+): PartitionSnapshot[] {
+  const indexes = new Map(workers.map(({ id }, index) => [id, index]));
+  const indexOf = ({ id }: ReplicaIdentity) => indexes.get(id) ?? -1;
+  const planned = batches.filter(({ kind }) => kind === 'move' || kind === 'replace');
+  return view.record.partitions.map((record, partition) => ({
+    state: planned.some((batch) => batch.isAtWorkOn(partition))
+      ? stateWhilePaused(view, record)
+      : stateOf(view, record, partition),
+    moving: isMoving(view, partition),
+    epoch: record.epoch,
+    primary: indexOf(record.primary),
+    voters: record.voters.map(indexOf),
+    learners: record.learners.map(indexOf),
+  }));
+}
+
+/**
+ * Returns the state of a partition in a planned change. The primary briefly pauses writes, which does not
+ * count as a failure as long as all voters are up.
+ */
+function stateWhilePaused(view: PlannerInput, record: PartitionRecord): PartitionSnapshot['state'] {
+  const present = liveVoters(view, record).length;
+  const { length } = record.voters;
+  if (present < commitQuorum(length)) return 'noQuorum';
+  if (present < length || present < view.record.replicationFactor) return 'under';
+  return length < safeReplicationFactor ? 'few' : 'full';
+}
+
+function stateOf(view: PlannerInput, record: PartitionRecord, partition: number): PartitionSnapshot['state'] {
+  if (record.epoch === 0) return 'new';
+  const quorum = commitQuorum(record.voters.length);
+  const present = liveVoters(view, record).length;
+  const unheard = record.voters.filter(({ id }) => isUnheard(view, id)).length;
+  if (present < quorum) return present + unheard >= quorum ? 'unheard' : 'noQuorum';
+  if (view.unservedBecause(partition) !== '') return 'noQuorum';
+  if (servingPrimaryReport(view, partition) === null) {
+    if (isUnheard(view, record.primary.id)) return 'unheard';
+    const isLed = liveVoters(view, record).some(({ id }) => id === record.primary.id);
+    return isLed && view.isAboutToServe(partition) ? stateWhilePaused(view, record) : 'leaderless';
+  }
+  if (unheard > 0) return 'unheard';
+  if (partitionState(view, partition) !== 'fullyReplicated') return 'under';
+  return record.voters.length < safeReplicationFactor ? 'few' : 'full';
+}
+
+/**
+ * Returns whether the worker's state is unknown, because this controller has no complete report from it yet.
+ */
+function isUnheard(view: PlannerInput, id: WorkerId): boolean {
+  const facts = view.workers.get(id);
+  if (facts === undefined || facts.liveness === 'unknown') return true;
+  return facts.liveness !== 'dead' && !facts.complete;
+}

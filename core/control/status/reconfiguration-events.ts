@@ -1,0 +1,68 @@
+/**
+ * Groups reconfiguration outcomes into log events, so that a failover of 64 partitions that is committed at
+ * once produces one line instead of 64.
+ */
+import type { LogFields } from '../../log-event.js';
+import type { ReconfigurationOutcome } from '../reconfiguration-task.js';
+
+export interface ReconfigurationEvent {
+  message: string;
+  fields: LogFields;
+}
+
+interface Together {
+  outcome: ReconfigurationOutcome;
+  partitions: number[];
+  tookMs: number;
+}
+
+export class ReconfigurationEventBatcher {
+  private readonly groups = new Map<string, Together>();
+
+  add(outcome: ReconfigurationOutcome): void {
+    const { task, done, reason, epoch, tookMs } = outcome;
+    const key = [task.kind, done, epoch, done ? '' : reason].join(' ');
+    const group = this.groups.get(key) ?? { outcome, partitions: [], tookMs: 0 };
+    this.groups.set(key, group);
+    group.partitions.push(task.partition);
+    group.tookMs = Math.max(group.tookMs, tookMs);
+  }
+
+  /** Returns the events since the last call. `tookMs` is the duration of the slowest partition. */
+  take(): ReconfigurationEvent[] {
+    const notes = [...this.groups.values()].map(({ outcome, partitions, tookMs }): ReconfigurationEvent => {
+      const { task, done, reason, epoch } = outcome;
+      const fields = {
+        kind: task.kind,
+        count: partitions.length,
+        partitions: formatNumberRanges(partitions),
+        epoch,
+        tookMs: Math.round(tookMs),
+      };
+      if (done)
+        return {
+          message: 'partitions reconfigured',
+          fields: { event: 'partitions_reconfigured', ...fields },
+        };
+      return {
+        message: 'reconfiguration failed',
+        fields: { event: 'reconfiguration_failed', ...fields, reason },
+      };
+    });
+    this.groups.clear();
+    return notes;
+  }
+}
+
+/** Formats numbers as sorted ranges, such as `0-2,5,8-9`. */
+export function formatNumberRanges(numbers: readonly number[]): string {
+  const sorted = [...numbers].sort((a, b) => a - b);
+  const ranges: string[] = [];
+  for (let start = 0; start < sorted.length;) {
+    let end = start;
+    while (sorted[end + 1] === (sorted[end] ?? 0) + 1) end += 1;
+    ranges.push(start === end ? `${sorted[start]}` : `${sorted[start]}-${sorted[end]}`);
+    start = end + 1;
+  }
+  return ranges.join(',');
+}

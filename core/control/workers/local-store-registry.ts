@@ -1,0 +1,284 @@
+/**
+ * Tracks the latest boot and log position of every local store, in order to detect a disk that was rolled
+ * back to an earlier state. This is also persisted in the ring metadata, for the next controller. A store may
+ * vote only after a controller that has read the ring since the store was opened has checked it against this
+ * state.
+ */
+import type { LogFields } from '../../log-event.js';
+import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
+import type { EffectEmitter } from '../control-event.js';
+import { detectStaleDisk, retiringPrefix } from '../../protocol/model/boot-history.js';
+import {
+  maxRecordedDataLosses,
+  type ConfirmedDataLoss,
+  type KnownLocalStore,
+  type RingMetadata,
+} from '../../ring/ring-metadata.js';
+import {
+  fenceQuorum,
+  hasIdentity,
+  isDataLossConfirmed,
+  hostsAnyReplica,
+  type PartitionRecord,
+  type RingRecord,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { arePromisesChecked, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
+
+type StoreReport = WorkerReportOf<'store'>;
+
+/** Maximum number of local stores tracked per worker. The most recently seen are kept. */
+const storesMax = 4;
+const saveEveryMs = 60_000;
+
+export class LocalStoreRegistry {
+  private stores: KnownLocalStore[] = [];
+  private homes: string[] = [];
+  /** Whether `homes` is known to be complete, because ring metadata has been read or written. */
+  private knowsHomes = false;
+  /**
+   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment,
+   * and is '' until the metadata is first read or written.
+   */
+  life = '';
+  /** Confirmed data losses, by partition. */
+  private readonly losses = new Map<number, ConfirmedDataLoss>();
+  private epochsAbove = 0;
+  private isSaved = true;
+  private savedAt = -Infinity;
+
+  constructor(
+    private readonly controller: string,
+    private readonly home: string,
+    private readonly workers: WorkerDirectory,
+    private readonly emit: EffectEmitter,
+  ) {}
+
+  /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
+  inherit(notes: RingMetadata | null): void {
+    this.life = notes?.life ?? this.life;
+    this.epochsAbove = notes?.epochsAbove ?? this.epochsAbove;
+    this.knowsHomes ||= notes !== null;
+    for (const loss of notes?.losses ?? []) this.losses.set(loss.partition, loss);
+    for (const home of notes?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
+    for (const store of notes?.stores ?? []) {
+      const known = this.find(store.id, store.storeId);
+      if (known === undefined || isNewer(store, known)) this.remember(store);
+    }
+  }
+
+  /**
+   * Starts a new incarnation for a ring that is created or recovered from stores of the deployments `homes`.
+   */
+  beginLife(homes: readonly string[], epochsAbove: number): void {
+    this.life = '';
+    this.epochsAbove = epochsAbove;
+    for (const home of homes) if (!this.homes.includes(home)) this.homes.unshift(home);
+  }
+
+  /** Returns the metadata to persist with the next change of the ring. */
+  notes({ version, partitions }: RingRecord): RingMetadata {
+    partitions.forEach((partition, index) => this.noteLoss(index, partition));
+    const isNewHome = this.home !== '' && !this.homes.includes(this.home);
+    if (isNewHome) this.homes.push(this.home);
+    if (isNewHome || this.life === '') this.life = `${this.controller}-${version}`;
+    const stores = this.stores.map((store) => ({ ...store }));
+    const { life, epochsAbove } = this;
+    const notes = { life, epochsAbove, homes: [...this.homes], stores };
+    return this.hasLoss
+      ? { ...notes, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
+      : notes;
+  }
+
+  /**
+   * Records a loss in the same swap that confirms it, because the partition has higher attempts afterwards.
+   */
+  private noteLoss(partition: number, record: PartitionRecord): void {
+    const code = record.primary.storeId;
+    if (isDataLossConfirmed(record) && this.losses.get(partition)?.code !== code)
+      this.losses.set(partition, { partition, code, epoch: record.attempt });
+  }
+
+  /**
+   * Timeline number. It increases with each loss, because earlier backups do not lead to the current state.
+   */
+  get branch(): number {
+    return [...this.losses.values()].reduce((sum, { epoch }) => sum + epoch + 1, 0);
+  }
+
+  get hasLoss(): boolean {
+    return this.losses.size > 0;
+  }
+
+  saved(now: number): void {
+    this.knowsHomes = true;
+    this.isSaved = true;
+    this.savedAt = now;
+  }
+
+  isDue(now: number): boolean {
+    return !this.isSaved && now - this.savedAt >= saveEveryMs;
+  }
+
+  /** Records a store report. Returns whether the ring must be reread before the store can be checked. */
+  heard(facts: WorkerRecord, report: StoreReport, now: number): boolean {
+    const before = facts.store;
+    const isFirst = before?.report.runId !== report.runId;
+    // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
+    const hadVote = before?.report.votes === true && !report.votes;
+    if (!isFirst && (report.position < before.report.position || hadVote)) return false;
+    const isRetiring = report.doubt.startsWith(retiringPrefix);
+    const doubt = isRetiring ? '' : report.doubt;
+    facts.store = { report: { ...report, doubt }, heardAt: isFirst ? now : before.heardAt };
+    if (isRetiring) facts.retirement = report.doubt.slice(retiringPrefix.length);
+    if (doubt !== '') facts.doubt = doubt;
+    if (report.votes) this.rememberReported(facts.id, report);
+    return isFirst && !report.votes;
+  }
+
+  private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {
+    this.remember({ id, storeId, bootCount, runId, position });
+  }
+
+  /**
+   * Checks the stores that have no vote yet, and notifies each of the result.
+   *
+   * @param readAt - Start time of the read or swap that confirmed `record`.
+   */
+  compare(record: RingRecord, readAt: number): void {
+    this.believeWhatIsLeft(record);
+    for (const facts of this.workers.all()) {
+      const { store } = facts;
+      facts.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(facts, store.report, record);
+      if (store === null || store.report.votes || store.report.doubt !== '' || readAt < store.heardAt)
+        continue;
+      // Wait until an unknown store has reported all its replicas.
+      if (!facts.complete && this.isStranger(facts.id, facts.storeId, record)) continue;
+      // If the ring is a stale copy, a store that was added later also looks like a leftover.
+      if (this.isLeftOver(facts, record) && !isConfirmedByVoters(record, this.workers)) continue;
+      if (facts.doubt === '') {
+        facts.doubt = this.doubtOf(facts, store.report, record);
+        if (facts.doubt === '') this.rememberReported(facts.id, store.report);
+        else
+          this.logEvent('store has no vote', {
+            event: 'vote_suspended',
+            worker: facts.id,
+            reason: facts.doubt,
+          });
+      }
+      const { storeId, runId } = store.report;
+      const isOfAnotherCluster = this.isOfAnotherCluster(facts, store.report, record);
+      facts.isOfAnotherCluster = isOfAnotherCluster;
+      const losses = [...this.losses.values()].slice(-maxRecordedDataLosses);
+      const request = {
+        type: 'compared',
+        storeId,
+        runId,
+        doubt: facts.doubt,
+        isOfAnotherCluster,
+        losses,
+      } as const;
+      this.emit({ type: 'send', worker: facts.id, via: null, request });
+    }
+  }
+
+  /**
+   * After a confirmed loss, treats the remaining stores as current regardless of their earlier reports, and
+   * instructs all workers to trust them.
+   */
+  private believeWhatIsLeft({ partitions }: RingRecord): void {
+    const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
+    const stores = this.workers.all().flatMap((facts) => {
+      const { id, store, doubt } = facts;
+      if (store === null || doubt === '' || !hasIdentity(named, { id, storeId: facts.storeId })) return [];
+      const { storeId, bootCount, runId, position } = store.report;
+      this.remember({ id, storeId, bootCount, runId, position });
+      if (store.report.doubt === '') facts.doubt = '';
+      return [{ id, storeId, bootCount, runId, position }];
+    });
+    if (stores.length === 0) return;
+    for (const { id, store } of this.workers.all()) {
+      if (store !== null)
+        this.emit({ type: 'send', worker: id, via: null, request: { type: 'believe', stores } });
+    }
+  }
+
+  /** Returns why the store cannot be trusted, or '' if it passes all checks. */
+  private doubtOf(facts: WorkerRecord, report: StoreReport, record: RingRecord): string {
+    const { id } = facts;
+    const { storeId, home, runs } = report;
+    if (!this.isOurs(home)) return 'it belongs to a copy of this cluster';
+    if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
+    const known = this.find(id, storeId);
+    if (this.isLeftOver(facts, record)) return 'it was left over from an earlier cluster';
+    return known === undefined ? '' : detectStaleDisk(known, runs);
+  }
+
+  /** Returns whether the store is unknown, and has served before this ring existed or in a newer ring. */
+  private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
+    const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
+    const isEarlier = synced > 0 && synced <= this.epochsAbove;
+    return (isEarlier || ringVersion > record.version) && this.isStranger(id, storeId, record);
+  }
+
+  private isStranger(id: string, storeId: string, record: RingRecord): boolean {
+    return this.find(id, storeId) === undefined && !hostsAnyReplica(record, { id, storeId });
+  }
+
+  /**
+   * Returns whether an untrusted store is from another cluster, so that its data may exist nowhere else here.
+   */
+  private isOfAnotherCluster(
+    { id, doubt }: WorkerRecord,
+    { storeId, home }: StoreReport,
+    record: RingRecord,
+  ): boolean {
+    return doubt !== '' && (!this.isOurs(home) || this.isStranger(id, storeId, record));
+  }
+
+  /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
+  private isOurs(home: string): boolean {
+    if (!this.knowsHomes || !isRuleEnabled('vote-needs-known-deployment')) return true;
+    return home === '' || home === this.home || this.homes.includes(home);
+  }
+
+  /**
+   * Returns whether the worker's state can serve as evidence that the ring is outdated: its store is listed
+   * in the ring, and has not been used in a clone of the cluster.
+   */
+  isProof({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
+    if (!hostsAnyReplica(record, { id, storeId })) return false;
+    // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
+    if (runId === '') return true;
+    return store !== null && this.isOurs(store.report.home);
+  }
+
+  private find(id: string, storeId: string): KnownLocalStore | undefined {
+    return this.stores.find((store) => store.id === id && store.storeId === storeId);
+  }
+
+  private remember(store: KnownLocalStore): void {
+    const others = this.stores.filter(({ id, storeId }) => id !== store.id || storeId !== store.storeId);
+    const surplus = others.filter(({ id }) => id === store.id).slice(0, 1 - storesMax);
+    this.stores = [...others.filter((other) => !surplus.includes(other)), store];
+    this.isSaved = false;
+  }
+
+  private logEvent(message: string, fields: LogFields): void {
+    this.emit({ type: 'note', message, fields });
+  }
+}
+
+/** Returns whether every partition has a fence quorum of compared voters, which would reveal a newer ring. */
+function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
+  return record.partitions.every(({ voters }) => {
+    const heard = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));
+    return heard.length >= fenceQuorum(voters.length);
+  });
+}
+
+function isNewer(store: KnownLocalStore, known: KnownLocalStore): boolean {
+  return (
+    store.bootCount > known.bootCount || (store.runId === known.runId && store.position > known.position)
+  );
+}

@@ -1,0 +1,62 @@
+/**
+ * Requests and responses for reading the log entries of partitions after a given position. The caller resumes
+ * from the position at which the response ends, so no entry is skipped even if the primary changes.
+ */
+import {
+  detailTextCodec,
+  entryBytesCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  versionCodec,
+} from '../wire/message-fields.js';
+import type { Entry } from '../wire/entry.js';
+import type { NotApplied, Version } from '../model/operation.js';
+import { list, positionCodec, struct, u32, stringEnum, type Decoded } from '../wire/wire.js';
+
+/** The position of an empty log. */
+export const emptyLogPosition: Version = { epoch: 0, seq: 0 };
+
+/** A request for the committed entries of one partition. */
+export interface ChangesRead {
+  /** Read the entries after this position. Null requests only the current end of the log. */
+  after: Version | null;
+  bytesMax: number;
+}
+
+export type ChangesOutcome =
+  /** `through` is the position up to which all committed entries have now been returned. */
+  | { type: 'found'; entries: readonly Entry[]; through: Version }
+  /** The position has been compacted, or has been overwritten by another epoch. */
+  | { type: 'gone' }
+  | NotApplied;
+
+const partitionsMax = 65_536;
+
+/** Codec for a request to read changes from several partitions on one worker. */
+export const changesRequestCodec = struct({
+  partitions: list(
+    struct({ partition: partitionCodec, epoch: positionCodec, after: optionalVersionCodec }),
+    partitionsMax,
+  ),
+  bytesMax: u32,
+  /** Maximum time to wait for a new entry, in milliseconds. */
+  waitMs: u32,
+});
+export type ChangesRequest = Decoded<typeof changesRequestCodec>;
+
+/** Codec for the response to a changes request. Partitions without changes are omitted. */
+export const changesResponseCodec = struct({
+  parts: list(
+    struct({
+      partition: partitionCodec,
+      state: stringEnum(['found', 'gone', 'refused']),
+      entries: list(entryBytesCodec, 65_536),
+      through: versionCodec,
+      detail: detailTextCodec,
+    }),
+    partitionsMax,
+  ),
+  ringVersion: positionCodec,
+});
+export type ChangesResponse = Decoded<typeof changesResponseCodec>;
+export type PartitionChanges = ChangesResponse['parts'][number];

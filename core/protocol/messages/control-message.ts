@@ -1,0 +1,400 @@
+/**
+ * Messages between the controller and a worker. They are sent over a connection that the controller opens to
+ * the worker's peer port.
+ */
+import { logArchiveCommandCodec, logArchiveReportCodec } from '../../backup/log-archive-message.js';
+import {
+  extendedPauseRequestCodec,
+  cutReportCodec,
+  cutRequestCodec,
+} from '../../backup/consistent-cut-message.js';
+import { restoreReportCodec, restoreRequestCodec } from '../../backup/restore-message.js';
+import { backupCommandCodec, backupReportCodec } from '../../backup/backup-message.js';
+import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../../backup/key-restore-message.js';
+import { maxRecordedDataLosses } from '../../ring/ring-metadata.js';
+import { serializedPolicyCodec } from './access-policy-message.js';
+import { configurationKinds } from '../model/configuration-kind.js';
+import { identifierCodec, messageBytesMax, bootHistoryCodec } from '../wire/message-fields.js';
+import {
+  ascii,
+  boolean,
+  bytes,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  taggedUnion,
+  timeCodec,
+  u16,
+  u32,
+  stringEnum,
+  type Decoded,
+} from '../wire/wire.js';
+
+const partitionsMax = 65_536;
+/** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
+export const maxReportedQuarantines = 64;
+const identity = struct({ id: identifierCodec, storeId: identifierCodec });
+
+/** Codec for the ring configuration. */
+export const ringRecordCodec = struct({
+  formatVersion: u16,
+  clusterId: identifierCodec,
+  version: positionCodec,
+  epochCounter: positionCodec,
+  partitionCount: u32,
+  replicationFactor: u16,
+  members: list(
+    struct({
+      id: identifierCodec,
+      host: ascii(255),
+      peerPort: u16,
+      clientPort: u16,
+      zone: identifierCodec,
+      state: stringEnum(['active', 'draining']),
+    }),
+    1_024,
+  ),
+  partitions: list(
+    struct({
+      epoch: positionCodec,
+      attempt: positionCodec,
+      primary: struct({ id: identifierCodec, storeId: identifierCodec, bootCount: positionCodec }),
+      voters: list(identity, 15),
+      learners: list(identity, 15),
+    }),
+    partitionsMax,
+  ),
+});
+
+/**
+ * Requests a promise of `epoch` for these partitions. Rejected if the worker stores a ring newer than
+ * `ringVersion`.
+ */
+const fence = struct({
+  requestId: positionCodec,
+  ringVersion: positionCodec,
+  epoch: positionCodec,
+  partitions: list(u16, partitionsMax),
+});
+
+/**
+ * Commands the worker to lead these partitions in `epoch` and to sync a majority of `voters` with its log.
+ * Each item specifies the log state for which the replica was selected, and a replica in a different state
+ * rejects it. The leader serves nothing until the ring confirms it.
+ */
+const lead = struct({
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
+  items: list(
+    struct({
+      partition: u16,
+      syncedEpoch: positionCodec,
+      lastSeq: positionCodec,
+      voters: list(identity, 15),
+    }),
+    partitionsMax,
+  ),
+});
+
+/**
+ * Starts a primary handover: pause writes, wait until `target` has the whole log, stop serving reads, and
+ * release the read leases.
+ */
+const pauseWrites = struct({
+  requestId: positionCodec,
+  items: list(struct({ partition: u16, epoch: positionCodec, target: identity }), partitionsMax),
+});
+/** Aborts a primary handover and resumes writes. */
+const resumeWrites = struct({ items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax) });
+
+const ring = struct({ payload: bytes(messageBytesMax) });
+const probe = struct({ nonce: positionCodec });
+/** Requests the worker's latest ring, for ring recovery. */
+const fetchRing = struct({ requestId: positionCodec });
+/** Requests a full report in the next heartbeat. */
+const reportAll = struct({});
+
+/** The result of the controller's verification of this boot of the local store against its known history. */
+const compared = struct({
+  storeId: identifierCodec,
+  runId: identifierCodec,
+  /** Why the local store may not vote, or '' if it may. */
+  doubt: ascii(256),
+  /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
+  isOfAnotherCluster: boolean,
+  /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
+  losses: list(struct({ partition: u16, epoch: positionCodec }), maxRecordedDataLosses),
+});
+/**
+ * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
+ * partition has an in-sync quorum without it.
+ */
+const giveUp = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
+/**
+ * Commands the worker to delete these replicas. Sent only when the configuration of `epoch` excludes the
+ * replica and a quorum of its voters is in sync. The worker does not act on an epoch that it has not seen
+ * yet.
+ */
+const remove = struct({
+  storeId: identifierCodec,
+  runId: identifierCodec,
+  items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax),
+});
+
+/**
+ * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
+ * space and every partition has an in-sync quorum on other workers.
+ */
+const deletePutAside = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
+
+/**
+ * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
+ * administrator has confirmed the loss of newer states.
+ */
+const believe = struct({
+  stores: list(
+    struct({
+      id: identifierCodec,
+      storeId: identifierCodec,
+      bootCount: positionCodec,
+      runId: identifierCodec,
+      position: positionCodec,
+    }),
+    1_024,
+  ),
+});
+
+/** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
+const relay = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
+
+/** Codec for controller requests. Message kinds are numbered by position, so add new kinds at the end. */
+export const controlRequestCodec = taggedUnion({
+  fence,
+  lead,
+  pauseWrites,
+  resumeWrites,
+  ring,
+  probe,
+  fetchRing,
+  reportAll,
+  relay,
+  compared,
+  giveUp,
+  remove,
+  deletePutAside,
+  believe,
+  mark: cutRequestCodec,
+  restore: restoreRequestCodec,
+  backup: struct({ order: backupCommandCodec }),
+  /** The access policy. */
+  access: serializedPolicyCodec,
+  log: struct({ order: logArchiveCommandCodec }),
+  keyRestore: struct({ order: keyRestoreCommandCodec }),
+  longHold: extendedPauseRequestCodec,
+});
+/** Codec for the payload of a frame from the controller. */
+export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
+export type ControlRequest = Decoded<typeof controlRequestCodec>;
+export type ControlRequestOf<T extends ControlRequest['type']> = Extract<ControlRequest, { type: T }>;
+
+/** Codec for the status of one replica in a worker's heartbeat. */
+export const replicaReportCodec = struct({
+  partition: u16,
+  promisedEpoch: positionCodec,
+  syncedEpoch: positionCodec,
+  lastSeq: positionCodec,
+  commitSeq: positionCodec,
+  appliedSeq: positionCodec,
+  /** True if the replica serves as primary in the epoch of the worker's ring. */
+  serving: boolean,
+  /**
+   * On a leader, the other voters and learners. `caughtUp` means that the replica is synced in the leader's
+   * epoch and has only a small lag.
+   */
+  followers: list(
+    struct({ id: identifierCodec, storeId: identifierCodec, caughtUp: boolean, lag: positionCodec }),
+    32,
+  ),
+  /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
+  corrupt: boolean,
+  /** True while the replica is receiving a snapshot. */
+  copying: boolean,
+});
+export type ReplicaReport = Decoded<typeof replicaReportCodec>;
+
+const heartbeat = struct({
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
+  ringVersion: positionCodec,
+  /**
+   * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
+   * previous heartbeat on this connection.
+   */
+  full: boolean,
+  replicas: list(replicaReportCodec, partitionsMax),
+  /** Partitions whose replicas were deleted since the previous heartbeat. */
+  deleted: list(u16, partitionsMax),
+  peers: list(struct({ id: identifierCodec, connected: boolean, silentMs: timeCodec }), 1_024),
+  /** True if the worker is shutting down and requests a handover of its primaries. */
+  leaving: boolean,
+  diskFull: boolean,
+});
+
+/**
+ * Reports the identity and state of the worker's local store. Sent at the start of a connection, and with a
+ * heartbeat when it has changed.
+ */
+const store = struct({
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
+  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
+  home: identifierCodec,
+  /** The position of the local store. After a disk rollback, it is lower than previously reported. */
+  position: positionCodec,
+  /** The most recent boots, ending with the current one. */
+  runs: bootHistoryCodec,
+  /** True if a controller has verified the local store. */
+  votes: boolean,
+  /** Why the local store is distrusted or must be replaced, or '' if neither applies. */
+  doubt: ascii(256),
+  /** True if data could not be stored for lack of disk space. */
+  hasDiskPressure: boolean,
+  /** Quarantined local stores in the same data directory, oldest first. */
+  putAside: list(struct({ number: u32, bytes: positionCodec, isKept: boolean }), maxReportedQuarantines),
+});
+
+/** The response to a fence: the promises made, and the log state needed for leader selection. */
+const fenced = struct({
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
+  /** Why the whole fence was rejected, or '' if it was not. */
+  refused: ascii(128),
+  /** The latest boot that this worker has recorded for each local store of each peer. */
+  peerRuns: list(
+    struct({
+      id: identifierCodec,
+      storeId: identifierCodec,
+      bootCount: positionCodec,
+      runId: identifierCodec,
+    }),
+    4_096,
+  ),
+  items: list(
+    struct({
+      partition: u16,
+      /**
+       * Differs from `epoch` if a higher epoch was already promised. The fence then failed for this
+       * partition.
+       */
+      promisedEpoch: positionCodec,
+      syncedEpoch: positionCodec,
+      lastSeq: positionCodec,
+      commitSeq: positionCodec,
+      /** The positions that peers have acknowledged as durable. */
+      acks: list(
+        struct({ id: identifierCodec, storeId: identifierCodec, epoch: positionCodec, seq: positionCodec }),
+        32,
+      ),
+    }),
+    partitionsMax,
+  ),
+});
+
+/**
+ * Reports the progress of a `lead` command. Sent whenever `synced` grows, and whenever the command is repeated.
+ */
+const leading = struct({
+  requestId: positionCodec,
+  epoch: positionCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  items: list(
+    struct({
+      partition: u16,
+      /**
+       * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
+       * again.
+       */
+      refused: ascii(128),
+      /** The voters that are synced with the leader, including the leader itself. */
+      synced: list(identity, 32),
+      /**
+       * Increases with each log segment or snapshot chunk sent. The controller does not fence again while it
+       * increases.
+       */
+      progress: positionCodec,
+    }),
+    partitionsMax,
+  ),
+});
+
+/**
+ * Confirms that writes are paused, the target is in sync and the read leases are released. On failure,
+ * `refused` gives the reason.
+ */
+const writesPaused = struct({
+  requestId: positionCodec,
+  items: list(
+    struct({ partition: u16, epoch: positionCodec, lastSeq: positionCodec, refused: ascii(128) }),
+    partitionsMax,
+  ),
+});
+
+const probed = struct({ nonce: positionCodec, storeId: identifierCodec, bootCount: positionCodec });
+const ringReply = struct({
+  requestId: positionCodec,
+  storeId: identifierCodec,
+  highestEpoch: positionCodec,
+  payload: optional(bytes(messageBytesMax)),
+});
+
+/** Reports the version of the worker's access policy. */
+const access = struct({
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  version: positionCodec,
+  hash: ascii(64),
+});
+
+/**
+ * The kinds of configuration that the worker rejects. Sent at the start of a stream and on every change, to
+ * controllers with the `cfg` capability. It has no reasons, because the controller's status is public.
+ */
+const configuration = struct({
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  rejected: list(stringEnum(configurationKinds), configurationKinds.length),
+});
+
+/** An encoded report from another worker, forwarded unchanged. */
+const relayed = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
+
+/** Codec for worker reports. Message kinds are numbered by position, so add new kinds at the end. */
+export const workerReportCodec = taggedUnion({
+  heartbeat,
+  fenced,
+  leading,
+  writesPaused,
+  probed,
+  ringReply,
+  relayed,
+  store,
+  mark: cutReportCodec,
+  restore: restoreReportCodec,
+  backup: struct({ report: backupReportCodec }),
+  access,
+  log: struct({ report: logArchiveReportCodec }),
+  keyRestore: struct({ report: keyRestoreReportCodec }),
+  configuration,
+});
+/** Codec for the payload of a frame from a worker to the controller. */
+export const workerReportFrameCodec = list(workerReportCodec, 65_536);
+export type WorkerReport = Decoded<typeof workerReportCodec>;
+export type WorkerReportOf<T extends WorkerReport['type']> = Extract<WorkerReport, { type: T }>;

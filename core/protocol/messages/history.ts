@@ -1,0 +1,75 @@
+/**
+ * Requests and responses for the version history of a key, which is read from the retained log of its
+ * partition. Any replica can respond, because committed entries never change.
+ */
+import {
+  detailTextCodec,
+  entryBytesCodec,
+  keyCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  shortTextCodec,
+  versionCodec,
+} from '../wire/message-fields.js';
+import type { Entry } from '../wire/entry.js';
+import type { NotApplied } from '../model/operation.js';
+import { boolean, list, positionCodec, struct, u32, stringEnum, type Decoded } from '../wire/wire.js';
+
+/** A request for the committed entries from `fromSeq` through `throughSeq`, or through the latest one. */
+export interface HistoryRead {
+  fromSeq: number;
+  throughSeq: number;
+  bytesMax: number;
+}
+
+export type HistoryReadOutcome =
+  /**
+   * The leading entries that fit in `bytesMax`. This replica can serve the entries after `baseSeq` through
+   * `lastSeq`.
+   */
+  { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotApplied;
+
+const changesMax = 1_000;
+
+const change = struct({
+  version: versionCodec,
+  isDelete: boolean,
+  /** True if the key did not exist before. */
+  created: boolean,
+  contentType: shortTextCodec,
+  valueBytes: u32,
+  /** Empty unless values were requested. */
+  value: entryBytesCodec,
+});
+/** One version of a key in its history. */
+export type HistoricalVersion = Decoded<typeof change>;
+
+export const historyRequestCodec = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  key: keyCodec,
+  /** If set, only this version is returned. */
+  version: optionalVersionCodec,
+  /** Without `version`, the latest changes up to this position are returned. 0 means no upper bound. */
+  throughSeq: positionCodec,
+  limit: u32,
+  hasValues: boolean,
+});
+export type HistoryRequest = Decoded<typeof historyRequestCodec>;
+
+export const historyResponseCodec = struct({
+  /** `gone` means that this replica has compacted the requested part of the log. */
+  state: stringEnum(['found', 'gone', 'refused']),
+  /** Latest first. */
+  changes: list(change, changesMax),
+  /** The `throughSeq` for the next page of older changes, or 0 if this replica has none. */
+  nextSeq: positionCodec,
+  detail: detailTextCodec,
+});
+export type HistoryResponse = Decoded<typeof historyResponseCodec>;
+
+/** A history request from a client, before it is routed to a partition. */
+export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch'>;
+
+export type HistoryResult =
+  { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number } | { type: 'gone' } | NotApplied;

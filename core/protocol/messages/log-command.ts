@@ -1,0 +1,136 @@
+/**
+ * Commands from the replica state machine to the log. A single writer executes them in order, several per
+ * transaction, and checks promise, epoch and contiguity inside the transaction. A successful result means
+ * that the command and all earlier ones are durable.
+ */
+import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
+import type { Entry } from '../wire/entry.js';
+
+/** The first log position of an epoch. Lists are ordered by epoch, and `firstSeq` never decreases. */
+export interface EpochStart {
+  epoch: number;
+  firstSeq: number;
+}
+
+/** The latest boot that this worker has seen for one local store of a peer. */
+export interface PeerBoot {
+  id: WorkerId;
+  storeId: LocalStoreId;
+  bootCount: number;
+  /** Random ID of the boot. A stale disk shows up as a known boot count with a different ID. */
+  runId: string;
+}
+
+/** One boot of a worker, as recorded in its local store. */
+export interface BootRecord {
+  bootCount: number;
+  runId: string;
+  /** Position of the local store at the start of the boot. See `Log.position`. */
+  begunAt: number;
+}
+
+/** The log position that a peer's local store has acknowledged as durable. */
+export interface AcknowledgedPosition {
+  id: WorkerId;
+  storeId: LocalStoreId;
+  epoch: number;
+  seq: number;
+}
+
+export type LogCommand =
+  /** Promises an epoch, and creates the replica if it does not exist. Rejected below the current promise. */
+  | { type: 'promise'; partition: number; epoch: number }
+  /**
+   * Appends entries. Rejected unless `epoch` is the synced epoch, is not below the promise, and the first
+   * entry directly follows the log.
+   */
+  | { type: 'append'; partition: number; epoch: number; entries: Entry[] }
+  /**
+   * Atomically makes the log match the leader's: truncates it after `cutTo`, appends `entries`, and sets the
+   * synced epoch and `epochStarts`. With `copy`, the log is emptied first and starts after `copy.atSeq`,
+   * which equals `cutTo`. Rejected below the promise. Without `copy`, `epoch` must be above the synced epoch,
+   * because a log is never truncated within its synced epoch.
+   */
+  | {
+      type: 'sync';
+      partition: number;
+      epoch: number;
+      cutTo: number;
+      epochStarts: EpochStart[];
+      entries: Entry[];
+      copy: { number: number; atSeq: number } | null;
+    }
+  /**
+   * Records commit positions and peer acknowledgements. They are not urgent and are written with the next
+   * transaction.
+   */
+  | { type: 'note'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
+  /** Compacts the log up to and including `throughSeq`. */
+  | { type: 'trim'; partition: number; throughSeq: number }
+  /** Deletes the replica but retains its promise. Rejected if the promise is above `recordEpoch`. */
+  | { type: 'delete'; partition: number; recordEpoch: number }
+  /**
+   * Discards a log in which a possibly acknowledged entry is corrupt. Empties the log like `delete`,
+   * regardless of the ring. Until the next `sync`, the replica counts as having lost its data.
+   */
+  | { type: 'loseLog'; partition: number }
+  /** Stores the latest ring, encoded. */
+  | { type: 'ring'; version: number; bytes: Uint8Array }
+  | { type: 'peerRun'; run: PeerBoot }
+  /** Records the longest read lease duration ever used. */
+  | { type: 'lease'; leaseMs: number }
+  /** Records that the controller of this deployment has confirmed the local store. */
+  | { type: 'home'; home: string };
+
+/** The result of a log command. `refused` means that a check inside the transaction failed. */
+export type LogResult =
+  | { status: 'done' }
+  | { status: 'refused'; reason: string }
+  /** Nothing was written, because the disk is full or another process has locked the file. */
+  | { status: 'full' | 'locked' };
+
+/** The state of one replica as read from disk at startup, after the log and the table were made durable. */
+export interface RecoveredReplica {
+  partition: number;
+  promisedEpoch: number;
+  syncedEpoch: number;
+  epochStarts: EpochStart[];
+  /** The log on disk starts after this position. */
+  baseSeq: number;
+  lastSeq: number;
+  commitSeq: number;
+  /** Position of the last entry applied to the table. */
+  appliedSeq: number;
+  /** Log time of the last entry applied to the table, or 0 if it is unknown. */
+  appliedLogTime: number;
+  /** The entries after `appliedSeq`. */
+  tail: Entry[];
+  /**
+   * True if the log was discarded because of corruption. The replica responds to no fence until it has been
+   * rebuilt.
+   */
+  lostLog: boolean;
+  /** If `lostLog` is set, the position that the table still holds, all of which is committed. Otherwise 0. */
+  leftSeq: number;
+  /** Total size of the entries in the log on disk when it was opened. */
+  logBytes: number;
+  acks: AcknowledgedPosition[];
+}
+
+/** The state of a local store as read from disk at startup. */
+export interface RecoveredLocalStore {
+  storeId: LocalStoreId;
+  /** Boot count of the current boot. It has already been durably incremented. */
+  bootCount: number;
+  /**
+   * The longest read lease that this local store has ever granted, in milliseconds. 0 for a new local store.
+   */
+  leaseMs: number;
+  ring: Uint8Array | null;
+  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
+  home: string;
+  /** The most recent boots, ending with the current one. */
+  runs: BootRecord[];
+  peerRuns: PeerBoot[];
+  replicas: RecoveredReplica[];
+}

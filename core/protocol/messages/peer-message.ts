@@ -1,0 +1,363 @@
+/**
+ * Messages between workers. A frame batches the pending messages of all partitions for one peer. A connection
+ * is ordered and lossless while it lasts, but the state machines rely on neither property.
+ */
+import { serializedPolicyCodec } from './access-policy-message.js';
+import {
+  consistencyCodec,
+  detailTextCodec,
+  entriesMax,
+  entryBytesCodec,
+  identifierCodec,
+  keyCodec,
+  messageBytesMax,
+  notAppliedReasonCodec,
+  operationKindCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  preconditionCodec,
+  readResultCodec,
+  shortTextCodec,
+  bootHistoryCodec,
+  writeResultCodec,
+} from '../wire/message-fields.js';
+import {
+  boolean,
+  bytes,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  taggedUnion,
+  timeCodec,
+  u16,
+  u32,
+  stringEnum,
+  type Decoded,
+} from '../wire/wire.js';
+
+export { messageBytesMax } from '../wire/message-fields.js';
+export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: positionCodec }), 4_096);
+
+/**
+ * Leader to follower or learner: new entries, the commit position and a read lease request. It may contain no
+ * entries.
+ */
+const append = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  /** The position that precedes the first entry. */
+  previousSeq: positionCodec,
+  commitSeq: positionCodec,
+  /** All voters and learners have the entries up to this position, so no replica will request them again. */
+  allSeq: positionCodec,
+  /**
+   * Request counter of this leader for this partition. The acknowledgement echoes it together with `sentAt`.
+   */
+  round: positionCodec,
+  sentAt: timeCodec,
+  /**
+   * True if the leader requests a read lease. Always false after it has released its leases in this epoch.
+   */
+  wantsLease: boolean,
+  entries: list(entryBytesCodec, entriesMax),
+});
+
+/**
+ * Acknowledges that all entries up to `durableSeq` are durable, and that the sender had promised no epoch
+ * above `epoch` when it responded.
+ */
+const ack = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  round: positionCodec,
+  sentAt: timeCodec,
+  /**
+   * Duration of the granted read lease in milliseconds, or 0 for none. The grantor starts counting no earlier
+   * than its receipt of the request.
+   */
+  leaseMs: u32,
+  durableSeq: positionCodec,
+});
+
+/** Rejects an `append`. For `gap`, the leader resumes after `lastSeq`. For `busy`, it retries later. */
+const refusal = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  round: positionCodec,
+  reason: stringEnum(['promised', 'gap', 'busy']),
+  promisedEpoch: positionCodec,
+  lastSeq: positionCodec,
+});
+
+/**
+ * Follower or learner to leader: describes the sender's log and requests a sync. The sender has promised
+ * `epoch`.
+ */
+const report = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  syncedEpoch: positionCodec,
+  epochStarts: epochStartsCodec,
+  /** The log starts after this position. Earlier entries are in the table. */
+  baseSeq: positionCodec,
+  lastSeq: positionCodec,
+  appliedSeq: positionCodec,
+  /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
+  wantsCopy: boolean,
+  /** A snapshot that is durably staged and is waiting for the entries that follow it. */
+  staged: optional(struct({ number: positionCodec, atSeq: positionCodec })),
+});
+
+/**
+ * Leader to receiver: one segment of the log after `cutTo`. The receiver buffers the segments. The last one
+ * carries `epochStarts` and makes the receiver synced in `epoch`. `copyNumber` identifies the staged snapshot
+ * that the entries follow, or is 0 if there is none.
+ */
+const sync = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  cutTo: positionCodec,
+  previousSeq: positionCodec,
+  entries: list(entryBytesCodec, entriesMax),
+  last: boolean,
+  epochStarts: epochStartsCodec,
+  copyNumber: positionCodec,
+});
+
+const releaseLeases = struct({ partition: partitionCodec, epoch: positionCodec });
+/**
+ * From a replica that the ring excludes, to the primary: requests a check that the primary has all of its
+ * entries.
+ */
+const leftOut = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  epochStarts: epochStartsCodec,
+  lastSeq: positionCodec,
+});
+/**
+ * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
+ */
+const shared = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  lastSeq: positionCodec,
+  throughSeq: positionCodec,
+});
+
+/**
+ * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
+ * in sync.
+ */
+const copyOffer = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  number: positionCodec,
+  atSeq: positionCodec,
+});
+const copyPull = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  number: positionCodec,
+  chunk: u32,
+});
+const copyChunk = struct({
+  partition: partitionCodec,
+  epoch: positionCodec,
+  number: positionCodec,
+  chunk: u32,
+  last: boolean,
+  rows: bytes(messageBytesMax),
+});
+/** Aborts a snapshot transfer. The receiver must request a new one. */
+const copyEnd = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec });
+
+/**
+ * A client write forwarded to the primary. `epoch` identifies the configuration that the sender used for
+ * routing.
+ */
+const forwardWrite = struct({
+  id: positionCodec,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  kind: operationKindCodec,
+  key: keyCodec,
+  value: entryBytesCodec,
+  contentType: shortTextCodec,
+  precondition: preconditionCodec,
+  idempotencyKey: shortTextCodec,
+  deadlineMs: u32,
+});
+const forwardRead = struct({
+  id: positionCodec,
+  partition: partitionCodec,
+  epoch: positionCodec,
+  key: keyCodec,
+  consistency: consistencyCodec,
+  atLeast: optionalVersionCodec,
+  headOnly: boolean,
+  deadlineMs: u32,
+});
+
+const notApplied = { reason: notAppliedReasonCodec, detail: detailTextCodec };
+const writeReply = struct({
+  id: positionCodec,
+  result: writeResultCodec,
+  version: optionalVersionCodec,
+  created: boolean,
+  replayed: boolean,
+  acks: u16,
+  /** The responder's ring version. A requester with an older ring waits for this version. */
+  ringVersion: positionCodec,
+  ...notApplied,
+});
+/** The response to a forwarded transaction. `body` is its encoded result. */
+const transactionReply = struct({
+  id: positionCodec,
+  result: writeResultCodec,
+  version: optionalVersionCodec,
+  replayed: boolean,
+  acks: u16,
+  ringVersion: positionCodec,
+  ...notApplied,
+  body: entryBytesCodec,
+});
+const readReply = struct({
+  id: positionCodec,
+  result: readResultCodec,
+  version: optionalVersionCodec,
+  contentType: shortTextCodec,
+  value: entryBytesCodec,
+  /** Size of the value, which is omitted for a `headOnly` read. */
+  valueBytes: u32,
+  staleMs: optional(timeCodec),
+  ringVersion: positionCodec,
+  ...notApplied,
+});
+
+/**
+ * The latest boot of the receiver's local store that the sender has recorded. If the receiver's own history
+ * is older, its disk is stale.
+ */
+const remembered = struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec });
+/** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
+const lostEntries = struct({ partition: partitionCodec, epoch: positionCodec, seq: positionCodec });
+
+/** A message relayed to or from a worker that the controller cannot reach directly. */
+const relay = struct({
+  controller: identifierCodec,
+  towards: stringEnum(['worker', 'controller']),
+  payload: entryBytesCodec,
+});
+
+/**
+ * Reports whether the sender's disk is too full for new values. It may still accept deletes. Sent on every
+ * change, and at the start of a connection if the disk is full.
+ */
+const disk = struct({ full: boolean });
+
+/**
+ * The W3C `traceparent` of the subsequent `forwardWrite` with this ID. Sent only between workers that have
+ * tracing enabled.
+ */
+const trace = struct({ id: positionCodec, traceparent: shortTextCodec });
+
+/**
+ * Reports the boots and position of the sender's local store. Sent at the start of a connection, and with a
+ * heartbeat when the position has advanced. The receiver verifies it against its own records.
+ */
+const ownStore = struct({
+  storeId: identifierCodec,
+  runId: identifierCodec,
+  position: positionCodec,
+  runs: bootHistoryCodec,
+});
+/**
+ * The result of verifying the receiver's local store against the sender's records. `doubt` describes the
+ * mismatch, or is '' if there is none.
+ */
+const compared = struct({ storeId: identifierCodec, runId: identifierCodec, doubt: shortTextCodec });
+
+/**
+ * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which
+ * decodes `body`.
+ */
+const ask = struct({ id: positionCodec, kind: shortTextCodec, body: entryBytesCodec, deadlineMs: u32 });
+const answer = struct({
+  id: positionCodec,
+  result: stringEnum(['answered', 'unknownKind', 'overloaded']),
+  body: entryBytesCodec,
+});
+
+/**
+ * The version of the sender's access policy, or 0 if it has none. A receiver with a newer policy responds
+ * with it.
+ */
+const accessVersion = struct({ version: positionCodec });
+
+/** Keepalive. Sent on an idle connection, so that the absence of messages indicates a failure. */
+const alive = struct({});
+/** The sender's ring version. A receiver with a newer ring responds with it. */
+const ringVersion = struct({ version: positionCodec });
+const ring = struct({ payload: entryBytesCodec });
+
+/** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */
+export const peerMessageCodecs = {
+  append,
+  ack,
+  refusal,
+  report,
+  sync,
+  releaseLeases,
+  copyOffer,
+  copyPull,
+  copyChunk,
+  copyEnd,
+  forwardWrite,
+  writeReply,
+  forwardRead,
+  readReply,
+  relay,
+  alive,
+  ringVersion,
+  ring,
+  remembered,
+  lostEntries,
+  disk,
+  trace,
+  ownStore,
+  compared,
+  leftOut,
+  shared,
+  ask,
+  answer,
+  transactionReply,
+  accessVersion,
+  access: serializedPolicyCodec,
+};
+
+/** The reference codec for all peer messages. The hand-written codecs are tested against it. */
+export const referenceMessageCodec = taggedUnion(peerMessageCodecs);
+export type PeerMessage = Decoded<typeof referenceMessageCodec>;
+export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
+
+/**
+ * Codec for the handshake, the first frame in each direction of a connection. If the two sides are
+ * incompatible, the connection is closed with a reason.
+ */
+export const helloCodec = struct({
+  protocolVersion: u16,
+  role: stringEnum(['worker', 'controller']),
+  clusterId: identifierCodec,
+  id: identifierCodec,
+  storeId: identifierCodec,
+  bootCount: positionCodec,
+  runId: identifierCodec,
+  /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
+  pid: u32,
+  /** The latest boot of the other side that the sender has recorded, if any. */
+  seen: optional(struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec })),
+});
+export type Hello = Decoded<typeof helloCodec>;
+export const protocolVersion = 1;

@@ -1,0 +1,153 @@
+/**
+ * Range reads. A partition is read in parts, each of which is a consistent read on one replica. A read across
+ * partitions merges such parts.
+ */
+import {
+  consistencyCodec,
+  detailTextCodec,
+  entryBytesCodec,
+  notAppliedReasonCodec,
+  optionalVersionCodec,
+  partitionCodec,
+  shortTextCodec,
+} from '../wire/message-fields.js';
+import { endOfPrefix, positionAfterKey, type KeyRange } from '../model/key-range.js';
+import type { Consistency, NotApplied, Version } from '../model/operation.js';
+import {
+  boolean,
+  bytes,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  u32,
+  stringEnum,
+  type Decoded,
+} from '../wire/wire.js';
+
+/**
+ * The content of a range read: keys and versions (`keys`), also the values (`values`), or only the number of
+ * keys (`count`).
+ */
+export type RangeProjection = 'keys' | 'values' | 'count';
+
+/** A range read on one partition. */
+export interface RangeRead {
+  range: KeyRange;
+  wanted: RangeProjection;
+  isReverse: boolean;
+  /** Maximum number of keys. For a count, the approximate number of keys to scan. */
+  limit: number;
+  /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
+  bytesMax: number;
+  consistency: Consistency;
+  /**
+   * The partitions that receive the same read in this event loop iteration. The table reads their keys in one
+   * query.
+   */
+  together?: readonly number[];
+}
+
+/**
+ * A row of a listing: a key or, if `version` is null, a common prefix that stands for the keys on lower
+ * levels.
+ */
+export interface RangeRow {
+  key: Uint8Array;
+  version: Version | null;
+  contentType: string;
+  /** Empty unless values were requested. */
+  value: Uint8Array;
+}
+
+/**
+ * The ordered rows of a range, complete up to `next`. `next` is the position at which to resume, or null if
+ * nothing remains. For a reverse read, it is the exclusive end of the remaining range.
+ */
+export interface RangeChunk {
+  rows: RangeRow[];
+  count: number;
+  next: Uint8Array | null;
+}
+
+export type RangeOutcome = ({ type: 'found' } & RangeChunk) | NotApplied;
+
+/** The result of a range read from the table only, without unapplied entries. */
+export interface TableRange extends RangeChunk {
+  /** The result reflects exactly the entries up to this position. */
+  appliedSeq: number;
+}
+
+/** Returns the position at which a read resumes after this row, or null if no key can follow it. */
+export function resumePositionAfter({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
+  if (isReverse) return key;
+  return version === null ? endOfPrefix(key) : positionAfterKey(key);
+}
+
+/**
+ * Truncates a part to `limit` rows and `bytesMax` bytes of values. The first row is kept regardless of its
+ * size.
+ */
+export function truncateChunk(
+  part: RangeChunk,
+  limit: number,
+  bytesMax: number,
+  isReverse: boolean,
+): RangeChunk {
+  let bytes = 0;
+  let length = 0;
+  for (const { value } of part.rows) {
+    bytes += value.length;
+    if (length >= limit || (length > 0 && bytes > bytesMax)) break;
+    length += 1;
+  }
+  const last = part.rows[length - 1];
+  if (length === part.rows.length || last === undefined) return part;
+  return { ...part, rows: part.rows.slice(0, length), next: resumePositionAfter(last, isReverse) };
+}
+
+/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `positionAfterKey`). */
+export const maxRangeBoundBytes = 1_025;
+export const delimiterBytesMax = 255;
+const place = bytes(maxRangeBoundBytes);
+const partitionsMax = 65_536;
+const rowsMax = 65_536;
+
+/** Codec for a range request. Each worker is queried for the partitions that it leads. */
+export const rangeRequestCodec = struct({
+  partitions: list(struct({ partition: partitionCodec, epoch: positionCodec }), partitionsMax),
+  start: place,
+  end: optional(place),
+  wanted: stringEnum(['keys', 'values', 'count']),
+  isReverse: boolean,
+  /** `limit` and `bytesMax` apply to all partitions together. */
+  limit: u32,
+  bytesMax: u32,
+  consistency: consistencyCodec,
+  /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
+  prefix: place,
+  delimiter: bytes(delimiterBytesMax),
+});
+export type RangeRequest = Decoded<typeof rangeRequestCodec>;
+
+export const rangeResponseCodec = struct({
+  rows: list(
+    struct({
+      key: place,
+      version: optionalVersionCodec,
+      contentType: shortTextCodec,
+      value: entryBytesCodec,
+    }),
+    rowsMax,
+  ),
+  count: positionCodec,
+  next: optional(place),
+  /** Partitions that could not be read and are missing from the result. */
+  refused: list(
+    struct({ partition: partitionCodec, reason: notAppliedReasonCodec, detail: detailTextCodec }),
+    partitionsMax,
+  ),
+  /** The responder's ring version. */
+  ringVersion: positionCodec,
+});
+export type RangeResponse = Decoded<typeof rangeResponseCodec>;

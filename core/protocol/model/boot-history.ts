@@ -1,0 +1,44 @@
+/** Detects a stale disk by comparing the boot history of a local store with its last known state. */
+import type { PeerBoot, BootRecord } from '../messages/log-command.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+
+/**
+ * Starts the `doubt` of a store report if the store must be replaced but keeps its vote until the controller
+ * revokes it. It is part of the text because a released message cannot gain a field. A controller of release
+ * 0.2.0 treats it as any other doubt.
+ */
+export const retiringPrefix = 'retiring: ';
+
+/** The last known state of a local store: its latest boot and its durable position. */
+export interface LastKnownBoot {
+  bootCount: number;
+  runId: string;
+  position: number;
+}
+
+/**
+ * Returns why a local store with the boot history `runs` is a stale version of the one that reported `heard`,
+ * or '' if it may be current. The position never decreases within a boot, and each boot starts at the
+ * position that the previous one reached.
+ */
+export function detectStaleDisk(heard: LastKnownBoot, runs: readonly BootRecord[]): string {
+  if (!isRuleEnabled('stale-disk-has-no-vote')) return '';
+  if (!isBootInHistory(heard, runs)) return 'it is an older image: it lacks a run that was seen';
+  const at = runs.findIndex(({ runId }) => runId === heard.runId);
+  const next = at < 0 ? undefined : runs[at + 1];
+  const isShort = next !== undefined && next.begunAt < heard.position;
+  return isShort ? 'it is an older image: it lacks what it had written' : '';
+}
+
+/**
+ * Returns whether a boot is consistent with a boot history: it is listed, or predates the oldest listed boot.
+ */
+export function isBootInHistory(
+  run: Pick<PeerBoot, 'bootCount' | 'runId'>,
+  runs: readonly BootRecord[],
+): boolean {
+  const { bootCount, runId } = run;
+  if (runs.some((listed) => listed.runId === runId)) return true;
+  const [first] = runs;
+  return first === undefined || bootCount < first.bootCount;
+}

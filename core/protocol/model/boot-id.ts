@@ -1,0 +1,80 @@
+/**
+ * Run IDs. A run ID identifies one boot of a process. It consists of a random string followed by the
+ * deployment ID and the capabilities of the process. Code that does not need these parts treats it as an
+ * opaque string.
+ *
+ *   3f9c…e1.@deployment-id.cfg.rpo
+ *
+ * The deployment ID (`home`) identifies the location of the ring store. It is passed to the process at
+ * startup and never read from disk, so a clone of a cluster that is started elsewhere does not inherit it.
+ * Capabilities (`Capability`) list the kinds of messages that the process supports.
+ */
+import { assert } from '../../assert.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+
+/**
+ * A capability that some supported releases lack.
+ *
+ * - `cfg`: a controller accepts reports of rejected configuration.
+ * - `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
+ * - `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
+ * - `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
+ * - `formatN`: a worker reads data format N (`data-format.ts`).
+ */
+export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
+
+/**
+ * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does: it
+ * would withhold store commands, peer requests, backups, the access policy and partitions from a process that
+ * omits them. Advertise them for as long as a rolling upgrade from 0.2.0 is supported.
+ */
+const baselineAbilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
+
+/** The capabilities of this release, in addition to the baseline. */
+export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'idem', 'tx'];
+
+const separator = '.';
+const homeMark = '@';
+const runIdLengthMax = 128;
+/** Minimum length of the random part: 64 bits in hexadecimal. */
+const randomLengthMin = 16;
+const homePattern = /^[\w-]{0,64}$/;
+
+/** Returns whether `text` is a valid deployment ID. */
+export function isDeploymentId(text: string): boolean {
+  return homePattern.test(text);
+}
+
+/**
+ * Builds a run ID. The random part is shortened if a long home would exceed the maximum length.
+ *
+ * @param home - The deployment ID, or '' if there is none.
+ */
+export function formatBootId(random: string, home: string, abilities: readonly Capability[]): string {
+  assert(isDeploymentId(home), 'a home is a short text of letters, digits, _ and -');
+  const parts = home === '' ? [] : [`${homeMark}${home}`];
+  const suffix = ['', ...parts, ...baselineAbilities, ...abilities].join(separator);
+  const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
+  assert(runId.length <= runIdLengthMax, 'a run id fits its field');
+  return runId;
+}
+
+/** Returns the deployment ID in a run ID, or '' if it has none. */
+export function parseDeploymentId(runId: string): string {
+  const home = runId.split(separator).find((part, at) => at > 0 && part.startsWith(homeMark));
+  return home?.slice(homeMark.length) ?? '';
+}
+
+/** Returns whether a run ID advertises a capability. */
+export function hasCapability(runId: string, ability: Capability): boolean {
+  return runId.split(separator).indexOf(ability) > 0;
+}
+
+/**
+ * Returns whether two deployment IDs are compatible. An empty ID, as used by a manually started process,
+ * matches any other.
+ */
+export function isSameDeployment(own: string, other: string): boolean {
+  if (!isRuleEnabled('peer-matches-deployment')) return true;
+  return own === '' || other === '' || own === other;
+}

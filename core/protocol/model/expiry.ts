@@ -1,0 +1,87 @@
+/**
+ * Storage layout of keys with a TTL. Each such key has two internal keys: an expiry record, which holds the
+ * expiry time in the partition's log time, and an entry in an index that is ordered by expiry time. Only
+ * internal keys start with a zero byte. A key expires only through a log entry, so no replica hides a key
+ * based on its own clock.
+ *
+ *   \0k KEY                       -> "DEADLINE TTL EPOCH-SEQ [OWNER]"
+ *                                    Applies only to that version of the key. OWNER is present for a
+ *                                    dependent key (see `dependent-keys.ts`).
+ *   \0t DEADLINE (16 digits) KEY  -> empty
+ */
+import { toKeyString } from '../wire/entry.js';
+import type { Version } from './operation.js';
+
+/** Maximum length of a key with a TTL, in bytes. It leaves space for the prefixes of its internal keys. */
+export const expiringKeyBytesMax = 1_000;
+
+const digits = 16;
+const byKey = 0x6b;
+const byDeadline = 0x74;
+
+/** A decoded expiry record. It applies only to `version` of the key. */
+export interface ExpiryRecord {
+  /** Expiry time in log time, in milliseconds. */
+  at: number;
+  ttlMs: number;
+  version: Version;
+  /** For a dependent key, its owner as a `toKeyString` string. A dependent key has no expiry time of its own. */
+  owner?: string;
+}
+
+/** Returns whether a key is internal. */
+export function isInternalKey(key: string): boolean {
+  return key.charCodeAt(0) === 0;
+}
+
+/**
+ * Returns the data key that an internal key belongs to and shares a partition with. A data key is returned
+ * unchanged.
+ */
+export function dataKeyOf(name: Uint8Array): Uint8Array {
+  if (name[0] !== 0) return name;
+  return dataKeyOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
+}
+
+function named(kind: number, text: string, key: Uint8Array): Uint8Array {
+  const name = new Uint8Array(2 + text.length + key.length);
+  name[1] = kind;
+  for (let at = 0; at < text.length; at += 1) name[2 + at] = text.charCodeAt(at);
+  name.set(key, 2 + text.length);
+  return name;
+}
+
+/** Returns the internal key of the expiry record of `key`. */
+export function expiryRecordKey(key: Uint8Array): Uint8Array {
+  return named(byKey, '', key);
+}
+
+/** Returns the internal key of the expiry index entry for `key` at log time `at`. */
+export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
+  return named(byDeadline, String(at).padStart(digits, '0'), key);
+}
+
+/**
+ * An internal key that never exists. A log entry needs at least one change, so an entry whose only purpose is
+ * to record the log time deletes this key.
+ */
+export const logClockKey = expiryIndexKey(0, new Uint8Array(0));
+
+/** Splits an expiry index key (see `expiryIndexKey`) into the expiry time and the key that expires. */
+export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8Array } {
+  return { at: Number(toKeyString(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };
+}
+
+export function formatExpiryRecord({ at, ttlMs, version, owner }: ExpiryRecord): Uint8Array {
+  const behind = owner === undefined ? '' : ` ${owner}`;
+  const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${behind}`;
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+}
+
+export function parseExpiryRecord(value: Uint8Array): ExpiryRecord {
+  const text = toKeyString(value);
+  const [at = 0, ttlMs = 0, epoch = 0, seq = 0] = text.split(/[ -]/, 4).map(Number);
+  const deadline = { at, ttlMs, version: { epoch, seq } };
+  const ownerAt = text.indexOf(' ', text.indexOf('-'));
+  return ownerAt < 0 ? deadline : { ...deadline, owner: text.slice(ownerAt + 1) };
+}

@@ -1,0 +1,43 @@
+/**
+ * Record IDs: the names under which log entries and tables store idempotency records.
+ *
+ * A scoped ID consists of a space and two 132-bit hashes:
+ *
+ *   scope        the client's idempotency key and the data key; records are looked up by this part
+ *   fingerprint  the rest of the request; distinguishes a retry from a different request
+ *
+ * An unscoped ID is the client's idempotency key itself. It is shared by the whole partition, and requests
+ * are compared by CRC-32 (`requestDigest`). Primaries always read both forms, and write unscoped IDs only
+ * while the cluster has a worker without the `idem` capability.
+ *
+ * HTTP strips leading spaces from header values, so a client cannot supply a scoped ID.
+ */
+import { toKeyString } from '../wire/entry.js';
+import type { WriteOperation } from './operation.js';
+
+/** Returns the base64url-encoded cryptographic hash of a Latin-1 string followed by optional bytes. */
+export type HashFunction = (text: string, bytes?: Uint8Array) => string;
+
+const scopedPrefix = ' ';
+const hashLength = 22;
+const scopeLength = scopedPrefix.length + hashLength;
+
+/** Returns the scoped record ID of a write that has an idempotency key. */
+export function scopedRecordId(operation: WriteOperation, hash: HashFunction): string {
+  const { idempotencyKey, key, type, precondition, contentType, value } = operation;
+  const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
+  // Only the last input of each hash can contain a line feed, so the encoding is unambiguous.
+  const scope = hash(`${idempotencyKey}\n${operation.keyText ?? toKeyString(key)}`);
+  const fingerprint = hash(`${type} ${precondition.type} ${versions} ${contentType}\n`, value);
+  return scopedPrefix + scope.slice(0, hashLength) + fingerprint.slice(0, hashLength);
+}
+
+/** Returns whether a record ID is scoped to a data key. */
+export function isScopedRecordId(recordId: string): boolean {
+  return recordId.startsWith(scopedPrefix);
+}
+
+/** Returns the part of a record ID by which records are looked up. For an unscoped ID, that is all of it. */
+export function recordIdScope(recordId: string): string {
+  return isScopedRecordId(recordId) ? recordId.slice(0, scopeLength) : recordId;
+}

@@ -1,0 +1,137 @@
+/**
+ * The keys of a queue. A queue is a key prefix, and its jobs are the keys with that prefix, in key order. Its
+ * dead-letter queue is below the same prefix, so it shares the queue's partition, permissions and exports:
+ *
+ *   QUEUE REST                    a job
+ *   QUEUE ~dead/ REST ~ SUFFIX    the same job after its last attempt has failed
+ *
+ * Claims and attempt counts are stored under internal keys (`job-records.ts`).
+ */
+import { toKeyString } from '../wire/entry.js';
+import { expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
+import type { Version } from './operation.js';
+import { hasHashTag } from '../../ring/hash.js';
+
+const seqDigits = 16;
+/** The suffix is optional, because stored and exported queues can contain jobs without it. */
+const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
+/**
+ * Maximum length of a queue name, in bytes. It leaves space for the job number and the prefixes of a claim
+ * record.
+ */
+export const maxQueueNameBytes = expiringKeyBytesMax - 2 * (seqDigits + 1);
+/**
+ * Maximum duration of a job claim, in seconds. Obsolete claim records remain until they expire, so long
+ * claims would let them accumulate.
+ */
+export const claimSecondsMax = 86_400;
+/** The longest delay of a new job: 365 days. */
+export const delaySecondsMax = 365 * 86_400;
+
+const deadLetterSegment = '~dead/';
+const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
+const claimed = Uint8Array.of(0, 0x63);
+
+/** The `toKeyString` prefix of all claim records. The job's key follows it. */
+export const claimRecordPrefix = toKeyString(expiryRecordKey(claimed));
+
+/** Converts a `toKeyString` string back to bytes. */
+export function keyStringToBytes(text: string): Uint8Array {
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+}
+
+/** Returns the name under which a job's claim expires. */
+export function claimExpiryName(job: Uint8Array): Uint8Array {
+  const name = new Uint8Array(claimed.length + job.length);
+  name.set(claimed);
+  name.set(job, claimed.length);
+  return name;
+}
+
+/** Returns the internal key of a job's claim record. */
+export function claimKey(job: Uint8Array): Uint8Array {
+  return expiryRecordKey(claimExpiryName(job));
+}
+
+/** Returns the job that an expiring name refers to (see `claimExpiryName`), or null if the name is not a claim. */
+export function jobOfClaim(name: Uint8Array): Uint8Array | null {
+  return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
+}
+
+/**
+ * Returns the key of a newly appended job: the queue name, a 16-digit job number and a suffix.
+ *
+ * The number orders the job. It is the log position of the append, unless the queue contains a job with that
+ * or a higher number, which happens after an import or a prefix restore from another cluster. The suffix
+ * makes the key unique, because numbers recur after a restore: it is the epoch in base 36, followed by the
+ * log position if the number differs from it.
+ *
+ * @param version - The version of the append.
+ * @param lastNumber - An upper bound for the numbers of the queue's jobs; 0 for an empty queue.
+ * @example
+ * jobKey(queue, { epoch: 495_000_000, seq: 131 }, 0); // {thumbs}/0000000000000131.86pkg0
+ */
+export function jobKey(queue: Uint8Array, { epoch, seq }: Version, lastNumber: number): Uint8Array {
+  const number = Math.max(seq, lastNumber + 1);
+  const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
+  return keyStringToBytes(`${numberedKey(toKeyString(queue), number)}.${suffix}`);
+}
+
+function numberedKey(queue: string, number: number): string {
+  return queue + String(number).padStart(seqDigits, '0');
+}
+
+/** Returns the key range that contains the appended jobs of a queue with a number of at least `from`. */
+export function jobRangeFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
+  const name = toKeyString(queue);
+  return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };
+}
+
+/** Splits the text of a job key into queue name and job number. Returns null for other keys. */
+export function parseJobKey(key: string): { queue: string; number: number } | null {
+  const found = jobKeyEnd.exec(key);
+  return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
+}
+
+/** Returns the key range of the claim records for the jobs from `start` to `end`. */
+export function claimRecordRange(
+  start: Uint8Array,
+  end: Uint8Array | null,
+): { start: Uint8Array; end: Uint8Array } {
+  // The expiry records of data keys follow the last claim record.
+  return { start: claimKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : claimKey(end) };
+}
+
+/** Returns whether a claim on `queue` can deliver a key. Longer keys cannot have a claim record. */
+export function belongsToQueue(queue: string, key: string): boolean {
+  return (
+    key.startsWith(queue) &&
+    key.length <= expiringKeyBytesMax &&
+    !key.includes(deadLetterSegment, queue.length)
+  );
+}
+
+/** Returns `place`, or the end of the queue's dead-letter queue if `place` is inside it. */
+export function skipDeadLetters(queue: string, place: string): string {
+  const prefix = queue + deadLetterSegment;
+  return place.startsWith(prefix) ? `${prefix}\xff` : place;
+}
+
+/**
+ * Returns the key to which a job is dead-lettered. The suffix is the version of the move, so a job never
+ * replaces an earlier one that had the same key.
+ */
+export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq }: Version): Uint8Array {
+  const text = toKeyString(job);
+  const suffix = `~${epoch.toString(36)}-${seq.toString(36)}`;
+  return keyStringToBytes(text.slice(0, queueBytes) + deadLetterSegment + text.slice(queueBytes) + suffix);
+}
+
+/** Returns the key that a dead-lettered job had in its queue, or null for any other key. */
+export function originalJobKey(deadLetter: Uint8Array): Uint8Array | null {
+  const text = toKeyString(deadLetter);
+  const [at, suffixAt] = [text.lastIndexOf(deadLetterSegment), text.search(deadLetterSuffix)];
+  // The tag must precede the segment, or the two keys could be in different partitions.
+  if (at < 0 || suffixAt < 0 || !hasHashTag(deadLetter.subarray(0, at))) return null;
+  return keyStringToBytes(text.slice(0, at) + text.slice(at + deadLetterSegment.length, suffixAt));
+}

@@ -1,0 +1,192 @@
+/**
+ * Wire format of transactions: atomic groups of operations on the keys of one partition. The request is sent
+ * as the value of a write and becomes one log entry. Its result contains the rows that it read and the
+ * numbers that it computed.
+ */
+import { toKeyString } from '../wire/entry.js';
+import { expiryRecordKey } from './expiry.js';
+import { attemptsKey } from './job-records.js';
+import { claimKey, originalJobKey } from './queue.js';
+import { keysToAttachDependent } from './dependent-keys.js';
+import { entryBytesCodec, keyCodec, optionalVersionCodec, shortTextCodec } from '../wire/message-fields.js';
+import {
+  boolean,
+  decode,
+  encode,
+  list,
+  optional,
+  struct,
+  timeCodec,
+  WireError,
+  stringEnum,
+  type Decoded,
+} from '../wire/wire.js';
+
+/** The data format that transactions require. */
+export const transactionFormat = 2;
+/** Maximum number of conditions, of operations and of reads in one transaction. */
+export const transactionItemsMax = 1_000;
+/**
+ * Allowance in a request beyond one value of the maximum size, for the key and for operations such as setting
+ * a TTL.
+ */
+export const maxRequestOverheadBytes = 8 * 1024;
+/** Maximum total size of the values in a result, which must fit in one message. */
+export const maxResultValueBytes = 8 * 1024 * 1024;
+
+const operation = struct({
+  /**
+   * The operation to perform. TTL and dependent key operations:
+   *
+   * - `expire` makes the key expire after `by` milliseconds. On a key that the transaction has not written,
+   *   it is a renewal, which fails unless the key has a TTL or a claim.
+   * - `end` deletes the key if its expiry time is still `by` and has passed.
+   * - `close` makes an expired key non-renewable.
+   * - `keep` preserves the expiry time of a key that an earlier operation wrote. It fails if the key was
+   *   absent.
+   * - `left` only returns the remaining TTL.
+   * - `tie` makes a key that an earlier operation wrote a dependent of the owner key in the value.
+   * - `endTied` deletes a dependent key of the owner in the value.
+   * - `limit` sets a TTL of `by` milliseconds if an earlier operation created the key.
+   *
+   * Queue operations (see `replication/primary/jobs.ts`). The key of the first two is the queue's name:
+   *
+   * - `append` adds a job that is delayed by `by` milliseconds.
+   * - `claim` delivers a job for `by` milliseconds. The value is the retry policy.
+   * - `release` ends a claim that expired at `by`, or any claim if `by` is 0. With a non-empty value, the
+   *   delivery does not count as an attempt.
+   * - `defer` ends a claim and delays the job by `by` milliseconds, or by its backoff if the value is not
+   *   empty.
+   * - `redrive` moves a dead-lettered job back to its queue.
+   *
+   * Release 0.2.0 ignores the values of queue operations. Delayed appends, several appends to one queue and
+   * `redrive` require the `tx` capability.
+   *
+   * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
+   */
+  type: stringEnum([
+    ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
+    ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
+    'checkpointClock',
+    'redrive',
+  ]),
+  key: keyCodec,
+  contentType: shortTextCodec,
+  value: entryBytesCodec,
+  /** For an increment, the amount to add. `min` and `max` are inclusive bounds on the result. */
+  by: timeCodec,
+  min: optional(timeCodec),
+  max: optional(timeCodec),
+});
+
+const requestCodec = struct({
+  /**
+   * `exists` states whether the key must exist in `version`, or in any version if that is null. A version with
+   * `exists: false` requires the `tx` capability.
+   */
+  conditions: list(
+    struct({ key: keyCodec, version: optionalVersionCodec, exists: boolean }),
+    transactionItemsMax,
+  ),
+  operations: list(operation, transactionItemsMax),
+  reads: list(keyCodec, transactionItemsMax),
+});
+export type Transaction = Decoded<typeof requestCodec>;
+export type TransactionOperation = Transaction['operations'][number];
+
+const row = struct({
+  key: keyCodec,
+  version: optionalVersionCodec,
+  contentType: shortTextCodec,
+  value: entryBytesCodec,
+});
+export type TransactionRow = Decoded<typeof row>;
+
+const resultCodec = struct({
+  /** `done`, or why nothing was applied. */
+  outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
+  /**
+   * In the order of the operations: the new value of each increment, and the remaining milliseconds (or -1)
+   * for `keep` and `left`. A renewal adds the remaining milliseconds of a claim; for a TTL, and only with
+   * `headOnly`, it adds -1 followed by the remaining milliseconds.
+   */
+  numbers: list(timeCodec, transactionItemsMax),
+  /**
+   * The rows that were read or, if a condition failed, the rows of the conditions. A null version means that
+   * the key does not exist.
+   */
+  rows: list(row, transactionItemsMax),
+});
+export type TransactionResult = Decoded<typeof resultCodec>;
+
+export const encodeTransaction = (request: Transaction): Uint8Array => encode(requestCodec, request);
+export const encodeTransactionResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
+/** Decodes a transaction request. Throws a `WireError` if it is malformed. */
+export const decodeTransaction = (bytes: Uint8Array): Transaction => decode(requestCodec, bytes);
+/**
+ * Returns the transaction in a write's value, or null if it is malformed. The result is cached on the
+ * operation.
+ */
+export function tryDecodeTransaction(operation: {
+  value: Uint8Array;
+  transaction?: Transaction;
+}): Transaction | null {
+  try {
+    // Copy the value, which may share memory with a frame.
+    operation.transaction ??= decodeTransaction(operation.value.slice());
+    return operation.transaction;
+  } catch (error) {
+    if (error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+/** Decodes a transaction result. Throws a `WireError` if it is malformed. */
+export const decodeTransactionResult = (bytes: Uint8Array): TransactionResult => decode(resultCodec, bytes);
+
+/**
+ * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs, claims
+ * and dependents.
+ */
+export function transactionKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  const keys = new Map<string, Uint8Array>();
+  const add = (each: Uint8Array) => keys.set(toKeyString(each), each);
+  for (const item of conditions) add(item.key);
+  for (const item of operations) {
+    if (item.type === 'append' || item.type === 'claim' || item.type === 'checkpointClock') continue;
+    add(item.key);
+    if (item.type !== 'put' && item.type !== 'delete') add(expiryRecordKey(item.key));
+    if (mayBeClaimed(item, operations)) add(claimKey(item.key));
+    keysOfJobOperation(item).forEach(add);
+    if (item.type === 'tie') keysToAttachDependent(item.key, item.value).forEach(add);
+  }
+  for (const each of reads) add(each);
+  return [...keys.values()];
+}
+
+/** Returns the keys whose current state determines the outcome or the result of a transaction. */
+export function observedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  const updates = operations.filter(({ type }) => type === 'increment' || type === 'keep');
+  return [...conditions, ...updates].map(({ key }) => key).concat(reads);
+}
+
+/**
+ * The `numbers` of a `noOwner` result that rejects a transaction because it deletes an owner and observes one
+ * of its dependent keys. It is not an outcome of its own, because a 0.2.0 coordinator could not decode that.
+ */
+export const observesDependentMarker = 1;
+
+/** Returns the keys that an operation on a job reads, other than the job, its TTL and its claim. */
+export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
+  if (type === 'release' || type === 'defer') return [attemptsKey(key)];
+  const original = type === 'redrive' ? originalJobKey(key) : null;
+  return original === null ? [] : [original, expiryRecordKey(original)];
+}
+
+/**
+ * Returns whether an operation needs the claim record. A key that the transaction also writes gets a new,
+ * unclaimed version.
+ */
+function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
+  return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);
+}

@@ -1,0 +1,42 @@
+/** Field codecs and size limits that several messages share. */
+import { notAppliedReasons } from '../model/operation.js';
+import { ascii, bytes, list, optional, positionCodec, struct, u16, stringEnum } from './wire.js';
+
+/**
+ * Maximum size of an entry, a snapshot chunk or a whole message. It exceeds the largest value plus its key
+ * and header.
+ */
+export const messageBytesMax = 24 * 1024 * 1024;
+/** Maximum number of log entries in one message. */
+export const entriesMax = 65_536;
+export const identifierCodec = ascii(128);
+/** Codec for the most recent boots of a local store, ending with the current one. */
+export const bootHistoryCodec = list(
+  struct({ bootCount: positionCodec, runId: identifierCodec, begunAt: positionCodec }),
+  64,
+);
+export const partitionCodec = u16;
+export const entryBytesCodec = bytes(messageBytesMax);
+export const keyCodec = bytes(1_024);
+/** Codec for a content type or an idempotency key. */
+export const shortTextCodec = ascii(255);
+export const detailTextCodec = ascii(512);
+export const versionCodec = struct({ epoch: positionCodec, seq: positionCodec });
+export const optionalVersionCodec = optional(versionCodec);
+/** `headTransaction` is a transaction with `headOnly`. It requires the `tx` capability. */
+export const operationKindCodec = stringEnum(['put', 'delete', 'transaction', 'headTransaction']);
+export const consistencyCodec = stringEnum(['linearizable', 'eventual']);
+export const preconditionCodec = struct({
+  type: stringEnum(['none', 'ifMatch', 'ifNoneMatch']),
+  versions: optional(list(versionCodec, 256)),
+});
+export const writeResultCodec = stringEnum([
+  'applied',
+  'preconditionFailed',
+  'absent',
+  'notApplied',
+  'unknown',
+  'unchanged',
+]);
+export const readResultCodec = stringEnum(['found', 'missing', 'notApplied']);
+export const notAppliedReasonCodec = stringEnum(notAppliedReasons);

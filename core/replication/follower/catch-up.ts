@@ -1,0 +1,415 @@
+/**
+ * Follower side of log reconciliation. A follower or learner durably promises the new leader's epoch, reports
+ * its log, buffers the entries that the leader sends, and installs them atomically with one log command.
+ * Buffered entries have no effect until then.
+ *
+ *   message from a higher epoch -> promise durable -> report -> log segments -----------------> synced
+ *                                                           \-> snapshot offer -> staged -> report -^
+ */
+import type { Limits } from '../../limits.js';
+import { parseEntry, type Entry } from '../../protocol/wire/entry.js';
+import type { EpochStart } from '../../protocol/messages/log-command.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import { WireError } from '../../protocol/wire/wire.js';
+import type { WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { Applier } from '../table/applier.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
+import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
+import {
+  bytesUpTo,
+  releaseApplied,
+  type IncomingSnapshot,
+  type ReceiverState,
+  type Replica,
+} from '../state/replica.js';
+
+const resyncEveryMs = 2_000;
+/** How long a partition ignores snapshot offers after a transfer ran out of disk space, in milliseconds. */
+const fullRestMs = 5_000;
+/**
+ * Maximum pause between snapshot chunks, in milliseconds: half of the leader's idle timeout for a transfer.
+ */
+const restMsMax = 5_000;
+
+function newReceiver(
+  epoch: number,
+  leader: WorkerId,
+  now: number,
+  copy: IncomingSnapshot | null,
+): ReceiverState {
+  const gathered: Entry[] = [];
+  return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, copy };
+}
+
+/** Returns the time without progress after which a snapshot transfer is aborted, in milliseconds. */
+function copyTimeoutMs(limits: Limits): number {
+  return 20 * limits.syncStallTimeoutMs;
+}
+
+/**
+ * Returns the pause before the next chunk is requested, in milliseconds. The pause is capped, even if that
+ * exceeds the rate limit: otherwise a large value at a low rate would hit a timeout on either side, and the
+ * transfer would restart indefinitely.
+ */
+function restMs(bytes: number, limits: Limits): number {
+  const paceMs = (bytes * 1_000) / limits.maxTransferRate;
+  return Math.min(paceMs, restMsMax, copyTimeoutMs(limits) / 2);
+}
+
+/** Brings a replica in sync with its leader, from log entries or from a snapshot. */
+export class FollowerCatchUp {
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly applier: Applier,
+  ) {}
+
+  /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */
+  leaderSpoke(replica: Replica, epoch: number, leader: WorkerId): void {
+    const { now, limits } = this.context;
+    const known = replica.receiver;
+    const same = known?.epoch === epoch && known.leader === leader;
+    // Allow more time during a snapshot transfer: a chunk may wait for a checkpoint on either disk, and a
+    // timeout restarts the transfer.
+    const timeoutMs = (known?.copy ?? null) === null ? limits.syncStallTimeoutMs : copyTimeoutMs(limits);
+    if (same && known.reported && now - known.progressAt < timeoutMs) return;
+    if (replica.tableBusy || replica.deleting) return;
+    const copy = same && known.copy?.staged === true ? known.copy : null;
+    replica.receiver = newReceiver(epoch, leader, now, copy);
+    if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
+  }
+
+  /** Requests a snapshot from the leader to replace a corrupt table, although the log is in sync. */
+  wantResync(replica: Replica, epoch: number, leader: WorkerId): void {
+    const known = replica.receiver;
+    const timeoutMs = (known?.copy ?? null) === null ? resyncEveryMs : copyTimeoutMs(this.context.limits);
+    if (known?.reported === true && this.context.now - known.progressAt < timeoutMs) return;
+    if (replica.tableBusy || replica.log.durable.syncedEpoch !== epoch) return;
+    const copy = known?.copy?.staged === true ? known.copy : null;
+    replica.receiver = newReceiver(epoch, leader, this.context.now, copy);
+    this.sendReport(replica, replica.receiver);
+  }
+
+  /** Reports the log to the leader. Call this when a promise has become durable. */
+  promised(replica: Replica): void {
+    const { receiver } = replica;
+    if (receiver === null || receiver.reported) return;
+    if (receiver.epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) return;
+    if (replica.durablePromise < receiver.epoch && isRuleEnabled('promise-first')) return;
+    this.sendReport(replica, receiver);
+  }
+
+  private sendReport(replica: Replica, receiver: ReceiverState): void {
+    receiver.reported = true;
+    const { durable } = replica.log;
+    const staged = receiver.copy?.staged === true ? receiver.copy : null;
+    this.context.send(receiver.leader, {
+      type: 'report',
+      partition: replica.partition,
+      epoch: receiver.epoch,
+      syncedEpoch: durable.syncedEpoch,
+      epochStarts: durable.epochStarts.slice(-epochStartsMax),
+      baseSeq: durable.baseSeq,
+      lastSeq: durable.lastSeq,
+      // A replica whose log was discarded may still have rows, which only a snapshot replaces. It must not
+      // appear empty.
+      appliedSeq: replica.lostLog ? Math.max(1, replica.log.applyingSeq) : replica.log.applyingSeq,
+      wantsCopy: replica.corrupt && durable.syncedEpoch === receiver.epoch,
+      staged: staged === null ? null : { number: staged.number, atSeq: staged.atSeq },
+    });
+  }
+
+  /**
+   * Handles the leader's report of how much of this log it shares, sent before a snapshot replaces the log.
+   * Stops the sync if it would lose committed entries.
+   */
+  shared(from: WorkerId, message: PeerMessageOf<'shared'>): void {
+    const found = this.receiverFor(from, message);
+    if (found === null || found.replica.log.syncedEpoch === message.epoch) return;
+    const { replica } = found;
+    if (this.context.standing.wouldLose(replica, message.throughSeq)) replica.receiver = null;
+  }
+
+  /** Returns the sync in progress that a message belongs to, or null if the message is stale. */
+  private receiverFor(
+    from: WorkerId,
+    message: { partition: number; epoch: number },
+  ): { replica: Replica; receiver: ReceiverState } | null {
+    const replica = this.context.replicas.get(message.partition);
+    const receiver = replica?.receiver ?? null;
+    if (replica === undefined || receiver === null || replica.stalled || replica.deleting) return null;
+    if (receiver.epoch !== message.epoch || receiver.leader !== from || !receiver.reported) return null;
+    if (message.epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) return null;
+    return { replica, receiver };
+  }
+
+  sync(from: WorkerId, message: PeerMessageOf<'sync'>): void {
+    const again = isRuleEnabled('no-truncation-in-synced-epoch') ? null : this.receiverWithin(from, message);
+    const found = this.receiverFor(from, message) ?? again;
+    if (found === null) return;
+    const { replica, receiver } = found;
+    const copy = receiver.copy?.staged === true ? receiver.copy : null;
+    if (message.copyNumber !== (copy?.number ?? 0)) return;
+    if (receiver.gathered.length === 0) receiver.cutTo = message.cutTo;
+    const expected = receiver.cutTo + receiver.gathered.length;
+    if (message.cutTo !== receiver.cutTo || message.previousSeq !== expected) return;
+    const entries = this.parseEntries(message, expected);
+    if (entries === null) return;
+    receiver.progressAt = this.context.now;
+    const bytes = bytesUpTo(Infinity, entries);
+    receiver.gatheredBytes += bytes;
+    this.context.measured.catchUpBytesReceived += bytes;
+    receiver.gathered.push(...entries);
+    // The leader may hold up to `maxApplyLagBytes` of unapplied entries in memory, so at least that much must
+    // be accepted.
+    const { maxSyncBytes, maxApplyLagBytes } = this.context.limits;
+    if (receiver.gatheredBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
+      replica.receiver = null;
+    } else if (message.last) {
+      this.switchTo(replica, receiver, message.epochStarts, copy);
+    }
+  }
+
+  private parseEntries(message: PeerMessageOf<'sync'>, afterSeq: number): Entry[] | null {
+    try {
+      const entries = message.entries.map((bytes) => parseEntry(bytes, this.context.checksum));
+      return entries.every((entry, index) => entry.seq === afterSeq + index + 1) ? entries : null;
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.context.logEvent('entry from a leader does not parse', { reason: error.message });
+      return null;
+    }
+  }
+
+  /**
+   * Returns the entries that follow a snapshot received within the synced epoch. Such a snapshot replaces
+   * only the table; the local log is not truncated. Returns null if the snapshot is too old, that is, if the
+   * entries after it are no longer in memory.
+   */
+  private ownLogAfter(replica: Replica, copy: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
+    return copy.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(copy.atSeq);
+  }
+
+  /** Installs the buffered entries. A single log command makes the log match the leader's. */
+  private switchTo(
+    replica: Replica,
+    receiver: ReceiverState,
+    leaderStarts: EpochStart[],
+    copy: IncomingSnapshot | null,
+  ): void {
+    const { cutTo, epoch, leader } = receiver;
+    replica.receiver = null;
+    const within = replica.log.syncedEpoch === epoch;
+    const mayCut = !within || !isRuleEnabled('no-truncation-in-synced-epoch');
+    if (copy === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
+      return;
+    const keptThrough = copy === null ? cutTo : cutTo + receiver.gathered.length;
+    if (!within && this.context.standing.wouldLose(replica, keptThrough)) return;
+    const ownLog = within && copy !== null ? this.ownLogAfter(replica, copy, receiver.gathered) : null;
+    if (copy !== null && within && ownLog === null)
+      return this.abandon(replica, 'the copy is older than the table');
+    const gathered = ownLog ?? receiver.gathered;
+    const epochStarts = within && cutTo < replica.log.lastSeq ? replica.log.epochStarts : leaderStarts;
+    const command: SyncCommand = {
+      type: 'sync',
+      partition: replica.partition,
+      epoch,
+      cutTo,
+      epochStarts,
+      entries: gathered,
+      copy: copy === null ? null : { number: copy.number, atSeq: copy.atSeq },
+    };
+    replica.log.sync(command);
+    if (copy !== null) replica.tableBusy = true;
+    resetLogTimeFromEntry(this.context, replica, gathered.at(-1));
+    this.context.takenBytes = Infinity;
+    this.context.persist(replica, command, {
+      done: () => {
+        replica.log.markSynced(command);
+        Object.assign(replica, { lostLog: false, leftSeq: 0 });
+        if (copy !== null) this.installCopy(replica, copy);
+        releaseApplied(replica);
+        this.applier.wake(replica);
+        this.context.changed(replica);
+        if (copy !== null) replica.corrupt = false;
+        this.tellCaughtUp(replica, epoch, leader);
+      },
+      failed: () => {
+        replica.tableBusy = false;
+        this.applier.wake(replica);
+      },
+    });
+  }
+
+  private installCopy(replica: Replica, copy: IncomingSnapshot): void {
+    replica.tableGeneration += 1;
+    this.context.measured.copiesTakenOver += 1;
+    replica.log.installCopy(copy.atSeq);
+    this.context.emit({
+      type: 'installCopy',
+      partition: replica.partition,
+      number: copy.number,
+      done: (logTime) => {
+        replica.tableBusy = false;
+        replica.log.markCheckpointed(copy.atSeq);
+        if (replica.log.lastSeq === copy.atSeq) resetLogTime(this.context, replica, logTime);
+        this.applier.wake(replica);
+        this.context.changed(replica);
+      },
+    });
+  }
+
+  private tellCaughtUp(replica: Replica, epoch: number, leader: WorkerId): void {
+    if (replica.promisedEpoch > epoch) return;
+    this.context.send(leader, {
+      type: 'ack',
+      partition: replica.partition,
+      epoch,
+      round: 0,
+      sentAt: 0,
+      leaseMs: 0,
+      durableSeq: replica.log.durable.lastSeq,
+    });
+  }
+
+  copyOffer(from: WorkerId, message: PeerMessageOf<'copyOffer'>): void {
+    const found = this.receiverFor(from, message) ?? this.receiverWithin(from, message);
+    if (found === null) return;
+    const { replica, receiver } = found;
+    // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
+    // replica.
+    const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.copyRestUntil;
+    if (receiver.copy?.number === message.number || isDiskFull) return;
+    receiver.copy = {
+      number: message.number,
+      atSeq: message.atSeq,
+      nextChunk: 0,
+      staging: false,
+      staged: false,
+      pullAt: 0,
+    };
+    receiver.gathered = [];
+    receiver.progressAt = this.context.now;
+    this.context.changed(replica);
+    this.pull(replica, receiver, receiver.copy);
+  }
+
+  /**
+   * Starts a sync within the synced epoch, for a follower that lags so far that the leader has compacted the
+   * entries it needs next. Returns null if the replica is in another epoch or busy.
+   */
+  private receiverWithin(
+    from: WorkerId,
+    message: { partition: number; epoch: number },
+  ): { replica: Replica; receiver: ReceiverState } | null {
+    const replica = this.context.replicas.get(message.partition);
+    if (replica?.log.durable.syncedEpoch !== message.epoch || replica.promisedEpoch > message.epoch)
+      return null;
+    if (replica.receiver !== null || replica.tableBusy || replica.stalled || replica.deleting) return null;
+    replica.receiver = newReceiver(message.epoch, from, this.context.now, null);
+    replica.receiver.reported = true;
+    return { replica, receiver: replica.receiver };
+  }
+
+  private pull(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
+    copy.pullAt = Infinity;
+    this.context.send(receiver.leader, {
+      type: 'copyPull',
+      partition: replica.partition,
+      epoch: receiver.epoch,
+      number: copy.number,
+      chunk: copy.nextChunk,
+    });
+  }
+
+  copyChunk(from: WorkerId, message: PeerMessageOf<'copyChunk'>): void {
+    const found = this.receiverFor(from, message);
+    const copy = found?.receiver.copy ?? null;
+    if (found === null || copy === null || copy.staging || copy.staged) return;
+    if (copy.number !== message.number || copy.nextChunk !== message.chunk) return;
+    const { replica, receiver } = found;
+    copy.staging = true;
+    replica.stagedRows = true;
+    receiver.progressAt = this.context.now;
+    const startedAt = this.context.now;
+    const { number, atSeq } = copy;
+    const { chunk, rows, last } = message;
+    this.context.emit({
+      type: 'stage',
+      partition: replica.partition,
+      stage: { number, atSeq, chunk, rows, last },
+      done: (outcome) => {
+        if (replica.receiver !== receiver || receiver.copy !== copy) return;
+        copy.staging = false;
+        receiver.progressAt = this.context.now;
+        if (outcome === 'full') this.declineCopy(replica, receiver, copy);
+        if (outcome !== 'staged') return this.abandon(replica, `copy ${outcome}`);
+        this.context.measured.copyBytesReceived += rows.length;
+        copy.nextChunk += 1;
+        const complete = last || !isRuleEnabled('snapshot-before-log');
+        if (complete) {
+          copy.staged = true;
+          this.sendReport(replica, receiver);
+        } else {
+          copy.pullAt = startedAt + restMs(rows.length, this.context.limits);
+          if (copy.pullAt <= this.context.now) this.pull(replica, receiver, copy);
+        }
+      },
+    });
+  }
+
+  copyEnd(from: WorkerId, message: PeerMessageOf<'copyEnd'>): void {
+    const found = this.receiverFor(from, message);
+    if (found?.receiver.copy?.number === message.number && !found.receiver.copy.staged) {
+      this.abandon(found.replica, 'the leader ended the copy');
+    }
+  }
+
+  /**
+   * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
+   * the transfer immediately.
+   */
+  private declineCopy(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
+    replica.copyRestUntil = this.context.now + fullRestMs;
+    this.pull(replica, receiver, { ...copy, nextChunk: copy.nextChunk + 2 });
+  }
+
+  private abandon(replica: Replica, reason: string): void {
+    this.context.logEvent('copy given up', { partition: replica.partition, reason });
+    this.context.measured.copiesGivenUp += 1;
+    replica.receiver = null;
+    this.context.changed(replica);
+  }
+
+  /**
+   * Handles a closed peer connection. If the peer is the leader, messages in flight are lost, so the replica
+   * reports its log again after the leader's next message.
+   */
+  disconnected(replica: Replica, peer: WorkerId): void {
+    if (replica.receiver?.leader !== peer) return;
+    if (replica.receiver.copy?.staged === true) replica.receiver.reported = false;
+    else replica.receiver = null;
+  }
+
+  tick(replica: Replica): void {
+    const { receiver } = replica;
+    const copy = receiver?.copy ?? null;
+    if (receiver === null) return;
+    // An active sync pins the in-memory entries that its snapshot will need, so drop it when it is idle.
+    const idle = this.context.now - receiver.progressAt >= copyTimeoutMs(this.context.limits);
+    if (idle && copy?.staging !== true) {
+      replica.receiver = null;
+      this.context.changed(replica);
+    }
+    if (
+      replica.receiver !== null &&
+      copy !== null &&
+      !copy.staging &&
+      !copy.staged &&
+      copy.pullAt <= this.context.now
+    ) {
+      this.pull(replica, receiver, copy);
+    }
+  }
+}

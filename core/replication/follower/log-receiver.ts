@@ -1,0 +1,241 @@
+/**
+ * Follower side of log replication. A follower or learner appends entries from the leader it is in sync with,
+ * grants it read leases, and switches to the leader of a higher epoch. Any sender whose epoch is not below
+ * the replica's promise is treated as the leader.
+ */
+import { assert } from '../../assert.js';
+import { parseEntry, type Entry } from '../../protocol/wire/entry.js';
+import { WireError } from '../../protocol/wire/wire.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import type { WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { Applier } from '../table/applier.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { FollowerCatchUp } from './catch-up.js';
+import { resetLogTimeFromEntry } from '../state/log-time.js';
+import {
+  bytesUpTo,
+  recordCaughtUp,
+  recordLeaseGrant,
+  recordLeaderCommit,
+  type Replica,
+} from '../state/replica.js';
+
+/** Handles `append` messages, promises and read lease grants on a follower or learner. */
+export class LogReceiver {
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly applier: Applier,
+    private readonly catchUp: FollowerCatchUp,
+    private readonly stepDown: (replica: Replica, reason: string) => void,
+  ) {}
+
+  append(from: WorkerId, message: PeerMessageOf<'append'>): void {
+    const replica = this.context.replica(message.partition);
+    const { epoch } = message;
+    if (replica.leader?.epoch === epoch)
+      return this.context.logEvent('second leader in one epoch', { epoch });
+    const mayNot = replica.deleting || replica.stalled || !this.context.standing.mayVote(message.partition);
+    if (mayNot) return this.refuse(from, message, replica, 'busy');
+    if (epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) {
+      return this.refuse(from, message, replica, 'promised');
+    }
+    if (epoch > replica.promisedEpoch) {
+      if (!this.context.mayFollow(epoch, from)) return;
+      this.promise(replica, epoch);
+    }
+    if (epoch > replica.log.syncedEpoch) {
+      if (!isRuleEnabled('commit-needs-synced-epoch')) this.learnCommit(replica, message);
+      if (!isRuleEnabled('append-needs-synced-epoch') && message.previousSeq === replica.log.lastSeq) {
+        return this.take(from, message, replica);
+      }
+      return this.catchUp.leaderSpoke(replica, epoch, from);
+    }
+    if (epoch < replica.log.syncedEpoch) return this.refuse(from, message, replica, 'promised');
+    if (replica.receiver !== null && replica.receiver.epoch !== epoch) replica.receiver = null;
+    if (replica.corrupt) this.catchUp.wantResync(replica, epoch, from);
+    this.take(from, message, replica);
+  }
+
+  /**
+   * Promises an epoch. The promise is enforced in memory immediately, but reported only once it is durable.
+   */
+  promise(replica: Replica, epoch: number): void {
+    assert(epoch > replica.promisedEpoch, 'a promise only grows', { epoch, promised: replica.promisedEpoch });
+    replica.promisedEpoch = epoch;
+    if (replica.leader !== null && replica.leader.epoch < epoch && isRuleEnabled('fenced-primary-stops')) {
+      this.stepDown(replica, 'promised a higher epoch');
+    }
+    this.context.changed(replica);
+    this.persistPromise(replica);
+    if (!isRuleEnabled('promise-first')) this.catchUp.promised(replica);
+  }
+
+  private persistPromise(replica: Replica): void {
+    const epoch = replica.promisedEpoch;
+    const done = () => {
+      replica.durablePromise = Math.max(replica.durablePromise, epoch);
+      if (isRuleEnabled('promise-first')) this.catchUp.promised(replica);
+    };
+    this.context.persist(
+      replica,
+      { type: 'promise', partition: replica.partition, epoch },
+      { done, failed: () => undefined },
+    );
+  }
+
+  /** Retries persisting a promise that exists only in memory because the disk was full. */
+  tick(replica: Replica): void {
+    if (replica.promisedEpoch <= replica.durablePromise || replica.writesInFlight > 0) return;
+    if (!replica.stalled && !replica.deleting) this.persistPromise(replica);
+  }
+
+  /** Appends the entries that extend the local log. The message must be from the replica's synced epoch. */
+  private take(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
+    replica.allSeq = Math.max(replica.allSeq, message.allSeq);
+    // Until this epoch's sync is durable it can still fail, and the log would revert to one that diverges
+    // from the committed entries. Ignore the commit position until then.
+    if (replica.log.durable.syncedEpoch === message.epoch) this.learnCommit(replica, message);
+    if (message.previousSeq > replica.log.lastSeq) {
+      if (isRuleEnabled('contiguous-prefix')) return this.refuse(from, message, replica, 'gap');
+      return this.acknowledge(from, message, replica, message.previousSeq + message.entries.length);
+    }
+    // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
+    // can serve reads.
+    const takesNone = this.context.lagging || this.context.diskPressure.isFull;
+    if (takesNone && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
+    const entries = takesNone ? [] : this.newEntries(replica, message);
+    if (entries === null) return;
+    if (entries.length === 0) return this.acknowledgeInOrder(from, message, replica);
+    for (const entry of entries) {
+      replica.log.append(entry);
+      this.context.took(entry);
+    }
+    resetLogTimeFromEntry(this.context, replica, entries.at(-1));
+    this.context.measured.catchUpBytesReceived += bytesUpTo(message.commitSeq, entries);
+    const { lastSeq } = replica.log;
+    const { epoch } = message;
+    this.context.persist(
+      replica,
+      { type: 'append', partition: replica.partition, epoch, entries },
+      {
+        done: () => {
+          replica.log.markDurable(lastSeq);
+          recordCaughtUp(replica);
+          this.applier.wake(replica);
+          if (isRuleEnabled('ack-after-durable'))
+            this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
+        },
+        failed: () => undefined,
+      },
+    );
+    if (!isRuleEnabled('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
+  }
+
+  /**
+   * Parses and validates the entries beyond the end of the local log. Returns null if an entry is malformed,
+   * out of sequence, or from a later epoch than the message.
+   */
+  private newEntries(replica: Replica, message: PeerMessageOf<'append'>): Entry[] | null {
+    const entries: Entry[] = [];
+    let seq = message.previousSeq;
+    for (const bytes of message.entries) {
+      seq += 1;
+      if (seq <= replica.log.lastSeq) continue;
+      const entry = this.parse(bytes);
+      if (entry?.seq !== seq || entry.epoch > message.epoch) return null;
+      entries.push(entry);
+    }
+    return entries;
+  }
+
+  private parse(bytes: Uint8Array): Entry | null {
+    try {
+      return parseEntry(bytes, this.context.checksum);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.context.logEvent('entry from a peer does not parse', { reason: error.message });
+      return null;
+    }
+  }
+
+  private learnCommit(
+    replica: Replica,
+    { commitSeq, wantsLease }: Pick<PeerMessageOf<'append'>, 'commitSeq' | 'wantsLease'>,
+  ): void {
+    if (commitSeq > replica.log.commitSeq) {
+      replica.log.markCommitted(commitSeq);
+      this.applier.wake(replica);
+    }
+    // A leader that is not active yet may not know the full commit position. Such a leader requests no lease.
+    if (wantsLease) recordLeaderCommit(replica, this.context.now);
+  }
+
+  /** Acknowledges a message without new entries immediately, with the current durable position. */
+  private acknowledgeInOrder(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
+    if (replica.log.durable.syncedEpoch !== message.epoch) return;
+    this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
+  }
+
+  private acknowledge(
+    from: WorkerId,
+    message: PeerMessageOf<'append'>,
+    replica: Replica,
+    durableSeq: number,
+  ): void {
+    const { limits, now } = this.context;
+    const keepsPromise =
+      isRuleEnabled('fence-after-pending-appends') && isRuleEnabled('reject-below-promise');
+    if (replica.promisedEpoch > message.epoch && keepsPromise) return;
+    const leaseMs = message.wantsLease ? limits.readLeaseDurationMs : 0;
+    if (leaseMs > 0) recordLeaseGrant(replica.grants, message.epoch, now + leaseMs);
+    this.context.send(from, {
+      type: 'ack',
+      partition: replica.partition,
+      epoch: message.epoch,
+      round: message.round,
+      sentAt: message.sentAt,
+      leaseMs,
+      durableSeq,
+    });
+  }
+
+  releaseLeases(message: PeerMessageOf<'releaseLeases'>): void {
+    const replica = this.context.replicas.get(message.partition);
+    if (replica === undefined) return;
+    const { grants } = replica;
+    if (isRuleEnabled('lease-release-matches-epoch')) {
+      if (grants.epoch === message.epoch) grants.until = -Infinity;
+    } else {
+      grants.until = -Infinity;
+      grants.olderUntil = -Infinity;
+    }
+  }
+
+  private refuse(
+    from: WorkerId,
+    message: PeerMessageOf<'append'>,
+    replica: Replica,
+    reason: 'promised' | 'gap' | 'busy',
+  ): void {
+    this.context.send(from, {
+      type: 'refusal',
+      partition: replica.partition,
+      epoch: message.epoch,
+      round: message.round,
+      reason,
+      promisedEpoch: replica.promisedEpoch,
+      lastSeq: replica.log.lastSeq,
+    });
+  }
+
+  /** Handles the leader's report that this replica has lost entries that it acknowledged. */
+  lostEntries(message: PeerMessageOf<'lostEntries'>): void {
+    const replica = this.context.replicas.get(message.partition);
+    if (replica?.log.syncedEpoch !== message.epoch) return;
+    if (replica.promisedEpoch > message.epoch || replica.log.lastSeq >= message.seq) return;
+    this.context.standing.distrust(
+      `it lacks entry ${message.seq} of partition ${message.partition}, which it acknowledged`,
+    );
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Restricts messages from non-members. A worker follows only the workers that its own ring lists, because a
+ * non-member may have the cluster key and still be misconfigured or malicious. A non-member's queries are
+ * answered, since it may be about to join, but its messages cannot change a log, the ring or the access
+ * policy, or make the worker distrust its local store. A worker without a ring has nothing to lose and
+ * accepts a ring from any peer.
+ */
+import type { PeerMessage } from '../protocol/messages/peer-message.js';
+import type { RingRecord, WorkerId } from '../ring/ring-record.js';
+import { isRuleEnabled } from '../safety-rules.js';
+import type { ReplicaContext, PeerState } from './state/replica-context.js';
+
+const leading = new Set<PeerMessage['type']>([
+  'append',
+  'sync',
+  'releaseLeases',
+  'copyOffer',
+  'copyChunk',
+  'copyEnd',
+  'ring',
+  'remembered',
+  'lostEntries',
+  'shared',
+  'access',
+]);
+
+/** Returns whether the ring lists a worker as member, voter or learner. Always true if there is no ring. */
+export function isMember(ring: RingRecord | null, id: WorkerId): boolean {
+  if (ring === null || Object.hasOwn(ring.members, id)) return true;
+  const isNamed = (found: { id: WorkerId }) => found.id === id;
+  return ring.partitions.some(({ voters, learners }) => voters.some(isNamed) || learners.some(isNamed));
+}
+
+/** Returns whether a message from a non-member is accepted. Rejected messages are counted and logged. */
+export function isAllowedFromNonMember(
+  context: ReplicaContext,
+  peer: PeerState,
+  message: PeerMessage,
+): boolean {
+  const isJudgement = message.type === 'compared' && message.doubt !== '';
+  if ((!isJudgement && !leading.has(message.type)) || !isRuleEnabled('non-members-rejected')) return true;
+  context.measured.strangersIgnored += 1;
+  const { id, runId } = peer.run;
+  context.logSeldom('not followed: the ring does not name it', { peer: id, runId, message: message.type });
+  return false;
+}

@@ -1,0 +1,145 @@
+/**
+ * Reads a partition's log for watches and version history. Only committed entries are returned. A request for
+ * the current end of the log is confirmed in the same way as a linearizable read.
+ */
+import {
+  emptyLogPosition,
+  type ChangesOutcome,
+  type ChangesRead,
+} from '../../protocol/messages/change-feed-message.js';
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../protocol/messages/history.js';
+import type { Version } from '../../protocol/model/operation.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { Leader } from '../state/leader.js';
+import { epochAt, type PartitionLog } from '../state/partition-log.js';
+import { takeEntriesWithin, type Replica } from '../state/replica.js';
+import { notApplied } from './admission.js';
+import { confirmingRound } from './read-lease.js';
+import type { ReadHandler } from './reads.js';
+
+type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
+
+/**
+ * Maximum number of concurrent log reads from disk. Replica catch-up also reads from there and has priority.
+ */
+const diskReadsMax = 32;
+
+const tooMany = notApplied('overloaded', 'too many read the history');
+
+export type ChangesCallback = (outcome: ChangesOutcome) => void;
+export type HistoryReadCallback = (outcome: HistoryReadOutcome) => void;
+
+/** Serves reads of committed log entries. */
+export class ChangeFeedReader {
+  private diskReads = 0;
+
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly reads: ReadHandler,
+  ) {}
+
+  read(replica: Replica, leader: Leader, read: ChangesRead, done: ChangesCallback): void {
+    const { log } = replica;
+    const { after } = read;
+    if (after === null) return this.readEnd(replica, leader, done);
+    if (!isLogRetainedFrom(log, after)) return this.answer(done, { type: 'gone' });
+    const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
+    if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
+    const inMemory = log.slice(after.seq, committedSeq);
+    if (inMemory !== null) return this.tell(after, inMemory, read, done);
+    const isRead = this.readDisk(replica, after.seq + 1, read.bytesMax, (entries) => {
+      // The log may have been compacted in the meantime. The read may also include uncommitted entries, which
+      // are filtered out.
+      if (entries[0]?.seq !== after.seq + 1) return this.answer(done, { type: 'gone' });
+      const committed = entries.filter(({ seq }) => seq <= committedSeq);
+      this.tell(after, committed, read, done);
+    });
+    if (!isRead) this.answer(done, tooMany);
+  }
+
+  /** Returns the commit position, with a lease or a quorum: a deposed primary may lack acknowledged writes. */
+  private readEnd(replica: Replica, leader: Leader, done: ChangesCallback): void {
+    const through = positionAt(replica, replica.log.commitSeq);
+    const found: ChangesOutcome = { type: 'found', entries: [], through };
+    if (!isRuleEnabled('watch-needs-quorum')) return this.answer(done, found);
+    const { readAt } = leader;
+    this.reads.answer(replica, leader, {
+      needSeq: 0,
+      round: confirmingRound(leader),
+      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
+      answer: () => done(found),
+      refuse: (detail) => done(notApplied('noQuorum', detail)),
+    });
+    // For the periodic probes of an idle watch, one quorum round is cheaper than renewing a lease.
+    leader.readAt = readAt;
+  }
+
+  /**
+   * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
+   */
+  readPast(
+    replica: Replica,
+    { fromSeq, throughSeq, bytesMax }: HistoryRead,
+    done: HistoryReadCallback,
+  ): void {
+    const { log } = replica;
+    const answer = (outcome: HistoryReadOutcome) => this.context.answer(() => done(outcome));
+    if (replica.deleting || log.syncedEpoch === 0)
+      return answer(notApplied('moved', 'this worker has no replica of the partition'));
+    const { baseSeq } = log.durable;
+    const lastSeq = isRuleEnabled('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
+    const first = Math.max(fromSeq, baseSeq + 1);
+    const last = Math.min(throughSeq, lastSeq);
+    const found = (entries: Entry[]) => answer({ type: 'found', entries, baseSeq, lastSeq });
+    if (first > last) return found([]);
+    const inMemory = log.slice(first - 1, last);
+    if (inMemory !== null) return found(takeEntriesWithin(inMemory, bytesMax));
+    const isRead = this.readDisk(replica, first, bytesMax, (entries) =>
+      found(entries.filter(({ seq }) => seq <= last)),
+    );
+    if (!isRead) answer(tooMany);
+  }
+
+  /** Starts a log read from disk. Returns false if too many reads are in progress. */
+  private readDisk(
+    { partition }: Replica,
+    fromSeq: number,
+    bytesMax: number,
+    read: (entries: Entry[]) => void,
+  ): boolean {
+    if (this.diskReads >= diskReadsMax) return false;
+    this.diskReads += 1;
+    const done = (entries: Entry[]) => {
+      this.diskReads -= 1;
+      read(entries);
+    };
+    this.context.emit({ type: 'readLog', partition, fromSeq, bytesMax, done });
+    return true;
+  }
+
+  private tell(after: Version, found: Entry[], { bytesMax }: ChangesRead, done: ChangesCallback): void {
+    const entries = takeEntriesWithin(found, bytesMax);
+    const last = entries.at(-1);
+    const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
+    this.answer(done, { type: 'found', entries, through });
+  }
+
+  private answer(done: ChangesCallback, outcome: ChangesOutcome): void {
+    this.context.answer(() => done(outcome));
+  }
+}
+
+function positionAt({ log }: Replica, seq: number): Version {
+  return seq === 0 ? emptyLogPosition : { epoch: epochAt(log.epochStarts, seq), seq };
+}
+
+/**
+ * Returns whether the log can be read from a position: the entries after it are retained, and the position is
+ * still in the same epoch. After a restore or an unsafe recovery, another epoch may have reused it.
+ */
+export function isLogRetainedFrom(log: KnownEpochs, { epoch, seq }: Version): boolean {
+  if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;
+  return seq === 0 || !isRuleEnabled('position-matches-epoch') || epochAt(log.epochStarts, seq) === epoch;
+}

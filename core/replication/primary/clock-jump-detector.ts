@@ -1,0 +1,55 @@
+/**
+ * Detects clock anomalies that make read leases unsafe. If the wall clock and the monotonic clock diverge by
+ * more than drift explains, one of them is wrong, and all read leases are dropped.
+ *
+ * When a host is suspended, its leases outlive their grants by the length of the pause. The lease margin must
+ * cover this as well as drift, so leases are dropped at a much smaller divergence than is counted as a clock
+ * jump. The cost is that a slewing wall clock occasionally forces a quorum round for the next reads.
+ *
+ * If both local clocks were paused, the timestamps of other workers can reveal the pause.
+ */
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext, ClockReading } from '../state/replica-context.js';
+import type { PeerClock } from './peer-clocks.js';
+import { dropLeases } from './read-lease.js';
+
+/** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
+export class ClockJumpDetector {
+  /**
+   * Offset of the wall clock from the monotonic clock when leases were last dropped. Null before the first
+   * step.
+   */
+  private gapMs: number | null = null;
+  /** The offset when a clock jump was last counted. */
+  private countedGapMs = 0;
+
+  constructor(private readonly context: ReplicaContext) {}
+
+  /** Compares the two clocks. Called at the start of each step. */
+  compare(at: ClockReading): void {
+    const { readLeaseDurationMs, readLeaseMarginMs } = this.context.limits;
+    const gap = at.wall - at.now;
+    const known = this.gapMs;
+    if (known !== null && Math.abs(gap - known) <= readLeaseMarginMs / 2) return;
+    this.gapMs = gap;
+    if (known === null) {
+      this.countedGapMs = gap;
+      return;
+    }
+    if (isRuleEnabled('clock-jump-drops-leases')) dropLeases(this.context);
+    if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
+    this.countedGapMs = gap;
+    this.context.measured.clockJumps += 1;
+  }
+
+  /** Checks for a local pause, given the send time of a peer's message on that peer's clock. */
+  heard(clock: PeerClock, sentAt: number): void {
+    const { now, limits } = this.context;
+    const behindMs = clock.heard(sentAt, now);
+    if (behindMs <= limits.readLeaseMarginMs / 2 || !isRuleEnabled('clock-lag-drops-leases')) return;
+    dropLeases(this.context);
+    this.context.logSeldom('leases dropped: this machine may have stood still', {
+      forMs: Math.round(behindMs),
+    });
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Computes the changes that attach a dependent key to its owner and that delete it with the owner. An owner
+ * cannot be deleted or expire while it has dependents: the request is rejected, and the caller must delete
+ * the dependents first.
+ */
+import type { EntryChange } from '../../protocol/wire/entry-changes.js';
+import { toKeyString } from '../../protocol/wire/entry.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  formatExpiryRecord,
+  parseExpiryRecord,
+  type ExpiryRecord,
+} from '../../protocol/model/expiry.js';
+import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
+import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { notApplied } from './admission.js';
+import { isSameVersion, type EvaluationContext } from './ttl-operations.js';
+
+type Change = Omit<EntryChange, 'version'>;
+type Rows = (name: Uint8Array) => Row | null;
+
+/** A key that could not be deleted or expired because it has dependents. */
+export interface BlockingOwner {
+  key: Uint8Array;
+  /** The version to delete, or null if any version would have been deleted. */
+  version: Version | null;
+  /** The expiry time, or null for an explicit delete. */
+  dueAt: number | null;
+}
+
+interface Held extends NotApplied {
+  owners: readonly BlockingOwner[];
+}
+
+const noValue = new Uint8Array(0);
+
+/** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
+export function blockedByOwners(owners: readonly BlockingOwner[]): Held {
+  return { ...notApplied('unavailable', 'the keys that are tied to it have to end first'), owners };
+}
+
+/** Returns the owners in an outcome built by `blockedByOwners`, or null for any other outcome. */
+export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] | null {
+  return 'owners' in outcome ? (outcome as Held).owners : null;
+}
+
+/** Returns whether a key has dependents, given its dependents marker. */
+export function isOwner(mark: Row | null): boolean {
+  return mark !== null && isRuleEnabled('dependents-deleted-first');
+}
+
+/** Returns the expiry record of the key's current version, or null if it has none. */
+function deadlineOf(current: Row | null, hidden: Row | null): ExpiryRecord | null {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  return deadline !== null && isSameVersion(current?.version, deadline.version) ? deadline : null;
+}
+
+/** Returns whether `key` currently depends on one of `owners`. */
+export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
+  const owner = deadlineOf(of(key), of(expiryRecordKey(key)))?.owner;
+  return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
+}
+
+function write(key: Uint8Array, value: Uint8Array, before: Row | null): Change {
+  return { kind: 'put', created: before === null, key, contentType: '', value };
+}
+
+function remove(key: Uint8Array): Change {
+  return { kind: 'delete', created: false, key, contentType: '', value: noValue };
+}
+
+/**
+ * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
+ * expired or is itself a dependent, or if `key` has dependents.
+ */
+export function attachDependent(
+  key: Uint8Array,
+  owner: Uint8Array,
+  of: Rows,
+  { version, logTime }: EvaluationContext,
+): Change[] | null {
+  const row = of(owner);
+  const lease = deadlineOf(row, of(expiryRecordKey(owner)));
+  const isOver = lease !== null && (lease.owner !== undefined || lease.at <= logTime);
+  if (row === null || isOver || of(dependentsMarkerKey(key)) !== null) return null;
+  const hidden = of(expiryRecordKey(key));
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const deadline = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
+  return [
+    write(expiryRecordKey(key), deadline, hidden),
+    write(dependentRecordKey(owner, key), noValue, null),
+    write(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner))),
+    ...(before === null || before.owner !== undefined ? [] : [remove(expiryIndexKey(before.at, key))]),
+  ];
+}
+
+/**
+ * Returns the changes that delete a dependent key with its owner. The key is preserved if it has since been
+ * overwritten without that owner.
+ */
+export function deleteDependent(
+  key: Uint8Array,
+  owner: Uint8Array,
+  current: Row | null,
+  hidden: Row | null,
+): Change[] {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  if (deadline?.owner !== toKeyString(owner)) return [remove(dependentRecordKey(owner, key))];
+  const ends = isSameVersion(current?.version, deadline.version);
+  return [
+    ...(ends ? [remove(key)] : []),
+    remove(expiryRecordKey(key)),
+    remove(dependentRecordKey(owner, key)),
+  ];
+}
+
+/**
+ * Returns the changes that make an expired owner non-renewable. Otherwise a client could renew an owner whose
+ * dependents are partly deleted. Returns null if the owner has already been renewed or is not due.
+ */
+export function sealExpiredOwner(
+  key: Uint8Array,
+  at: number,
+  current: Row | null,
+  hidden: Row | null,
+  { logTime }: EvaluationContext,
+): Change[] | null {
+  const deadline = deadlineOf(current, hidden);
+  if (deadline?.at !== at || at > logTime) return null;
+  return deadline.ttlMs === 0
+    ? []
+    : [write(expiryRecordKey(key), formatExpiryRecord({ ...deadline, ttlMs: 0 }), hidden)];
+}
+
+/** Returns whether {@link sealExpiredOwner} has made a key non-renewable. */
+export function isOwnerSealed(current: Row | null, hidden: Row | null): boolean {
+  const deadline = deadlineOf(current, hidden);
+  return deadline !== null && deadline.owner === undefined && deadline.ttlMs === 0;
+}

@@ -1,0 +1,184 @@
+/**
+ * Leader side of log reconciliation. The leader responds to a replica's report with the entries after the
+ * point of divergence, or with a snapshot if its log has been compacted beyond that point.
+ */
+import type { Entry } from '../../protocol/wire/entry.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import type { WorkerId } from '../../ring/ring-record.js';
+import type { SnapshotSender } from './snapshot-sender.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import { findLastCommonPosition } from './divergence.js';
+import type { Leader, FollowerProgress } from '../state/leader.js';
+import { epochStartsMax } from '../state/partition-log.js';
+import { bytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
+
+const partBytes = 1024 * 1024;
+
+interface SyncJob {
+  number: number;
+  cutTo: number;
+  copyNumber: number;
+  /**
+   * Position up to which the receiver needs the log to be synced. A sync into a new epoch reaches at least
+   * the start of that epoch.
+   */
+  throughSeq: number;
+  sentSeq: number;
+  bytes: number;
+}
+
+/** Reconciles the logs of followers and learners with the leader's log. */
+export class LogReconciler {
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly copies: SnapshotSender,
+  ) {}
+
+  report(
+    message: PeerMessageOf<'report'>,
+    replica: Replica,
+    leader: Leader,
+    progress: FollowerProgress,
+  ): void {
+    if (!leader.ready || progress.state === 'distrusted') return;
+    const cutTo = this.cutFor(message, replica, progress);
+    if (message.wantsCopy) {
+      if (message.staged === null || cutTo === null)
+        return this.copies.offer(replica, leader, progress, true);
+      this.copies.end(progress);
+    } else {
+      progress.synced = false;
+      progress.mustHoldSeq = Math.max(progress.mustHoldSeq, progress.matchSeq);
+      progress.matchSeq = 0;
+      progress.ackedAt = this.context.now;
+      if (cutTo === null) {
+        this.compare(progress.id, message, replica);
+        return this.copies.offer(replica, leader, progress);
+      }
+      progress.state = 'syncing';
+    }
+    progress.syncNumber += 1;
+    this.context.changed(replica);
+    this.sendPart(replica, leader, progress, {
+      number: progress.syncNumber,
+      cutTo,
+      copyNumber: message.staged?.number ?? 0,
+      throughSeq: message.wantsCopy ? cutTo : Math.max(leader.startSeq - 1, cutTo, progress.mustHoldSeq),
+      sentSeq: cutTo,
+      bytes: 0,
+    });
+  }
+
+  /**
+   * Reports to a replica how much of its log the leader shares. If the logs have no epoch in common, the
+   * length of the leader's log is reported instead.
+   */
+  compare(
+    from: WorkerId,
+    message: PeerMessageOf<'report' | 'leftOut'>,
+    { partition, log: { durable } }: Replica,
+  ): void {
+    const throughSeq = findLastCommonPosition(durable, message) ?? durable.lastSeq;
+    const { epoch, lastSeq } = message;
+    this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
+  }
+
+  /** Returns the position after which the receiver must truncate its log, or null if it needs a snapshot. */
+  private cutFor(
+    message: PeerMessageOf<'report'>,
+    replica: Replica,
+    progress: FollowerProgress,
+  ): number | null {
+    const { baseSeq } = replica.log.durable;
+    if (message.staged !== null) {
+      const { atSeq } = message.staged;
+      if (atSeq >= baseSeq && atSeq <= replica.log.durable.lastSeq) return atSeq;
+      this.copies.end(progress);
+      return null;
+    }
+    // Logs without a common epoch share no entries. If the receiver has applied nothing, it can discard its
+    // whole log.
+    const cutTo =
+      findLastCommonPosition(replica.log.durable, message) ?? (message.appliedSeq === 0 ? 0 : null);
+    if (cutTo === null || cutTo < baseSeq || cutTo < message.baseSeq) return null;
+    return cutTo;
+  }
+
+  /**
+   * Sends the next segment of a sync. A sync that exceeds `maxSyncBytes` switches to a snapshot if that would
+   * skip entries. A snapshot contains only applied entries, so a long unapplied tail is still sent from the
+   * log, at one segment per tick.
+   *
+   * @param paced - True if a tick has passed since the previous segment.
+   */
+  private sendPart(
+    replica: Replica,
+    leader: Leader,
+    progress: FollowerProgress,
+    job: SyncJob,
+    paced = false,
+  ): void {
+    if (replica.leader !== leader || progress.syncNumber !== job.number) return;
+    const isLong = job.bytes > this.context.limits.maxSyncBytes;
+    if (isLong && replica.log.appliedSeq > job.cutTo) return this.copies.offer(replica, leader, progress);
+    if (isLong && !paced) {
+      progress.nextPart = () => this.sendPart(replica, leader, progress, job, true);
+      return;
+    }
+    // Keep segments small relative to the limit, so that the leader switches to a snapshot before the
+    // receiver's buffer overflows.
+    const bytesMax = Math.min(partBytes, this.context.limits.maxSyncBytes / 2);
+    const share = this.context.peers.get(progress.id)?.share;
+    if (share?.takeSync(bytesMax, job.bytes === 0, this.context.now) === false) {
+      progress.nextPart = () => this.sendPart(replica, leader, progress, job, paced);
+      return;
+    }
+    // After a snapshot, there may be no entries to send, only the completion flag.
+    const complete = job.sentSeq >= job.throughSeq;
+    const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
+    if (waiting !== null) {
+      return this.send(replica, leader, progress, job, takeEntriesWithin(waiting, bytesMax));
+    }
+    this.context.emit({
+      type: 'readLog',
+      partition: replica.partition,
+      fromSeq: job.sentSeq + 1,
+      bytesMax,
+      done: (entries) => {
+        if (replica.leader !== leader || progress.syncNumber !== job.number) return;
+        const wanted = entries.filter((entry) => entry.seq <= job.throughSeq);
+        if (wanted.length === 0) this.copies.offer(replica, leader, progress);
+        else this.send(replica, leader, progress, job, wanted);
+      },
+    });
+  }
+
+  private send(
+    replica: Replica,
+    leader: Leader,
+    progress: FollowerProgress,
+    job: SyncJob,
+    entries: Entry[],
+  ): void {
+    const previousSeq = job.sentSeq;
+    job.sentSeq += entries.length;
+    const bytes = bytesUpTo(Infinity, entries);
+    job.bytes += bytes;
+    this.context.measured.catchUpBytesSent += bytes;
+    const last = job.sentSeq >= job.throughSeq;
+    leader.progress += 1;
+    progress.sentAt = this.context.now;
+    this.context.send(progress.id, {
+      type: 'sync',
+      partition: replica.partition,
+      epoch: leader.epoch,
+      cutTo: job.cutTo,
+      previousSeq,
+      entries: entries.map((entry) => entry.bytes),
+      last,
+      epochStarts: last ? replica.log.durable.epochStarts.slice(-epochStartsMax) : [],
+      copyNumber: job.copyNumber,
+    });
+    if (!last) this.sendPart(replica, leader, progress, job);
+  }
+}

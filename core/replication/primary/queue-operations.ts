@@ -1,0 +1,300 @@
+/**
+ * The state transitions of a job. Each returns the changes for one log entry, so each is atomic.
+ *
+ *   append ──▶ available ──claim──▶ claimed ──release, expiry──▶ available
+ *      │           ▲                   ├──────defer────────────▶ delayed
+ *      └─▶ delayed ┘                   └──last attempt failed──▶ dead-lettered ──redrive──▶ available
+ *
+ * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
+ */
+import type { EntryChange } from '../../protocol/wire/entry-changes.js';
+import { toKeyString } from '../../protocol/wire/entry.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  expiringKeyBytesMax,
+  parseExpiryRecord,
+} from '../../protocol/model/expiry.js';
+import {
+  attemptsKey,
+  attemptsExpiryName,
+  attemptsRetentionMs,
+  isDelay,
+  parseJobRecord,
+  toExpiryRecord,
+  type JobRecord,
+} from '../../protocol/model/job-records.js';
+import type { Row } from '../../protocol/model/operation.js';
+import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/model/queue.js';
+import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
+import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
+import type { TransactionOperation, TransactionRow } from '../../protocol/model/transaction.js';
+import { assert } from '../../assert.js';
+import { keyBytesUpperBound } from '../../limits.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import {
+  isSameVersion,
+  preserveExpiry,
+  deleteChange,
+  replaceExpiry,
+  type EvaluationContext,
+} from './ttl-operations.js';
+
+type Change = Omit<EntryChange, 'version'>;
+
+export interface JobChanges {
+  changes: Change[];
+  /** The job, if the operation chose or generated its key. */
+  row?: TransactionRow;
+  /** The attempt number of a claim. */
+  number?: number;
+  isDeadLettered?: boolean;
+}
+
+/** The partition's rows as of the latest log entry. */
+export interface KeyState {
+  of(key: Uint8Array): Row | null;
+  /** Returns whether an operation of the transaction names a key. An entry changes each key at most once. */
+  isNamed(key: string): boolean;
+}
+
+/** A job that exists, and the context in which an operation on it is evaluated. */
+interface Target {
+  job: Uint8Array;
+  current: Row;
+  state: KeyState;
+  moment: EvaluationContext;
+}
+
+type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
+
+const noValue = new Uint8Array(0);
+/** Limit for the values of the jobs that one entry releases. A single job may exceed it. */
+const freedBytesMax = 1024 * 1024;
+
+/** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
+export function enqueueJob(
+  { contentType, value, by }: TransactionOperation,
+  job: Uint8Array,
+  moment: EvaluationContext,
+): JobChanges {
+  const isDelayed = by > 0 && isRuleEnabled('delayed-job-not-early');
+  const delay = isDelayed
+    ? writeRecord(claimExpiryName(job), null, by, { attempts: 0, delivery: null }, moment)
+    : [];
+  return {
+    changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
+    row: keyRow(job, moment),
+  };
+}
+
+/** Delivers `job`, the first available job of the operation's queue, for `by` milliseconds. */
+export function claimJob(
+  { key: queue, by, value }: TransactionOperation,
+  job: Uint8Array,
+  state: KeyState,
+  moment: EvaluationContext,
+): JobChanges {
+  const current = state.of(job);
+  assert(current !== null, 'an available job exists');
+  const target = { job, current, state, moment };
+  const attempts = attemptsOf(target) + 1;
+  const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
+  const isRewritten = isRuleEnabled('claim-changes-version');
+  const version = isRewritten ? moment.version : current.version;
+  const held = hold({ ...target, moment: { ...moment, version } }, by, { attempts, delivery });
+  return {
+    changes: [...(isRewritten ? rewrite(target) : []), ...held],
+    row: { key: job, ...current, version },
+    number: attempts,
+  };
+}
+
+/** Extends the claim on the current version of a job, but never shortens it. Returns null if there is none. */
+export function renewClaim(
+  job: Uint8Array,
+  ttlMs: number,
+  current: Row | null,
+  state: KeyState,
+  { logTime }: EvaluationContext,
+): Change[] | null {
+  const stored = state.of(claimKey(job));
+  const held = stored === null ? null : parseExpiryRecord(stored.value);
+  if (held === null || !isSameVersion(current?.version, held.version) || isDelay(held)) return null;
+  const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
+  return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
+}
+
+/**
+ * Ends a claim or delay. With `by` 0 it ends now; otherwise only if its deadline is still `by` and has passed.
+ * A non-empty `value` cancels the delivery, so that it does not count as an attempt.
+ */
+export function releaseJob(
+  { key: job, by: at, value }: TransactionOperation,
+  state: KeyState,
+  moment: EvaluationContext,
+): JobChanges {
+  const stored = state.of(claimKey(job));
+  const held = stored === null ? null : parseJobRecord(stored.value);
+  const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
+  if (held === null || wasRenewed)
+    return { changes: at === 0 ? [] : [deleteChange(expiryIndexKey(at, claimExpiryName(job)))] };
+  if (at > moment.logTime) return { changes: [] };
+  const current = state.of(job);
+  // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
+  if (current === null || !isSameVersion(current.version, held.version))
+    return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), stored) };
+  const target = { job, current, state, moment };
+  if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
+  return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
+}
+
+/**
+ * Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. `min` is a
+ * lower bound for the attempt count.
+ */
+export function deferJob(
+  { key: job, by, value, min }: TransactionOperation,
+  state: KeyState,
+  moment: EvaluationContext,
+): JobChanges {
+  const current = state.of(job);
+  if (current === null) return { changes: [] };
+  const target = { job, current, state, moment };
+  const held = recordFor(current, state.of(claimKey(job)));
+  const attempts = Math.max(attemptsOf(target), min ?? 0);
+  const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
+  return giveUpIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
+}
+
+/** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
+export function delayWrittenJob(
+  { key: job, by }: TransactionOperation,
+  state: KeyState,
+  moment: EvaluationContext,
+): JobChanges {
+  return {
+    changes: writeRecord(
+      claimExpiryName(job),
+      state.of(claimKey(job)),
+      by,
+      { attempts: 0, delivery: null },
+      moment,
+    ),
+  };
+}
+
+/** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
+export function redriveJob(job: Uint8Array, state: KeyState, moment: EvaluationContext): JobChanges | null {
+  const [current, original] = [state.of(job), originalJobKey(job)];
+  if (current === null || original === null || state.of(original) !== null) return null;
+  const changes = move({ job, current, state, moment }, original);
+  return changes === null ? null : { changes, row: keyRow(original, moment) };
+}
+
+/** Returns whether releasing another job would make the log entry too large. */
+export function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
+  if (before.length === 0) return false;
+  return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
+}
+
+/** Dead-letters a job whose last permitted attempt has failed. Returns null if it has attempts left. */
+function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
+  const { attempts = 0, delivery = null } = held ?? {};
+  if (delivery === null || !isRuleEnabled('attempts-are-limited')) return null;
+  const { queueBytes, policy } = delivery;
+  if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
+  const { job, state, moment } = target;
+  const key = deadLetterKey(job, queueBytes, moment.version);
+  const moved = move(target, key);
+  // A job that cannot be moved stays in the queue, and must not block it.
+  if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
+  const changes = [...moved, ...removeRecord(claimExpiryName(job), state.of(claimKey(job)))];
+  return { changes, row: keyRow(key, moment), isDeadLettered: true };
+}
+
+/**
+ * Moves a job and its expiry time to a key that does not exist. Returns null if the new key is too long, or if
+ * the job is a dependent key or an owner, because those relations refer to its key.
+ */
+function move({ job, current, state, moment }: Target, key: Uint8Array): Change[] | null {
+  const stored = state.of(expiryRecordKey(job));
+  const deadline = stored === null ? null : parseExpiryRecord(stored.value);
+  const expiry = deadline !== null && isSameVersion(current.version, deadline.version) ? deadline : null;
+  if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
+  if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
+  if (state.isNamed(toKeyString(key))) return null;
+  const { contentType, value } = current;
+  const copy: Change = { kind: 'put', created: true, key, contentType, value };
+  const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), copy] : [deleteChange(job)];
+  if (expiry === null) return changes;
+  const obsolete = state.of(expiryRecordKey(key));
+  const before = obsolete === null ? null : parseExpiryRecord(obsolete.value);
+  return [...changes, ...replaceExpiry(key, before, { ...expiry, version: moment.version })];
+}
+
+function delay(target: Target, delayMs: number, attempts: number): JobChanges {
+  if (delayMs === 0) return makeAvailable(target, attempts);
+  return { changes: [...rewrite(target), ...hold(target, delayMs, { attempts, delivery: null })] };
+}
+
+/** Makes a job unavailable for `ttlMs`. Its attempt count moves into the claim record. */
+function hold({ job, state, moment }: Target, ttlMs: number, progress: Progress): Change[] {
+  return [
+    ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, moment),
+    ...removeRecord(attemptsExpiryName(job), state.of(attemptsKey(job))),
+  ];
+}
+
+function makeAvailable(target: Target, attempts: number): JobChanges {
+  const { job, state, moment } = target;
+  const changes = [...removeRecord(claimExpiryName(job), state.of(claimKey(job))), ...rewrite(target)];
+  if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
+  const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
+  changes.push(...writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, moment));
+  return { changes };
+}
+
+/** Writes the same value in a new version, and keeps the job's own TTL or owner. */
+function rewrite({ job, current, state, moment }: Target): Change[] {
+  const { contentType, value } = current;
+  return [
+    { kind: 'put', created: false, key: job, contentType, value },
+    ...preserveExpiry(job, current, state.of(expiryRecordKey(job)), moment),
+  ];
+}
+
+function attemptsOf({ job, current, state }: Target): number {
+  const record =
+    recordFor(current, state.of(claimKey(job))) ?? recordFor(current, state.of(attemptsKey(job)));
+  return record?.attempts ?? 0;
+}
+
+/** Parses a stored record. Returns null if it belongs to another version of the job. */
+function recordFor(current: Row | null, stored: Row | null): JobRecord | null {
+  const record = stored === null ? null : parseJobRecord(stored.value);
+  return record !== null && isSameVersion(current?.version, record.version) ? record : null;
+}
+
+function writeRecord(
+  name: Uint8Array,
+  stored: Row | null,
+  ttlMs: number,
+  progress: Progress,
+  { logTime, version }: EvaluationContext,
+): Change[] {
+  const record = { at: Math.ceil(logTime) + ttlMs, ttlMs, version, ...progress };
+  return replaceExpiry(name, stored === null ? null : parseJobRecord(stored.value), toExpiryRecord(record));
+}
+
+function removeRecord(name: Uint8Array, stored: Row | null): Change[] {
+  if (stored === null) return [];
+  return [
+    deleteChange(expiryRecordKey(name)),
+    deleteChange(expiryIndexKey(parseJobRecord(stored.value).at, name)),
+  ];
+}
+
+function keyRow(key: Uint8Array, { version }: EvaluationContext): TransactionRow {
+  return { key, version, contentType: '', value: noValue };
+}

@@ -1,0 +1,115 @@
+/** Computes the changes with which a transaction sets, preserves or enforces the expiry time of a key. */
+import type { EntryChange } from '../../protocol/wire/entry-changes.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  formatExpiryRecord,
+  parseExpiryRecord,
+  type ExpiryRecord,
+} from '../../protocol/model/expiry.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { Row, Version } from '../../protocol/model/operation.js';
+
+type Change = Omit<EntryChange, 'version'>;
+
+const noValue = new Uint8Array(0);
+
+/** The log time at which a transaction is evaluated, and the version that it will have. */
+export interface EvaluationContext {
+  logTime: number;
+  version: Version;
+}
+
+function put(key: Uint8Array, value: Uint8Array, created: boolean): Change {
+  return { kind: 'put', created, key, contentType: '', value };
+}
+
+/** Returns a change that deletes `key`. */
+export function deleteChange(key: Uint8Array): Change {
+  return { kind: 'delete', created: false, key, contentType: '', value: noValue };
+}
+
+export function isSameVersion(a: Version | null | undefined, b: Version): boolean {
+  return a?.epoch === b.epoch && a.seq === b.seq;
+}
+
+/** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
+export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next: ExpiryRecord): Change[] {
+  const own = put(expiryRecordKey(key), formatExpiryRecord(next), before === null);
+  if (before?.at === next.at) return [own];
+  const due = put(expiryIndexKey(next.at, key), noValue, true);
+  // The record of a dependent key has no time, and no entry in the index.
+  const hadTime = before !== null && before.at > 0;
+  return hadTime ? [own, deleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
+}
+
+/**
+ * Returns the changes that make `version` of a key expire after `ttlMs`. `hidden` is its current expiry
+ * record.
+ */
+export function expireAfter(
+  key: Uint8Array,
+  ttlMs: number,
+  version: Version,
+  hidden: Row | null,
+  { logTime }: EvaluationContext,
+): Change[] {
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  // A delayed renewal must not shorten the TTL that a later renewal has set.
+  const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
+  return replaceExpiry(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
+}
+
+/** Returns the changes that carry a key's expiry time over to the version being written. */
+export function preserveExpiry(
+  key: Uint8Array,
+  current: Row | null,
+  hidden: Row | null,
+  { version }: EvaluationContext,
+): Change[] {
+  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  if (before === null || !isSameVersion(current?.version, before.version)) return [];
+  return replaceExpiry(key, before, { ...before, version });
+}
+
+/** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
+export function remainingTtlMs(
+  current: Row | null,
+  hidden: Row | null,
+  { logTime }: EvaluationContext,
+): number {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const isTimed = deadline !== null && deadline.owner === undefined;
+  if (!isTimed || !isSameVersion(current?.version, deadline.version)) return -1;
+  return Math.max(0, Math.floor(deadline.at - logTime));
+}
+
+/** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
+export function remainingTtlMsAfter([deadline]: readonly Change[], { logTime }: EvaluationContext): number {
+  return parseExpiryRecord(deadline?.value ?? noValue).at - Math.ceil(logTime);
+}
+
+/**
+ * Returns the changes that expire a key: its expiry record and index entry are deleted, and so is the key
+ * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
+ * is deleted.
+ */
+export function expireIfDue(
+  key: Uint8Array,
+  at: number,
+  current: Row | null,
+  hidden: Row | null,
+  moment: EvaluationContext,
+): Change[] {
+  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  // The index entry may be left over from an earlier expiry time.
+  const wasRenewed = deadline?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
+  if (deadline === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
+  if (at > moment.logTime) return [];
+  const ends = isSameVersion(current?.version, deadline.version);
+  return [
+    ...(ends ? [deleteChange(key)] : []),
+    deleteChange(expiryRecordKey(key)),
+    deleteChange(expiryIndexKey(at, key)),
+  ];
+}

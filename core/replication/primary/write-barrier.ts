@@ -1,0 +1,152 @@
+/**
+ * Worker side of a consistent cut (`core/backup/consistent-cut.ts`). Briefly pauses new writes on all partitions that
+ * this worker leads, so that its log positions and those of all other workers describe one point in time.
+ * Paused writes resume automatically, and reads are not paused.
+ *
+ * When the controller releases the pause, the worker confirms the reported positions, provided that the pause
+ * was still in effect. It confirms them like a linearizable read, because a deposed primary does not know
+ * what its successor has acknowledged. Each position must also be committed in the same epoch; otherwise
+ * other entries could replace it.
+ */
+import {
+  writePauseExpiredReason,
+  maxWritePauseMs,
+  writePauseMs,
+  cutConfirmTimeoutMs,
+  type CutPosition,
+} from '../../backup/consistent-cut.js';
+import type { ConsistentCutReport, ConsistentCutRequest } from '../../backup/consistent-cut-message.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { Leader } from '../state/leader.js';
+import type { Replica } from '../state/replica.js';
+import { confirmingRound, isServing } from './read-lease.js';
+import type { ReadHandler } from './reads.js';
+
+/** A pause request and the positions that were reported for it. */
+interface Told {
+  controller: string;
+  requestId: number;
+  until: number;
+  items: { replica: Replica; leader: Leader; position: CutPosition }[];
+}
+
+/**
+ * A confirmation in progress. It completes outside the state machine's steps, so the response is sent on the
+ * next tick.
+ */
+interface Vouching {
+  told: Told;
+  /** Number of partitions that are not yet confirmed or rejected. */
+  open: number;
+  refused: string;
+}
+
+const waitingMax = 10_000;
+
+/** Pauses writes for a consistent cut and confirms the reported positions. */
+export class WriteBarrier {
+  private told: Told | null = null;
+  private vouching: Vouching[] = [];
+
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly reads: ReadHandler,
+  ) {}
+
+  take(controller: string, { requestId, step }: ConsistentCutRequest): void {
+    if (step === 'hold') this.hold(controller, requestId);
+    else this.letGo(controller, requestId);
+  }
+
+  /** Pauses new writes until the controller releases them, for at most `holdMs`. */
+  hold(controller: string, requestId: number, holdMs = writePauseMs): void {
+    const { context } = this;
+    if (context.heldWrites !== null) {
+      const refused = 'it holds its writes for another mark';
+      return this.answer({ controller, requestId }, { step: 'held', refused, positions: [] });
+    }
+    const items: Told['items'] = [];
+    for (const replica of context.replicas.values()) {
+      const { leader, partition, log } = replica;
+      if (leader === null || !isServing(replica)) continue;
+      items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
+    }
+    context.heldWrites = [];
+    this.told = { controller, requestId, until: context.now + Math.min(holdMs, maxWritePauseMs), items };
+    const positions = items.map(({ position }) => position);
+    this.answer(this.told, { step: 'held', refused: '', positions });
+  }
+
+  private letGo(controller: string, requestId: number): void {
+    const { told, context } = this;
+    if (told?.controller !== controller || told.requestId !== requestId) return;
+    this.told = null;
+    const isHeld = context.heldWrites !== null;
+    this.release();
+    if (isHeld || !isRuleEnabled('cut-needs-write-pause')) return this.vouch(told);
+    this.answer(told, { step: 'vouched', refused: writePauseExpiredReason, positions: [] });
+  }
+
+  private vouch(told: Told): void {
+    const vouching: Vouching = { told, open: told.items.length, refused: '' };
+    this.vouching.push(vouching);
+    const settle = (reason: string) => {
+      vouching.open -= 1;
+      if (vouching.refused === '') vouching.refused = reason;
+    };
+    for (const { replica, leader, position } of told.items) {
+      if (replica.leader !== leader || !isServing(replica)) {
+        settle('a partition has changed its primary');
+        continue;
+      }
+      const { readAt } = leader;
+      this.reads.answer(replica, leader, {
+        needSeq: isRuleEnabled('cut-needs-commit') ? position.seq : 0,
+        round: isRuleEnabled('cut-needs-lease') ? confirmingRound(leader) : -Infinity,
+        giveUpAt: this.context.now + cutConfirmTimeoutMs,
+        answer: () => settle(''),
+        refuse: settle,
+      });
+      // Only client reads should keep the lease renewed.
+      leader.readAt = readAt;
+    }
+  }
+
+  get isBusy(): boolean {
+    return this.context.heldWrites !== null || this.vouching.length > 0;
+  }
+
+  tick(): void {
+    // The controller may have failed, so the pause ends at its deadline.
+    if (this.told !== null && this.context.now >= this.told.until) this.release();
+    if (this.vouching.length === 0) return;
+    const settled = this.vouching.filter(({ open }) => open === 0);
+    this.vouching = this.vouching.filter(({ open }) => open > 0);
+    for (const { told, refused } of settled) {
+      const positions = told.items.map(({ position }) => position);
+      this.answer(told, { step: 'vouched', refused, positions });
+    }
+  }
+
+  private release(): void {
+    const waiting = this.context.heldWrites ?? [];
+    this.context.heldWrites = null;
+    for (const run of waiting) this.context.answer(run);
+  }
+
+  /** Calls `run` when writes resume. Returns false if writes are not paused or too many are waiting. */
+  wait(run: () => void): boolean {
+    const waiting = this.context.heldWrites;
+    if (waiting === null || waiting.length >= waitingMax) return false;
+    waiting.push(run);
+    return true;
+  }
+
+  private answer(
+    { controller, requestId }: Pick<Told, 'controller' | 'requestId'>,
+    report: Omit<ConsistentCutReport, 'requestId'>,
+  ): void {
+    this.context.report(controller, { type: 'mark', requestId, ...report });
+  }
+}

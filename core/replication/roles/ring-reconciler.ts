@@ -1,0 +1,173 @@
+/**
+ * Reconciles the replicas with a newer ring, the only source of valid configurations. A replica may start
+ * serving, update its voters and learners, step down, or be deleted.
+ */
+import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
+import { WireError } from '../../protocol/wire/wire.js';
+import { decodeRing } from '../../protocol/wire/ring-codec.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import { highestRingCounter } from '../../ring/epoch-bounds.js';
+import {
+  sameIdentity,
+  type ReplicaIdentity,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { isMember } from '../non-member-filter.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { ReplicaRemoval } from './replica-removal.js';
+import type { Leadership } from './leadership.js';
+import { epochStartsMax } from '../state/partition-log.js';
+import type { Replica } from '../state/replica.js';
+
+export class RingReconciler {
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly leadership: Leadership,
+    private readonly removal: ReplicaRemoval,
+  ) {}
+
+  /**
+   * Adopts a ring if it is newer than the current one. A ring from the controller also confirms the peer
+   * addresses in it.
+   */
+  offer(payload: Uint8Array, from: 'controller' | 'peer'): void {
+    let ring: RingRecord;
+    try {
+      ring = decodeRing(payload);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      return this.context.logEvent('ring does not parse', { reason: error.message });
+    }
+    const { context } = this;
+    if (ring.clusterId !== context.clusterId) return context.logEvent('ring of another cluster', {});
+    const known = context.ring?.version ?? 0;
+    // A controller's ring is validated without the local wall clock, which may be wrong.
+    const wall = from === 'controller' ? 0 : context.wall;
+    const highest = context.ring === null ? 0 : highestRingCounter(context.ring);
+    if (!context.isPossible(highestRingCounter(ring), highest, from, wall)) return;
+    if (from === 'controller' && ring.version >= known && !context.addressesKnown) {
+      context.addressesKnown = true;
+      if (ring.version === known) this.connect(ring);
+    }
+    if (context.ring !== null && ring.version <= known) return;
+    context.submit({ type: 'ring', version: ring.version, bytes: payload.slice() });
+    this.adopt(ring);
+    for (const peer of context.peers.keys())
+      context.send(peer, { type: 'ringVersion', version: ring.version });
+  }
+
+  adopt(ring: RingRecord): void {
+    const { context } = this;
+    context.ring = ring;
+    context.writesScopedRecords = null;
+    for (const [id, peer] of context.peers) peer.isMember = isMember(ring, id);
+    if (context.addressesKnown) this.connect(ring);
+    this.reviewAll();
+  }
+
+  reviewAll(): void {
+    for (const replica of this.context.replicas.values()) this.review(replica);
+  }
+
+  private connect({ members }: RingRecord): void {
+    this.context.emit({ type: 'connect', members: new Map(Object.entries(members)) });
+  }
+
+  /**
+   * Reconciles one replica with the ring. This is level-triggered, and is called again whenever the replica's
+   * state changes.
+   */
+  review(replica: Replica): void {
+    const record = this.context.ring?.partitions[replica.partition];
+    if (record === undefined) return;
+    this.leadership.resolve(replica, record);
+    if (replica.stalled || replica.deleting) return;
+    const { doubt } = this.context.standing;
+    if (doubt !== '') this.leadership.stepDown(replica, doubt);
+    const { leader } = replica;
+    const named = this.leadership.isNamed(replica, record);
+    if (leader === null) {
+      const mayResume =
+        !isRuleEnabled('restart-ends-leadership') || !isRuleEnabled('failed-append-ends-leadership');
+      if (named && mayResume) this.leadership.resume(replica, record);
+    } else if (leader.epoch < record.epoch) {
+      this.leadership.stepDown(replica, 'the ring names a newer configuration');
+    } else if (leader.epoch === record.epoch && leader.ready && named) {
+      if (!leader.active) this.leadership.activate(replica, leader, record);
+      else if (differs(leader, record)) this.leadership.configure(replica, leader, record);
+    }
+    // An aborted learner may have left staged snapshot rows, which can be deleted without a command.
+    if (holdsNothing(replica) ? replica.stagedRows : !isRuleEnabled('delete-needs-command'))
+      this.deleteIfLeftOut(replica, record);
+  }
+
+  /**
+   * Deletes replicas on the controller's command, which it sends once a quorum of the other replicas is in
+   * sync. A stored ring or one from a peer is not sufficient, because the replica might be the last one.
+   */
+  deleteOrdered(items: ControlRequestOf<'remove'>['items']): void {
+    for (const { partition, epoch } of items) {
+      const replica = this.context.replicas.get(partition);
+      const record = this.context.ring?.partitions[partition];
+      if (replica === undefined || record === undefined || record.epoch < epoch) continue;
+      if (replica.stalled || replica.deleting || !this.leadership.isIdle(record, this.context.self)) continue;
+      if (this.isSpare(replica, record)) this.deleteIfLeftOut(replica, record);
+    }
+  }
+
+  /**
+   * Returns whether the primary has confirmed that it has all committed entries of this replica. It may not,
+   * if an unsafe recovery took place while this disk was unavailable. The first call queries the primary and
+   * returns false; a later command uses the response.
+   */
+  private isSpare(replica: Replica, { epoch, primary }: PartitionRecord): boolean {
+    const { partition, shared } = replica;
+    const { durable } = replica.log;
+    if (shared.epoch === epoch && shared.lastSeq === durable.lastSeq)
+      return !this.context.standing.wouldLose(replica, shared.throughSeq);
+    const epochStarts = durable.epochStarts.slice(-epochStartsMax);
+    if (this.context.peers.has(primary.id))
+      this.context.send(primary.id, {
+        type: 'leftOut',
+        partition,
+        epoch,
+        epochStarts,
+        lastSeq: durable.lastSeq,
+      });
+    return false;
+  }
+
+  shared(from: WorkerId, { partition, epoch, lastSeq, throughSeq }: PeerMessageOf<'shared'>): void {
+    const record = this.context.ring?.partitions[partition];
+    const replica = this.context.replicas.get(partition);
+    if (replica === undefined || record?.epoch !== epoch || record.primary.id !== from) return;
+    replica.shared = { epoch, lastSeq, throughSeq };
+  }
+
+  private deleteIfLeftOut(replica: Replica, record: PartitionRecord): void {
+    if (!this.leadership.isIdle(record, this.context.self)) return;
+    if (record.epoch < replica.promisedEpoch && isRuleEnabled('delete-at-promise')) return;
+    if (holdsNothing(replica) && !replica.stagedRows) return;
+    if (replica.tableBusy || replica.writesInFlight > 0 || replica.unresolved.length > 0) return;
+    if (replica.leader !== null) this.leadership.stepDown(replica, 'the ring leaves this replica out');
+    this.removal.remove(replica, record);
+  }
+}
+
+function holdsNothing({ log, lostLog }: Replica): boolean {
+  return log.syncedEpoch === 0 && log.lastSeq === 0 && !lostLog;
+}
+
+function differs(
+  leader: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
+  { voters, learners }: PartitionRecord,
+): boolean {
+  return !sameList(leader.voters, voters) || !sameList(leader.learners, learners);
+}
+
+function sameList(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
+  return a === b || (a.length === b.length && a.every((one, at) => sameIdentity(one, b[at] ?? one)));
+}

@@ -1,0 +1,252 @@
+/**
+ * Decides whether this worker's local store may vote, that is, acknowledge entries, grant read leases,
+ * respond to fences and lead.
+ *
+ * A disk may have been rolled back to an earlier state, which cannot be detected from its content. A newly
+ * opened local store therefore cannot vote until it has been verified, either by a controller that has read
+ * the ring since, or, for a single partition, by all other voters of that partition. A local store that is
+ * stale or comes from a clone of the cluster remains ineligible until the controller decides what to do with
+ * it.
+ */
+import {
+  maxReportedQuarantines,
+  type ControlRequestOf,
+  type WorkerReportOf,
+} from '../../protocol/messages/control-message.js';
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import { parseDeploymentId } from '../../protocol/model/boot-id.js';
+import { isBootInHistory, retiringPrefix } from '../../protocol/model/boot-history.js';
+import type { PeerBoot, RecoveredLocalStore, BootRecord } from '../../protocol/messages/log-command.js';
+import type { WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { Replica } from '../state/replica.js';
+
+/** Tracks the vote eligibility of the local store. */
+export class VoteEligibility {
+  private runs: readonly BootRecord[] = [];
+  /** The deployment ID under which a controller last confirmed the local store. */
+  private home = '';
+  private isVouched = false;
+  /** Why the local store is distrusted, or '' if it is not. */
+  doubt = '';
+  /** Why the local store must be replaced although it is still trusted, or '' if it need not be. */
+  private defect = '';
+  /** Why the store must be replaced once every partition can do without its vote; '' if it need not. */
+  private retirement = '';
+  /**
+   * True if it may hold the only copy of some data. If it is quarantined, its files are then never deleted
+   * automatically.
+   */
+  private mayBeOnlyCopy = false;
+  /** For each partition that was reset by an unsafe recovery, the last epoch before the reset. */
+  private readonly losses = new Map<number, number>();
+
+  constructor(
+    private readonly context: ReplicaContext,
+    /** Returns the durable position of the local store. */
+    private readonly position: () => number,
+  ) {}
+
+  opened({ runs, home }: RecoveredLocalStore): void {
+    this.runs = runs;
+    this.home = home;
+  }
+
+  /** True if a controller has verified the local store and it is not distrusted. */
+  get isConfirmed(): boolean {
+    return (this.isVouched && this.doubt === '') || !isRuleEnabled('no-vote-until-verified');
+  }
+
+  mayVote(partition: number): boolean {
+    if (!isRuleEnabled('no-vote-until-verified')) return true;
+    if (this.doubt !== '') return false;
+    return this.isVouched || this.isComparedByVoters(partition);
+  }
+
+  /**
+   * Returns whether every other voter has confirmed that this boot matches its records of the local store.
+   */
+  private isComparedByVoters(partition: number): boolean {
+    const { ring, self, peers } = this.context;
+    const voters = ring?.partitions[partition]?.voters ?? [];
+    const isVoter = voters.some(({ id, storeId }) => id === self.id && storeId === self.storeId);
+    // A sole voter can be verified only by the controller.
+    if (!isVoter || voters.length === 1) return false;
+    return voters.every(({ id, storeId }) => {
+      const peer = peers.get(id);
+      return id === self.id || (peer?.run.storeId === storeId && peer.hasCompared);
+    });
+  }
+
+  /** Returns whether a command addresses the current boot of this local store. */
+  isMeant({ storeId, runId }: { storeId: string; runId: string }): boolean {
+    const { self } = this.context;
+    return storeId === self.storeId && runId === self.runId;
+  }
+
+  comparedByController(answer: ControlRequestOf<'compared'>): void {
+    if (!this.isMeant(answer)) return;
+    this.mayBeOnlyCopy ||= answer.isOfAnotherCluster;
+    for (const { partition, epoch } of answer.losses) this.losses.set(partition, epoch);
+    if (answer.doubt === '') this.confirm();
+    else this.distrust(answer.doubt);
+  }
+
+  comparedByPeer(from: WorkerId, answer: PeerMessageOf<'compared'>): void {
+    if (!this.isMeant(answer)) return;
+    const peer = this.context.peers.get(from);
+    if (answer.doubt !== '') this.distrust(answer.doubt);
+    else if (peer !== undefined) peer.hasCompared = true;
+  }
+
+  /**
+   * Accepts these boots as the latest state of their local stores, after an unsafe recovery. The list may
+   * include this worker's own.
+   */
+  believe(stores: ControlRequestOf<'believe'>['stores']): void {
+    const { context } = this;
+    for (const { position, ...run } of stores) {
+      if (run.id === context.self.id) {
+        if (!this.isMeant(run)) continue;
+        if (this.doubt !== '')
+          context.logEvent('a loss was accepted: the store has a vote again', { was: this.doubt });
+        this.doubt = '';
+        this.confirm();
+      } else if (context.peerMemory.of(run.id, run.storeId)?.runId !== run.runId) {
+        context.peerMemory.heard(run.id, run.storeId, { ...run, position });
+        context.peerMemory.remember(run);
+        context.submit({ type: 'peerRun', run });
+      }
+    }
+  }
+
+  private confirm(): void {
+    if (this.isVouched || this.doubt !== '') return;
+    this.isVouched = true;
+    const home = parseDeploymentId(this.context.self.runId);
+    if (home !== this.home) this.context.submit({ type: 'home', home });
+    this.home = home;
+  }
+
+  /**
+   * Checks the latest boot that a peer has recorded for this local store, and distrusts the store if it lacks
+   * that boot.
+   */
+  remembered(peer: WorkerId, run: Omit<PeerBoot, 'id'>): void {
+    if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
+    if (!isBootInHistory(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
+  }
+
+  distrust(reason: string): void {
+    if (this.doubt !== '') return;
+    this.doubt = reason;
+    this.context.logEvent('the store has no vote', { event: 'vote_suspended', reason });
+  }
+
+  /**
+   * Records a defect that no snapshot can repair. The local store stays in use, because it may be needed,
+   * until the other workers have all its data and the controller orders its quarantine.
+   */
+  breaks(defect: string): void {
+    if (this.defect !== '') return;
+    this.defect = defect;
+    this.context.logEvent('the store has to be replaced', {
+      event: 'store_replacement_required',
+      reason: defect,
+    });
+  }
+
+  /**
+   * Returns whether following the leader would delete committed entries. They are then kept for manual review,
+   * which requires replacing the store. The store keeps its vote until the controller revokes it, because its
+   * other partitions are intact and may need it for their quorum.
+   *
+   * @param keptThrough - The last position that the leader's log shares with this replica.
+   */
+  wouldLose(replica: Replica, keptThrough: number): boolean {
+    const known = this.isOfBefore(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
+    const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, known);
+    if (keptThrough >= committed || !isRuleEnabled('committed-never-truncated')) return false;
+    this.mayBeOnlyCopy = true;
+    const { partition } = replica;
+    this.retire(`it holds entries of partition ${partition} that were committed and that others lost`);
+    return true;
+  }
+
+  private retire(reason: string): void {
+    if (this.retirement !== '') return;
+    this.retirement = retiringPrefix + reason;
+    this.context.logEvent('the store has to be replaced', { event: 'store_replacement_required', reason });
+  }
+
+  /**
+   * Returns whether the replica missed an unsafe recovery of its partition. After a restart, a replica does
+   * not know how much of its log tail was committed, so the whole log must be treated as committed.
+   */
+  private isOfBefore({ partition, log }: Replica): boolean {
+    const hasBegun = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;
+    return hasBegun && log.syncedEpoch <= (this.losses.get(partition) ?? 0);
+  }
+
+  /** Quarantines the local store and stops the worker, on the controller's command. */
+  giveUp(reason: string): void {
+    const isKept = this.mayBeOnlyCopy || this.isFromElsewhere;
+    this.context.stop(`the controller orders this store to be given up: ${reason}`, isKept);
+  }
+
+  /**
+   * True if the local store was last confirmed in another deployment. Data written there does not exist in
+   * this cluster, whatever the reason for the quarantine.
+   */
+  private get isFromElsewhere(): boolean {
+    const home = parseDeploymentId(this.context.self.runId);
+    return home !== '' && this.home !== '' && home !== this.home;
+  }
+
+  /**
+   * Deletes quarantined files on the controller's command, unless they are retained for review. Idempotent.
+   */
+  deletePutAside(number: number): void {
+    const { context } = this;
+    const found = context.diskPressure.putAside.find((store) => store.number === number);
+    if (found === undefined || found.isKept) return;
+    context.logEvent('files put aside are deleted: the disk lacks room', { number, bytes: found.bytes });
+    context.emit({ type: 'deletePutAside', number });
+    // A snapshot that did not fit may fit now.
+    for (const replica of context.replicas.values()) replica.copyRestUntil = -Infinity;
+  }
+
+  private get hasDiskPressure(): boolean {
+    const { diskPressure, replicas, now } = this.context;
+    return diskPressure.isHigh || [...replicas.values()].some(({ copyRestUntil }) => now < copyRestUntil);
+  }
+
+  /** Builds the report on this local store that is sent to peers. */
+  ownStore(): PeerMessageOf<'ownStore'> {
+    const { storeId, runId } = this.context.self;
+    return { type: 'ownStore', storeId, runId, position: this.position(), runs: [...this.runs] };
+  }
+
+  report(): WorkerReportOf<'store'> {
+    const { storeId, bootCount, runId } = this.context.self;
+    const { home, isVouched: votes } = this;
+    const doubt = [this.doubt, this.defect, this.retirement].find((reason) => reason !== '') ?? '';
+    const runs = this.runs.map((run) => ({ ...run }));
+    return {
+      type: 'store',
+      storeId,
+      bootCount,
+      runId,
+      home,
+      position: this.position(),
+      runs,
+      votes,
+      doubt,
+      hasDiskPressure: this.hasDiskPressure,
+      putAside: this.context.diskPressure.putAside
+        .slice(0, maxReportedQuarantines)
+        .map((store) => ({ ...store })),
+    };
+  }
+}

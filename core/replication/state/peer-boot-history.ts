@@ -1,0 +1,49 @@
+/**
+ * A worker's record of the latest boot of each peer's local store. A worker whose disk was replaced has a new
+ * local store, but the old one remains on record because the old disk may return.
+ */
+import type { PeerBoot } from '../../protocol/messages/log-command.js';
+import type { LastKnownBoot } from '../../protocol/model/boot-history.js';
+import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
+
+/** Maximum number of local stores tracked per worker. The most recently seen are kept. */
+export const maxTrackedLocalStores = 4;
+
+export class PeerBootHistory {
+  /** The latest boot of each local store, by worker. The most recently seen is last. */
+  private readonly runs = new Map<WorkerId, PeerBoot[]>();
+
+  /** The last reported position of each worker's current local store. This is not persisted. */
+  private readonly positions = new Map<WorkerId, LastKnownBoot & { storeId: LocalStoreId }>();
+
+  positionOf(id: WorkerId, storeId: LocalStoreId): LastKnownBoot | undefined {
+    const heard = this.positions.get(id);
+    return heard?.storeId === storeId ? heard : undefined;
+  }
+
+  heard(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot): void {
+    const before = this.positionOf(id, storeId);
+    // Ignore a message that arrived out of order.
+    if (before?.runId === run.runId && before.position > run.position) return;
+    this.positions.set(id, { storeId, ...run });
+  }
+
+  remember(run: PeerBoot): void {
+    const others = (this.runs.get(run.id) ?? []).filter(({ storeId }) => storeId !== run.storeId);
+    this.runs.set(run.id, [...others, { ...run }].slice(-maxTrackedLocalStores));
+  }
+
+  /** Returns the latest boot of a specific local store. */
+  of(id: WorkerId, storeId: LocalStoreId): PeerBoot | undefined {
+    return this.runs.get(id)?.find((run) => run.storeId === storeId);
+  }
+
+  /** Returns the latest boot of the worker's most recently seen local store. */
+  latest(id: WorkerId): PeerBoot | undefined {
+    return this.runs.get(id)?.at(-1);
+  }
+
+  all(): PeerBoot[] {
+    return [...this.runs.values()].flat();
+  }
+}

@@ -1,0 +1,316 @@
+/**
+ * State shared by the components of the replica state machine: the worker's identity, the time of the current
+ * step, the ring, the replicas, and the effects that the step produces.
+ */
+import type { LogFields } from '../../log-event.js';
+import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
+import { assert } from '../../assert.js';
+import type { Limits } from '../../limits.js';
+import type { Checksum, Entry } from '../../protocol/wire/entry.js';
+import type { LogCommand, LogResult, PeerBoot } from '../../protocol/messages/log-command.js';
+import type { PeerMessage } from '../../protocol/messages/peer-message.js';
+import type { WorkerReport } from '../../protocol/messages/control-message.js';
+import { isEpochInRange } from '../../ring/epoch-bounds.js';
+import type { PrimaryIdentity, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { PeerClocks, type PeerClock } from '../primary/peer-clocks.js';
+import type { PeerFlowControl } from '../primary/peer-flow-control.js';
+import type { ReadMode } from '../primary/read-lease.js';
+import { VoteEligibility } from '../roles/vote-eligibility.js';
+import { DiskPressure } from './disk-pressure.js';
+import type { Effect } from './effect.js';
+import { RowCache } from './row-cache.js';
+import { ReplicaStats } from './replica-stats.js';
+import { PeerBootHistory } from './peer-boot-history.js';
+import { createReplica, resetToDurable, type Replica } from './replica.js';
+
+/** A reading of both clocks. */
+export interface ClockReading {
+  /** Monotonic time, in milliseconds. */
+  now: number;
+  /** Wall clock time, in milliseconds since the Unix epoch. It may jump. */
+  wall: number;
+}
+
+/** The state of one connected peer. */
+export interface PeerState {
+  run: PeerBoot;
+  /**
+   * True if the peer's boot has been recorded. That happens only after it has voted, because a stale disk
+   * cannot vote.
+   */
+  isRemembered: boolean;
+  /** True if this worker has sent the result of verifying the peer's local store. */
+  isCompared: boolean;
+  /** True if the peer has verified this worker's local store and found no problem. */
+  hasCompared: boolean;
+  /** The position of this worker's store that was last sent to the peer; -1 if none was. */
+  toldPosition: number;
+  /** Its boot count is out of range, so its messages are ignored. */
+  distrusted: boolean;
+  heardAt: number;
+  clock: PeerClock;
+  /** Flow control for log data sent to the peer. */
+  share: PeerFlowControl;
+  /** True if this worker's ring lists the peer, or if this worker has no ring yet. */
+  isMember: boolean;
+}
+
+/** The state of one controller connection. */
+export interface ControllerConnectionState {
+  /** The `reportVersion` last sent to this controller, by partition. */
+  reported: Map<number, number>;
+  full: boolean;
+  /** Summary of the last local store report sent, or '' if there was none. */
+  toldOfStore: string;
+  /** True if the controller accepts reports of rejected configuration. */
+  takesConfiguration: boolean;
+  /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */
+  reportedConfiguration: string | null;
+}
+
+/** The identity of this worker, its local store and its current boot. */
+export interface LocalIdentity extends PrimaryIdentity {
+  runId: string;
+}
+
+const seldomMs = 60_000;
+
+export class ReplicaContext {
+  /** Returns the kinds of configuration that this worker rejects; null if it reports none. */
+  rejectedConfiguration: (() => ConfigurationKind[]) | null = null;
+  now = 0;
+  wall = 0;
+  /** Total time up to this step during which the process was not paused, in milliseconds. */
+  awakeMs = 0;
+  /**
+   * Time of the previous step. Used only by the mutation test that checks a lease before the read instead of
+   * after it.
+   */
+  earlier = 0;
+  effects: Effect[] = [];
+  ring: RingRecord | null = null;
+  readonly replicas = new Map<number, Replica>();
+  /** Connected peers. */
+  readonly peers = new Map<WorkerId, PeerState>();
+  readonly peerMemory = new PeerBootHistory();
+  /** Cached by `buildIdempotencyFields`; reset to null when the ring changes or a peer connects. */
+  writesScopedRecords: boolean | null = null;
+  readonly peerClocks = new PeerClocks();
+  readonly controllers = new Map<string, ControllerConnectionState>();
+  readonly deleted = new Set<number>();
+  /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
+  lagging = false;
+  /** Bytes of entries added to memory since the lag was last measured. Infinity forces a full recount. */
+  takenBytes = Infinity;
+  leaving = false;
+  /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-barrier.ts`. */
+  heldWrites: (() => void)[] | null = null;
+  /** The read mode of this worker. */
+  reads: ReadMode = 'lease';
+  stopped = false;
+  /** Returns the size of a peer's send queue, in bytes. */
+  queuedTo: (peer: WorkerId) => number = () => 0;
+  /**
+   * True if the addresses in the ring are known to belong to this cluster. In a clone, they point to the
+   * original cluster until the clone's controller has sent a ring.
+   */
+  addressesKnown = false;
+  /** No fence is answered before this time, because leases granted before the restart may still be valid. */
+  quietUntil = 0;
+  /** Time of the last clock anomaly. Only leases requested after it are valid. */
+  leasesFrom = -Infinity;
+  copyCounter = 0;
+  /** Number of snapshot transfers that this worker is sending, across all partitions. */
+  copiesSent = 0;
+  private readonly loggedAt = new Map<string, number>();
+  /** Commands that could not be written and must be retried, keyed by `factIn`. */
+  private readonly unwritten = new Map<string, LogCommand>();
+  readonly diskPressure = new DiskPressure(this);
+  readonly rowCache: RowCache;
+  readonly standing: VoteEligibility;
+  /** Replicas whose leaders have something to write or send at the next flush. */
+  dirty: Replica[] = [];
+
+  constructor(
+    readonly self: LocalIdentity,
+    readonly clusterId: string,
+    readonly limits: Limits,
+    readonly checksum: Checksum,
+    readonly measured = new ReplicaStats(),
+    position: () => number = () => 0,
+  ) {
+    this.rowCache = new RowCache(limits.rowCacheSize);
+    this.standing = new VoteEligibility(this, position);
+  }
+
+  takeEffects(): Effect[] {
+    const { effects } = this;
+    this.effects = [];
+    return effects;
+  }
+
+  emit(effect: Effect): void {
+    this.effects.push(effect);
+  }
+
+  send(peer: WorkerId, message: PeerMessage): void {
+    this.effects.push({ type: 'send', peer, message });
+  }
+
+  report(controller: string, report: WorkerReport): void {
+    this.effects.push({ type: 'report', controller, report });
+  }
+
+  logEvent(message: string, fields: LogFields = {}): void {
+    this.effects.push({ type: 'note', message, fields });
+  }
+
+  answer(done: () => void): void {
+    this.effects.push({ type: 'answer', done });
+  }
+
+  wantFlush(replica: Replica): void {
+    if (replica.isDirty) return;
+    replica.isDirty = true;
+    if (this.dirty.length === 0) this.effects.push({ type: 'flush' });
+    this.dirty.push(replica);
+  }
+
+  /** Accounts for an entry that was added to memory and will soon be written to disk. */
+  took(entry: Entry): void {
+    this.takenBytes += entry.bytes.length;
+    this.diskPressure.took(entry.bytes.length);
+  }
+
+  /** Stops the machine and requests the quarantine of the local store. */
+  stop(reason: string, isKept: boolean): void {
+    this.stopped = true;
+    this.effects.push({ type: 'stop', reason, isKept });
+  }
+
+  replica(partition: number): Replica {
+    let replica = this.replicas.get(partition);
+    if (replica === undefined) {
+      replica = createReplica(partition);
+      this.replicas.set(partition, replica);
+      this.deleted.delete(partition);
+    }
+    return replica;
+  }
+
+  isPartition(partition: number): boolean {
+    return this.ring === null || partition < this.ring.partitionCount;
+  }
+
+  /**
+   * Returns whether an epoch is plausible, given the ring and the replicas' promises. An out-of-range epoch
+   * is counted and logged.
+   */
+  mayFollow(epoch: number, from: string): boolean {
+    let known = this.ring?.epochCounter ?? 0;
+    for (const { promisedEpoch } of this.replicas.values()) known = Math.max(known, promisedEpoch);
+    return this.isPossible(epoch, known, from);
+  }
+
+  isPossible(epoch: number, known: number, from: string, wall = this.wall): boolean {
+    if (isEpochInRange(epoch, known, wall)) return true;
+    this.measured.impossibleEpochs += 1;
+    this.logSeldom('impossible epoch refused', { from, epoch, known });
+    return false;
+  }
+
+  /**
+   * Logs a message at most once per minute. Use this for events that other processes can trigger at any rate.
+   */
+  logSeldom(message: string, fields: LogFields): void {
+    if (this.now - (this.loggedAt.get(message) ?? -Infinity) < seldomMs) return;
+    this.loggedAt.set(message, this.now);
+    this.logEvent(message, fields);
+  }
+
+  changed(replica: Replica): void {
+    replica.reportVersion += 1;
+  }
+
+  /**
+   * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
+   * complete, and its in-memory state is then reset to the durable state.
+   */
+  persist(
+    replica: Replica,
+    command: LogCommand,
+    after: { done: () => void; failed: (result: LogResult) => void },
+  ): void {
+    assert(!replica.stalled, 'a stalled replica issues nothing', { partition: replica.partition });
+    replica.writesInFlight += 1;
+    this.emit({
+      type: 'log',
+      command,
+      done: (result) => {
+        replica.writesInFlight -= 1;
+        this.tried(result);
+        if (result.status === 'done') {
+          after.done();
+        } else {
+          if (result.status === 'refused') {
+            this.logEvent('log refused a command', { command: command.type, reason: result.reason });
+          }
+          replica.stalled = true;
+          after.failed(result);
+        }
+        if (replica.stalled && replica.writesInFlight === 0) {
+          resetToDurable(replica);
+          this.takenBytes = Infinity;
+        }
+      },
+    });
+  }
+
+  /**
+   * Submits a command whose result nothing waits for. If the next boot depends on it, it is retried until the
+   * disk accepts it.
+   */
+  submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
+    const fact = factIn(command);
+    const done = (result: LogResult) => {
+      this.tried(result);
+      this.unwritten.delete(fact);
+      if (result.status !== 'full' && result.status !== 'locked') return;
+      if (fact !== '') this.unwritten.set(fact, command);
+      onDiskFull();
+    };
+    this.emit({ type: 'log', command, done });
+  }
+
+  /**
+   * Resubmits the commands that failed because the disk was full or the file was locked. Called on every
+   * tick.
+   */
+  submitUnwritten(): void {
+    if (this.unwritten.size === 0 || this.diskPressure.needsProbe) return;
+    const commands = [...this.unwritten.values()];
+    this.unwritten.clear();
+    for (const command of commands) this.submit(command);
+  }
+
+  private tried({ status }: LogResult): void {
+    if (status !== 'refused') this.diskPressure.tried(status);
+  }
+}
+
+/**
+ * Returns the key of the setting that a command persists for the next boot, of which only the latest value
+ * matters. Returns '' if the next boot does not need the command.
+ */
+function factIn(command: LogCommand): string {
+  switch (command.type) {
+    case 'peerRun':
+      return `run of ${command.run.id} ${command.run.storeId}`;
+    case 'lease':
+    case 'ring':
+    case 'home':
+      return command.type;
+    default:
+      return '';
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Counters and latency histograms of the replica state machine. They are read on demand for metrics and never
+ * affect a decision. The phases of a write are:
+ *
+ *   accepted ──queue──▶ submitted ──local fsync──▶ durable locally ───────┐
+ *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
+ */
+import { BucketHistogram, latencyBuckets } from '../../histogram.js';
+import type { Leader } from './leader.js';
+
+const msPerSecond = 1_000;
+
+export class ReplicaStats {
+  readonly quorumWrite = new BucketHistogram(latencyBuckets);
+  readonly queue = new BucketHistogram(latencyBuckets);
+  readonly localFsync = new BucketHistogram(latencyBuckets);
+  readonly firstBackup = new BucketHistogram(latencyBuckets);
+  readonly reply = new BucketHistogram(latencyBuckets);
+  readsByLease = 0;
+  readsByRound = 0;
+  readsByReplica = 0;
+  clockJumps = 0;
+  fencesPromised = 0;
+  fencesRefused = 0;
+  impossibleEpochs = 0;
+  strangersIgnored = 0;
+  epochsStarted = 0;
+  epochsServed = 0;
+  stepDowns = 0;
+  catchUpBytesSent = 0;
+  catchUpBytesReceived = 0;
+  copyBytesSent = 0;
+  copyBytesReceived = 0;
+  copiesTakenOver = 0;
+  copiesGivenUp = 0;
+  jobsDeadLettered = 0;
+  /** If true, write outcomes include their phase timestamps, for tracing. */
+  keepsTimes = false;
+  /**
+   * Number of committed writes whose responses are sent in this event loop iteration, and the time of the
+   * first commit.
+   */
+  private answering = 0;
+  private answeringSince = 0;
+
+  /** @param timesWrites - Set to false to skip write timing, in order to measure its overhead. */
+  constructor(private readonly timesWrites = true) {}
+
+  /** Records that the entries after `afterSeq` are submitted to the local log and the followers. */
+  handedOut(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
+    if (!this.timesWrites && !this.keepsTimes) return;
+    const { pending, handedOut } = leader;
+    for (let index = pending.length - 1; index >= 0; index -= 1) {
+      const write = pending[index];
+      if (write === undefined || write.seq <= afterSeq) break;
+      write.handedOutAt = now;
+      this.queue.record((now - write.acceptedAt) / msPerSecond);
+    }
+    if (leader.voters.length > 1) handedOut.push({ throughSeq, count: throughSeq - afterSeq, at: now });
+  }
+
+  durableHere(count: number, handedOutAt: number, now: number): void {
+    if (this.timesWrites) this.localFsync.record((now - handedOutAt) / msPerSecond, count);
+  }
+
+  /**
+   * Records that a voter has all entries up to `seq`. Only the first voter to acknowledge an entry is
+   * measured.
+   */
+  durableThere(leader: Leader, seq: number, now: number): void {
+    const { handedOut } = leader;
+    for (let first = handedOut[0]; first !== undefined && first.throughSeq <= seq; first = handedOut[0]) {
+      this.firstBackup.record((now - first.at) / msPerSecond, first.count);
+      handedOut.shift();
+    }
+  }
+
+  committed(acceptedAt: number, now: number): void {
+    if (!this.timesWrites) return;
+    this.quorumWrite.record((now - acceptedAt) / msPerSecond);
+    if (this.answering === 0) this.answeringSince = now;
+    this.answering += 1;
+  }
+
+  /** True if {@link answered} must be called at the end of this event loop iteration. */
+  get isAnswering(): boolean {
+    return this.answering > 0;
+  }
+
+  answered(now: number): void {
+    this.reply.record((now - this.answeringSince) / msPerSecond, this.answering);
+    this.answering = 0;
+  }
+}

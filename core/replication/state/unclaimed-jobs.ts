@@ -1,0 +1,103 @@
+/**
+ * The primary's cache of unclaimed jobs, as of the latest log entry. It finds the oldest unclaimed job
+ * without scanning the claimed jobs before it or the jobs after it. Only the front of a queue is cached, and
+ * more is read when that is exhausted. A new leader starts with an empty cache.
+ */
+import { claimRecordPrefix, belongsToQueue, skipDeadLetters } from '../../protocol/model/queue.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { QueueTails } from './queue-tails.js';
+
+/** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */
+const knownMax = 512;
+const queuesMax = 16;
+
+/** The cached unclaimed jobs of one queue. */
+export class UnclaimedJobs {
+  /** The keys of the jobs, as sorted `keyText` strings. */
+  private free: string[] = [];
+
+  /** @param unread - The key from which the queue has not been read yet, or null if all of it has. */
+  constructor(
+    private readonly queue: string,
+    private unread: string | null = queue,
+  ) {}
+
+  get first(): string | undefined {
+    return this.free[0];
+  }
+
+  /**
+   * The key from which the queue must be read to find its first unclaimed job, or null if no read is needed.
+   */
+  get readFrom(): string | null {
+    return this.free.length === 0 ? this.unread : null;
+  }
+
+  /**
+   * Caches the result of a read. `jobs` lists, in order, all unclaimed jobs between {@link readFrom} and
+   * `unread`.
+   */
+  found(jobs: string[], unread: string | null): void {
+    this.free = jobs;
+    this.unread = unread === null ? null : skipDeadLetters(this.queue, unread);
+    this.forgetMany();
+  }
+
+  /**
+   * Updates the cache for a put or delete. A claim entry rewrites the job before it writes the claim record,
+   * so the job ends up claimed.
+   */
+  wrote(key: string, isDelete: boolean): void {
+    const isClaim = key.startsWith(claimRecordPrefix);
+    if (isClaim && (isDelete || !isRuleEnabled('one-claim-per-job'))) return;
+    const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
+    if (!belongsToQueue(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
+    const at = this.placeOf(job);
+    const isKnown = this.free[at] === job;
+    const isFree = !isClaim && !isDelete;
+    if (isFree && !isKnown) this.free.splice(at, 0, job);
+    if (!isFree && isKnown) this.free.splice(at, 1);
+    this.forgetMany();
+  }
+
+  private forgetMany(): void {
+    if (this.free.length <= knownMax) return;
+    this.unread = this.free[knownMax / 2] ?? null;
+    this.free.length = knownMax / 2;
+  }
+
+  /** Returns the index of the first cached job that is not less than `job`. */
+  private placeOf(job: string): number {
+    const { free } = this;
+    const last = free.at(-1);
+    if (last === undefined || last < job) return free.length;
+    let [from, to] = [0, free.length];
+    while (from < to) {
+      const middle = (from + to) >>> 1;
+      if ((free[middle] ?? '') < job) from = middle + 1;
+      else to = middle;
+    }
+    return from;
+  }
+}
+
+/** LRU cache of the recently used queues of one partition. */
+export class QueueCache {
+  readonly tails = new QueueTails();
+  private readonly byName = new Map<string, UnclaimedJobs>();
+
+  of(queue: string): UnclaimedJobs {
+    const found = this.byName.get(queue) ?? new UnclaimedJobs(queue);
+    // Reinsert to mark the queue as most recently used.
+    this.byName.delete(queue);
+    this.byName.set(queue, found);
+    const [oldest = ''] = this.byName.keys();
+    if (this.byName.size > queuesMax) this.byName.delete(oldest);
+    return found;
+  }
+
+  wrote(key: string, isDelete: boolean): void {
+    if (!isDelete) this.tails.observe(key);
+    for (const jobs of this.byName.values()) jobs.wrote(key, isDelete);
+  }
+}

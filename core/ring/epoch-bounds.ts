@@ -1,0 +1,46 @@
+/**
+ * The range of valid epochs.
+ *
+ * Epochs follow the wall clock at 16 per second, offset by a multiple of the epoch wrap size if a clock is
+ * behind (see `core/control/ring/epoch-clock.ts`). An epoch far above both the known epochs and the clock
+ * therefore cannot come from a correct process. It must be rejected, because a replica that promised it could
+ * never promise a valid epoch again.
+ */
+import type { RingRecord } from './ring-record.js';
+import { isRuleEnabled } from '../safety-rules.js';
+
+export const epochsPerSecond = 16;
+/** 1 January 2026, UTC. */
+const clockStartMs = 1_767_225_600_000;
+/** The epoch wrap size: the step by which counting jumps when the clock is behind the epoch counter. */
+export const epochWrapSize = 2 ** 32;
+/** Upper bound of epochs. A snapshot transfer ID is an epoch plus ten bits, so this leaves one spare bit. */
+export const epochsMax = 2 ** 42;
+/** Tolerated jump in epochs, about 18 hours. It allows for clock skew and for a cluster that was idle. */
+export const maxEpochJump = 2 ** 20;
+
+/** Converts wall-clock milliseconds to an epoch. Returns 0 if the time is implausible. */
+export function wallClockToEpoch(wall: number): number {
+  const value = Math.floor(((wall - clockStartMs) / 1_000) * epochsPerSecond);
+  return value > 0 && value < epochsMax ? value : 0;
+}
+
+/**
+ * Returns whether `epoch` is within the valid range.
+ *
+ * @param known - The highest epoch seen so far.
+ * @param wall - The wall-clock time, or 0 to ignore the local clock.
+ */
+export function isEpochInRange(epoch: number, known: number, wall: number): boolean {
+  if (epoch <= known + maxEpochJump || !isRuleEnabled('epoch-in-range')) return true;
+  const clock = wallClockToEpoch(wall);
+  return epoch < epochsMax && (clock === 0 || epoch % epochWrapSize <= clock + maxEpochJump);
+}
+
+/** Returns the highest version or epoch in the ring, from which later counting continues. */
+export function highestRingCounter({ version, epochCounter, partitions }: RingRecord): number {
+  return partitions.reduce(
+    (highest, { epoch, attempt }) => Math.max(highest, epoch, attempt),
+    Math.max(version, epochCounter),
+  );
+}

@@ -1,0 +1,70 @@
+/**
+ * Metadata that is stored with the ring record. It is discarded if it is corrupt, so nothing may depend on its
+ * presence: the controller recovers missing metadata from the workers.
+ */
+import type { LocalStoreId, WorkerId } from './ring-record.js';
+
+/** The latest boot of a local store, and the last durable log position reported for it. */
+export interface KnownLocalStore {
+  id: WorkerId;
+  storeId: LocalStoreId;
+  bootCount: number;
+  runId: string;
+  position: number;
+}
+
+export interface RingMetadata {
+  /**
+   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment.
+   */
+  life: string;
+  /** Replicas synced at or below this epoch are from an earlier cluster. 0 if the ring was recovered. */
+  epochsAbove: number;
+  /** IDs of the deployments in which this ring has been stored, ending with the current one. */
+  homes: string[];
+  stores: KnownLocalStore[];
+  /**
+   * Partitions reinitialized after a confirmed data loss. A disk that was down may still have the lost data.
+   */
+  losses?: ConfirmedDataLoss[];
+}
+
+export interface ConfirmedDataLoss {
+  partition: number;
+  /** The token that confirmed the loss. */
+  code: string;
+  /** Upper bound of the epochs in which any replica was synced before the loss. */
+  epoch: number;
+}
+
+const storesMax = 4_096;
+const homesMax = 64;
+export const maxRecordedDataLosses = 4_096;
+
+/** Validates parsed ring metadata. Returns null if any part is invalid, which is treated as no metadata. */
+export function parseRingMetadata(value: unknown): RingMetadata | null {
+  if (typeof value !== 'object' || value === null) return null;
+  const { life, epochsAbove, homes, stores, losses = [] } = value as Record<string, unknown>;
+  if (typeof life !== 'string' || typeof epochsAbove !== 'number') return null;
+  if (!Number.isSafeInteger(epochsAbove) || epochsAbove < 0) return null;
+  if (!Array.isArray(homes) || !Array.isArray(stores) || !Array.isArray(losses)) return null;
+  if (homes.length > homesMax || stores.length > storesMax || losses.length > maxRecordedDataLosses)
+    return null;
+  const areTexts = homes.every((home) => typeof home === 'string');
+  if (!areTexts || !stores.every(isKnownStore) || !losses.every(isLoss)) return null;
+  const notes = { life, epochsAbove, homes, stores };
+  return losses.length > 0 ? { ...notes, losses } : notes;
+}
+
+function isKnownStore(value: unknown): value is KnownLocalStore {
+  if (typeof value !== 'object' || value === null) return false;
+  const { id, storeId, runId, bootCount, position } = value as Record<string, unknown>;
+  const areTexts = [id, storeId, runId].every((field) => typeof field === 'string');
+  return areTexts && Number.isSafeInteger(bootCount) && Number.isSafeInteger(position);
+}
+
+function isLoss(value: unknown): value is ConfirmedDataLoss {
+  if (typeof value !== 'object' || value === null) return false;
+  const { partition, code, epoch } = value as Record<string, unknown>;
+  return typeof code === 'string' && Number.isSafeInteger(partition) && Number.isSafeInteger(epoch);
+}

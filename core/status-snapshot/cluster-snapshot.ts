@@ -1,0 +1,184 @@
+/**
+ * The data model of the status page: the state of the cluster at one point in time. It is small enough to be
+ * sent to several viewers several times per second. The controller builds it and the page renders it.
+ */
+import type { WorkerId } from '../ring/ring-record.js';
+
+/**
+ * The overall health of the cluster. `lowReplicationFactor` means healthy, but with a replication factor below 3.
+ * `standby` means that another operator is active and this one has no information about the workers.
+ */
+export type ClusterHealth =
+  'starting' | 'healthy' | 'lowReplicationFactor' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
+
+/** The backup status of the cluster. */
+export interface BackupSnapshot {
+  /**
+   * `none` means that there is no backup and none is overdue. `unknown` means that the target has not been
+   * read yet.
+   */
+  state: 'good' | 'late' | 'failed' | 'none' | 'unknown';
+  /** A one-sentence message without a final period. */
+  message: string;
+  /** Recovery point of the latest successful backup, or 0 if there is none. */
+  lastSuccessAtMs: number;
+  lastSuccessBytes: number;
+  /** The point-in-time recovery window, or null if only full backups can be restored. */
+  recoveryWindow: { fromMs: number; toMs: number } | null;
+}
+
+/** The cluster-wide part of a snapshot. */
+export interface ClusterSummary {
+  condition: ClusterHealth;
+  clusterId: string;
+  /** The controller that produced the snapshot. */
+  controller: string;
+  /** For `standby`, the active operator, or '' if it is unknown. */
+  active: string;
+  ringVersion: number;
+  epochCounter: number;
+  partitionCount: number;
+  replicationFactor: number;
+  /** The controller's current activity. `waitingFor` is what it is waiting for, or null. */
+  message: string;
+  waitingFor: string | null;
+  counts: {
+    total: number;
+    fullyReplicated: number;
+    underReplicated: number;
+    withoutQuorum: number;
+    lowReplicationFactor: number;
+    moving: number;
+  };
+  /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
+  remainingMs: number | null;
+  /** Time without heartbeats after which a worker is suspected, in milliseconds. */
+  heartbeatTimeoutMs: number;
+  /** Absent in the snapshot of a standby operator. */
+  backup?: BackupSnapshot;
+}
+
+export type WorkerState = 'starting' | 'ready' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
+
+/** Whether it is safe to restart a worker now. */
+export interface RestartSafetySnapshot {
+  /** True if a restart loses no data and all keys remain available. */
+  safe: boolean;
+  /** Number of available partitions that would lose their quorum while the worker is down. */
+  withoutQuorum: number;
+  /** Why the worker should not be restarted, without a final period, or '' if it is safe. */
+  reason: string;
+}
+
+export interface WorkerSnapshot {
+  id: WorkerId;
+  url: string;
+  zone: string;
+  state: WorkerState;
+  bootCount: number;
+  primaries: number;
+  replicas: number;
+  learners: number;
+  /** Number of its replicas that lag behind their primaries. `lagEntries` is the largest lag. */
+  behind: number;
+  lagEntries: number;
+  diskFull: boolean;
+  /** Size of its files and free space on its disk, in bytes, or null if unknown. */
+  disk: { used: number; free: number } | null;
+  /** Recent rate of acknowledged writes, or null if unknown. */
+  writesPerSecond: number | null;
+  restart: RestartSafetySnapshot;
+}
+
+/**
+ * The state of a partition.
+ *
+ * - `unheard`: the workers have not reported since the controller started.
+ * - `few`: fully replicated, but with a replication factor below 3.
+ * - `leaderless`: enough replicas are up but none is serving, so a failover is due or in progress.
+ */
+export type PartitionState = 'unheard' | 'full' | 'few' | 'under' | 'leaderless' | 'noQuorum' | 'new';
+
+export interface PartitionSnapshot {
+  state: PartitionState;
+  moving: boolean;
+  epoch: number;
+  /**
+   * Index into the list of workers, or -1 for a worker that is not listed. The same applies to `voters` and
+   * `learners`.
+   */
+  primary: number;
+  voters: number[];
+  learners: number[];
+}
+
+/** An operation in progress. */
+export interface OperationSnapshot {
+  /**
+   * The kind of reconfiguration, or `copy` for a replica rebuild, or `absence` for a dead worker whose
+   * replicas are waiting to be rebuilt elsewhere.
+   */
+  kind: 'first' | 'failover' | 'move' | 'replace' | 'copy' | 'absence';
+  /** The target of the rebuild or the dead worker; '' if several workers are involved. */
+  worker: WorkerId;
+  partitions: number;
+  done: number;
+  /** Time since the operation started, or null if unknown. */
+  elapsedMs: number | null;
+  /**
+   * For `absence`, the time until the replicas are rebuilt elsewhere, or null if no other worker can take
+   * them.
+   */
+  remainingMs: number | null;
+  /** For `copy`, the number of entries that the slowest replica still lacks. */
+  lagEntries: number;
+}
+
+/** Write statistics for one time slot, across all workers. */
+export interface LatencySlot {
+  /** The slot number: wall clock time divided by the slot length. */
+  slot: number;
+  writes: number;
+  failed: number;
+  /**
+   * Latency from the complete receipt of a write to its commit, in milliseconds. Null if there were no
+   * writes.
+   */
+  p50: number | null;
+  p99: number | null;
+}
+
+export interface LatencySnapshot {
+  slotMs: number;
+  /** Number of slots that are retained. */
+  slotsMax: number;
+  /** In ascending order. Slots without writes may be omitted. */
+  slots: LatencySlot[];
+}
+
+export type Severity = 'info' | 'warning';
+
+export interface EventSnapshot {
+  /** Increases with each event. */
+  id: number;
+  /** Milliseconds since the Unix epoch, on the controller's clock. */
+  at: number;
+  severity: Severity;
+  /** A single word that identifies the type of event. */
+  reason: string;
+  text: string;
+}
+
+export interface ClusterSnapshot {
+  head: ClusterSummary;
+  workers: WorkerSnapshot[];
+  /** For each worker, the time since its last heartbeat in milliseconds, or null if there was none. */
+  ages: (number | null)[];
+  /** One string per partition, in the format of `partition-encoding.ts`. */
+  partitions: string[];
+  works: OperationSnapshot[];
+  latency: LatencySnapshot;
+  events: EventSnapshot[];
+  /** The controller's wall clock time when the snapshot was taken. */
+  at: number;
+}

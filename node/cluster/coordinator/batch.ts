@@ -1,0 +1,81 @@
+/** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
+import { thresholds } from '../../../core/thresholds.js';
+
+/** A read counts as this many writes in flight, because it returns a value of unknown size. */
+export const readWeight = 8;
+
+export interface ItemRunner<Item> {
+  keyOf(item: Item): string;
+  /** Returns how much of `thresholds.batchWritesInFlight` an item uses while it runs. */
+  weightOf(item: Item): number;
+  /** Runs an item and calls `performed` once, possibly before returning. */
+  perform(item: Item, index: number, performed: () => void): void;
+  /** Called once, after all items were performed. */
+  done(): void;
+}
+
+export class KeyOrderedRun<Item> {
+  /** For each key that has an item in flight, the indexes of the items that wait for it. */
+  private readonly waiting = new Map<string, number[]>();
+  private readonly ready: number[] = [];
+  private readonly keys: string[];
+  private next = 0;
+  private inFlight = 0;
+  private left: number;
+  private isDispatching = false;
+
+  constructor(
+    private readonly items: readonly Item[],
+    private readonly runner: ItemRunner<Item>,
+  ) {
+    this.keys = items.map((item) => runner.keyOf(item));
+    this.left = items.length;
+  }
+
+  start(): void {
+    if (this.left === 0) return this.runner.done();
+    this.dispatch();
+  }
+
+  /** Starts items up to the concurrency limit. It does not recurse when an item completes synchronously. */
+  private dispatch(): void {
+    if (this.isDispatching) return;
+    this.isDispatching = true;
+    while (this.inFlight < thresholds.batchWritesInFlight) {
+      const index = this.ready.shift() ?? this.takeNext();
+      if (index === null) break;
+      const item = this.items[index] as Item;
+      const weight = this.runner.weightOf(item);
+      this.inFlight += weight;
+      this.runner.perform(item, index, () => this.performed(index, weight));
+    }
+    this.isDispatching = false;
+  }
+
+  /** Returns the index of the next item whose key is idle, or null if there is none. */
+  private takeNext(): number | null {
+    while (this.next < this.items.length) {
+      const index = this.next;
+      this.next += 1;
+      const key = this.keys[index] ?? '';
+      const waiting = this.waiting.get(key);
+      if (waiting === undefined) {
+        this.waiting.set(key, []);
+        return index;
+      }
+      waiting.push(index);
+    }
+    return null;
+  }
+
+  private performed(index: number, weight: number): void {
+    this.inFlight -= weight;
+    this.left -= 1;
+    const key = this.keys[index] ?? '';
+    const following = this.waiting.get(key)?.shift();
+    if (following === undefined) this.waiting.delete(key);
+    else this.ready.push(following);
+    if (this.left === 0) this.runner.done();
+    else this.dispatch();
+  }
+}

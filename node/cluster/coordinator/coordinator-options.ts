@@ -1,0 +1,45 @@
+/** Options and counters of the coordinator. */
+import type { Limits } from '../../../core/limits.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { Capability } from '../../../core/protocol/model/boot-id.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { Clock, LocalReplicas } from '../../ports.js';
+
+export interface CoordinatorOptions {
+  id: WorkerId;
+  limits: Limits;
+  clock: Clock;
+  local: LocalReplicas;
+  /** Sends a message to a peer. It may be dropped if the peer is not connected or its queue is full. */
+  send: (peer: WorkerId, message: PeerMessage) => void;
+  isConnected: (peer: WorkerId) => boolean;
+  /** Returns whether a connected peer has a capability. If omitted, no peer is assumed to have any. */
+  hasCapability?: (peer: WorkerId, capability: Capability) => boolean;
+  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
+  bulkBytesTo?: (peer: WorkerId) => number;
+  /**
+   * Calls `run` when the connection to a peer has capacity for a large message. It is never called if the
+   * connection closes first.
+   */
+  whenRoom?: (peer: WorkerId, run: () => void) => void;
+  /** If true, the trace context of forwarded writes is sent to peers. */
+  traces?: boolean;
+  /**
+   * Maximum number of requests in flight. It applies separately to client requests and to requests forwarded
+   * by peers.
+   */
+  requestsMax?: number;
+  /** Maximum total size of the values in flight. Like `requestsMax`, it applies to both groups separately. */
+  requestBytesMax?: number;
+}
+
+/** Request counters. `inFlight` is a gauge; the others are totals since startup. */
+export interface CoordinatorCounts {
+  inFlight: number;
+  forwarded: number;
+  /** Forwarded requests whose connection closed before the response arrived. */
+  forwardsBroken: number;
+  retried: number;
+  overloaded: number;
+  expired: number;
+}

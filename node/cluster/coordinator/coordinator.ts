@@ -1,0 +1,331 @@
+/**
+ * The coordinator accepts a client request on any worker, routes it to a replica that can serve it, and
+ * retries until it has a response or its deadline passes. Clients see failovers and handovers only as
+ * latency: a request that was definitely not applied is retried when a newer ring arrives, when a peer
+ * connects, or after a short backoff.
+ *
+ * A write that was sent to a replica and got no response is reported as *unknown*, never as *not applied*. It
+ * is retried only if it has an idempotency key, which makes the retry safe. After that, the only definite
+ * outcomes are *applied* and an idempotency key conflict.
+ *
+ * The coordinator owns no clock, socket or timer. The caller must invoke `tick` every `limits.tickIntervalMs`.
+ */
+import { assert } from '../../../core/assert.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import { largeValueThresholdBytes } from '../../../core/limits.js';
+import type {
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
+import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import type { PartitionRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
+import { InFlightRequests } from './in-flight-requests.js';
+import { replyToOutcome, toReadOutcome } from './forward-message.js';
+import { InboundForwards } from './inbound-forwards.js';
+import { OutboundForwards } from './outbound-forwards.js';
+import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
+import {
+  adjustForUnknownAttempt,
+  allowsAnyVoter,
+  isRetryable,
+  readRequest,
+  readTimedOut,
+  valueBytes,
+  writeRequest,
+  writeTimedOut,
+  type ReadRequest,
+  type Request,
+  type WriteRequest,
+} from './request.js';
+import { StallDetector } from './stall-detector.js';
+import { routeToPrimary, routeToVoter } from './route.js';
+import { RetryQueue } from './retry-queue.js';
+
+const requestsMaxDefault = 8_192;
+const requestBytesMaxDefault = 32 * 1024 * 1024;
+
+/** Routes and retries single-key reads and writes. */
+export class Coordinator {
+  readonly counts: CoordinatorCounts = {
+    inFlight: 0,
+    forwarded: 0,
+    forwardsBroken: 0,
+    retried: 0,
+    overloaded: 0,
+    expired: 0,
+  };
+  private readonly requests = new InFlightRequests();
+  private readonly waiting: RetryQueue;
+  private readonly forwards: OutboundForwards;
+  /** Requests that other workers forwarded to this one. */
+  private readonly forwarded: InboundForwards;
+  private readonly largeWrites: LargeWriteLimiter;
+  private readonly standstill: StallDetector;
+  private readonly requestsMax: number;
+  private readonly requestBytesMax: number;
+
+  constructor(private readonly options: CoordinatorOptions) {
+    this.requestsMax = options.requestsMax ?? requestsMaxDefault;
+    this.requestBytesMax = options.requestBytesMax ?? requestBytesMaxDefault;
+    this.standstill = new StallDetector(options.limits, options.clock.now());
+    this.waiting = new RetryQueue(options);
+    this.forwards = new OutboundForwards(options);
+    this.largeWrites = new LargeWriteLimiter(options);
+    this.forwarded = new InboundForwards({
+      limits: options.limits,
+      local: options.local,
+      send: options.send,
+      bulkBytesTo: options.bulkBytesTo ?? (() => 0),
+      requestsMax: this.requestsMax,
+      requestBytesMax: this.requestBytesMax,
+      largeWrites: this.largeWrites,
+    });
+  }
+
+  /**
+   * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
+   * rejected.
+   */
+  write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+    const deadline = this.deadline();
+    const mayHaveWaited = this.standstill.isJustOver(deadline - this.options.limits.requestDeadlineMs);
+    if (mayHaveWaited && isRuleEnabled('no-writes-after-long-pause')) {
+      const detail = 'this worker stood still, and the write may be older than the store remembers';
+      return done({ type: 'notApplied', reason: 'unavailable', detail });
+    }
+    this.begin(writeRequest(operation, deadline, done));
+  }
+
+  /**
+   * Executes a read, with the same callback rules as {@link write}. The returned value may share memory with
+   * a frame: use it in the current event loop iteration or copy it.
+   */
+  read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
+    this.begin(readRequest(operation, this.deadline(), done));
+  }
+
+  peerMessage(from: WorkerId, message: PeerMessage): void {
+    switch (message.type) {
+      case 'forwardWrite':
+        return this.forwarded.write(from, message);
+      case 'forwardRead':
+        return this.forwarded.read(from, message);
+      case 'trace':
+        return this.forwarded.trace(from, message);
+      case 'writeReply':
+      case 'transactionReply':
+        return this.writeReplied(from, message);
+      case 'readReply':
+        return this.readReplied(from, message);
+      default:
+    }
+  }
+
+  peerConnected(_peer: WorkerId): void {
+    for (const request of this.waiting.forConnection()) this.retry(request);
+  }
+
+  /**
+   * Handles a closed peer connection. Reads forwarded to the peer are retried, and forwarded writes have an
+   * unknown outcome.
+   */
+  peerDisconnected(peer: WorkerId): void {
+    this.forwarded.peerDisconnected(peer);
+    for (const request of this.waiting.forRoomTo(peer)) this.retry(request);
+    for (const request of this.forwards.takeAllOf(peer)) {
+      this.counts.forwardsBroken += 1;
+      const detail = `the connection to ${peer} ended before it answered`;
+      if (request.kind === 'write') this.writeAnswered(request, { type: 'unknown', reason: detail }, 0);
+      else this.waiting.pause(request, 'unavailable', detail, 0);
+    }
+  }
+
+  /** Retries the requests that a newer ring affects. The others keep waiting. */
+  ringChanged(): void {
+    const ring = this.options.local.ring();
+    if (ring === null) return;
+    for (const request of this.waiting.forRing(ring)) {
+      request.pauseMs = 0;
+      this.retry(request);
+    }
+    for (const request of this.forwards.reads()) {
+      const isMoved = ring.partitions[request.partition]?.epoch !== request.epochTried;
+      if (isMoved && !allowsAnyVoter(request)) this.askAgain(request);
+    }
+  }
+
+  /** Processes deadlines and retries. */
+  tick(): void {
+    const now = this.options.clock.now();
+    this.standstill.tick(now);
+    this.largeWrites.tick();
+    for (let next = this.requests.first; next !== null && next.deadline <= now; next = this.requests.first)
+      this.expire(next);
+    for (const request of this.waiting.due(now)) this.retry(request);
+    for (const request of this.forwards.lateReads(now)) this.askAgain(request);
+  }
+
+  private deadline(): number {
+    return this.options.clock.now() + this.options.limits.requestDeadlineMs;
+  }
+
+  private timeLeftMs(request: Request): number {
+    return request.deadline - this.options.clock.now();
+  }
+
+  private begin(request: Request): void {
+    const bytes = valueBytes(request);
+    const bytesMax = inFlightByteLimit(bytes, this.requestBytesMax);
+    if (this.requests.size >= this.requestsMax || this.requests.bytes + bytes > bytesMax) {
+      this.counts.overloaded += 1;
+      const detail = 'this worker has too many requests in flight';
+      request.done({ type: 'notApplied', reason: 'overloaded', detail });
+      return;
+    }
+    this.requests.add(request);
+    this.counts.inFlight = this.requests.size;
+    this.attempt(request);
+  }
+
+  private attempt(request: Request): void {
+    const { local } = this.options;
+    const ring = local.ring();
+    if (ring === null)
+      return this.waiting.pause(request, 'unavailable', 'this worker has not received a ring yet', 0);
+    if (request.partition < 0) request.partition = partitionOf(request.operation.key, ring.partitionCount);
+    const { partition } = request;
+    const record = ring.partitions[partition];
+    if (record === undefined)
+      return this.waiting.pause(request, 'unavailable', `no partition ${partition}`, 0);
+    const route = allowsAnyVoter(request)
+      ? routeToVoter(this.options, partition, record, request.attempts)
+      : routeToPrimary(this.options, partition, record);
+    request.attempts += 1;
+    request.epochTried = record.epoch;
+    if (route.type === 'none') return this.waiting.pause(request, route.reason, route.detail, 0);
+    if (route.type === 'peer') {
+      const capability = request.kind === 'write' ? request.operation.capability : undefined;
+      if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true)
+        return this.waiting.pause(
+          request,
+          'unavailable',
+          `${route.peer} must be upgraded for this request`,
+          0,
+        );
+      if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
+      else this.forwardWhenRoom(request, route.peer, record);
+      return;
+    }
+    request.stage = { type: 'local' };
+    if (request.kind === 'write') {
+      const { operation } = request;
+      const done = (outcome: WriteOutcome) => this.writeAnswered(request, outcome, 0);
+      if (operation.value.length < largeValueThresholdBytes)
+        local.write(partition, record.epoch, operation, done);
+      else this.largeWrites.write(partition, record.epoch, operation, this.timeLeftMs(request), done);
+    } else {
+      local.read(partition, record.epoch, request.operation, (outcome) =>
+        this.readAnswered(request, outcome, 0),
+      );
+    }
+  }
+
+  /**
+   * Forwards a large write once the connection has capacity. Until it is sent, it is definitely not applied.
+   */
+  private forwardWhenRoom(request: Request, peer: WorkerId, record: PartitionRecord): void {
+    if (this.options.whenRoom === undefined) return this.forward(request, peer, record);
+    let hasWaited = false;
+    this.waiting.pauseForRoom(request, peer, () => {
+      // With so little time left, the primary would most likely reject it.
+      if (hasWaited && this.largeWrites.isTooLate(this.timeLeftMs(request))) this.expire(request);
+      else this.forward(request, peer, record);
+    });
+    hasWaited = true;
+  }
+
+  private forward(request: Request, peer: WorkerId, record: PartitionRecord): void {
+    this.counts.forwarded += 1;
+    this.forwards.send(request, peer, record.epoch);
+  }
+
+  private writeReplied(from: WorkerId, message: PeerMessageOf<'writeReply' | 'transactionReply'>): void {
+    const request = this.forwards.take(from, message.id);
+    if (request?.kind === 'write')
+      this.writeAnswered(request, replyToOutcome(message, request.partition), message.ringVersion);
+  }
+
+  private readReplied(from: WorkerId, message: PeerMessageOf<'readReply'>): void {
+    const newest = this.forwards.take(from, message.id);
+    const request = newest ?? this.forwards.takeEarlier(from, message.id);
+    if (request?.kind !== 'read') return;
+    const outcome = toReadOutcome(message, request.partition);
+    // Ignore the rejection of an earlier attempt, because the read has already been retried.
+    if (newest === null && outcome.type === 'notApplied') return;
+    this.readAnswered(request, outcome, message.ringVersion);
+  }
+
+  private writeAnswered(request: WriteRequest, outcome: WriteOutcome, ringVersion: number): void {
+    if (request.stage.type === 'finished') return;
+    if (outcome.type === 'unknown' && request.operation.idempotencyKey !== '') {
+      request.mayBeApplied = true;
+      this.waiting.pause(request, 'unavailable', outcome.reason, ringVersion);
+      return;
+    }
+    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
+      return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
+    this.finish(request);
+    request.done(request.mayBeApplied ? adjustForUnknownAttempt(outcome) : outcome);
+  }
+
+  private readAnswered(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
+    if (request.stage.type === 'finished') return;
+    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
+      return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
+    this.finish(request);
+    request.done(outcome);
+  }
+
+  private retry(request: Request): void {
+    this.waiting.delete(request);
+    assert(request.stage.type !== 'finished', 'what was answered is not tried again');
+    this.counts.retried += 1;
+    this.attempt(request);
+  }
+
+  /**
+   * Retries a read whose previous attempt is still outstanding. This is unsafe for writes, which could be
+   * applied twice.
+   */
+  private askAgain(request: ReadRequest): void {
+    this.forwards.supersede(request);
+    this.retry(request);
+  }
+
+  private expire(request: Request): void {
+    const deadlineMs = this.options.limits.requestDeadlineMs;
+    this.counts.expired += 1;
+    if (request.kind === 'write') {
+      const outcome = writeTimedOut(request, deadlineMs);
+      this.finish(request);
+      request.done(outcome);
+    } else {
+      const outcome = readTimedOut(request, deadlineMs);
+      this.finish(request);
+      request.done(outcome);
+    }
+  }
+
+  private finish(request: Request): void {
+    assert(request.stage.type !== 'finished', 'a request is answered once');
+    this.forwards.forget(request);
+    this.waiting.delete(request);
+    request.stage = { type: 'finished' };
+    this.requests.delete(request);
+    this.counts.inFlight = this.requests.size;
+  }
+}

@@ -1,0 +1,194 @@
+/** Converts operations and outcomes to peer messages and back. */
+import type {
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
+import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+
+/** The routing fields of a forwarded request. */
+export interface ForwardHeader {
+  id: number;
+  partition: number;
+  /** Epoch of the configuration that the sender used for routing. */
+  epoch: number;
+  deadlineMs: number;
+}
+
+const detailLengthMax = 512;
+const noValue = new Uint8Array(0);
+
+/** Sanitizes arbitrary text for the wire format, which allows only printable ASCII of limited length. */
+function wireText(text: string): string {
+  return text.slice(0, detailLengthMax).replace(/[^ -~]/g, '?');
+}
+
+/**
+ * Builds the message that forwards a write.
+ *
+ * @param headOnly - Requests version-only reads. The peer must have the `tx` capability.
+ */
+export function toForwardWriteMessage(
+  header: ForwardHeader,
+  operation: WriteOperation,
+  headOnly = false,
+): PeerMessageOf<'forwardWrite'> {
+  return {
+    type: 'forwardWrite',
+    id: header.id,
+    partition: header.partition,
+    epoch: header.epoch,
+    kind: headOnly ? 'headTransaction' : operation.type,
+    key: operation.key,
+    value: operation.value,
+    contentType: operation.contentType,
+    precondition: operation.precondition,
+    idempotencyKey: operation.idempotencyKey,
+    deadlineMs: header.deadlineMs,
+  };
+}
+
+export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
+  const { kind, key, value, contentType, precondition, idempotencyKey } = message;
+  if (kind === 'headTransaction')
+    return { type: 'transaction', key, value, contentType, precondition, idempotencyKey, headOnly: true };
+  return { type: kind, key, value, contentType, precondition, idempotencyKey };
+}
+
+export function toForwardReadMessage(
+  header: ForwardHeader,
+  operation: ReadOperation,
+): PeerMessageOf<'forwardRead'> {
+  return {
+    type: 'forwardRead',
+    id: header.id,
+    partition: header.partition,
+    epoch: header.epoch,
+    key: operation.key,
+    consistency: operation.consistency,
+    atLeast: operation.atLeast,
+    headOnly: operation.headOnly,
+    deadlineMs: header.deadlineMs,
+  };
+}
+
+export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
+  const { key, consistency, atLeast, headOnly } = message;
+  return { key, consistency, atLeast, headOnly };
+}
+
+export function toWriteReply(
+  id: number,
+  outcome: WriteOutcome,
+  ringVersion: number,
+): PeerMessageOf<'writeReply'> {
+  const isApplied = outcome.type === 'applied';
+  const reply: PeerMessageOf<'writeReply'> = {
+    type: 'writeReply',
+    id,
+    result: outcome.type,
+    version: isApplied ? outcome.version : null,
+    created: isApplied && outcome.created,
+    replayed: isApplied && outcome.replayed,
+    acks: isApplied ? outcome.acks : 0,
+    ringVersion,
+    reason: 'unavailable',
+    detail: '',
+  };
+  if (outcome.type === 'preconditionFailed') reply.version = outcome.current;
+  else if (outcome.type === 'unknown') reply.detail = wireText(outcome.reason);
+  else if (outcome.type === 'notApplied') {
+    reply.reason = outcome.reason;
+    reply.detail = wireText(outcome.detail);
+  }
+  return reply;
+}
+
+export function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
+  const { version, created, replayed, acks, reason, detail } = message;
+  switch (message.result) {
+    case 'applied':
+      if (version === null) return { type: 'unknown', reason: 'the primary confirmed without a version' };
+      return { type: 'applied', version, partition, created, replayed, acks };
+    case 'preconditionFailed':
+      return { type: 'preconditionFailed', current: version };
+    case 'absent':
+      return { type: 'absent' };
+    case 'notApplied':
+      return { type: 'notApplied', reason, detail };
+    case 'unknown':
+      return { type: 'unknown', reason: detail };
+    case 'unchanged':
+      return { type: 'unknown', reason: 'a plain write is answered as a transaction' };
+  }
+}
+
+export function toTransactionReply(
+  id: number,
+  outcome: WriteOutcome,
+  ringVersion: number,
+): PeerMessageOf<'transactionReply'> {
+  const { type: _type, created: _created, ...reply } = toWriteReply(id, outcome, ringVersion);
+  const hasResult = outcome.type === 'applied' || outcome.type === 'unchanged';
+  return { type: 'transactionReply', ...reply, body: (hasResult ? outcome.result : undefined) ?? noValue };
+}
+
+/**
+ * Converts a transaction response to an outcome. The result is copied, because it shares memory with a frame.
+ */
+export function toTransactionOutcome(
+  message: PeerMessageOf<'transactionReply'>,
+  partition: number,
+): WriteOutcome {
+  const result = message.body.slice();
+  if (message.result === 'unchanged') return { type: 'unchanged', result };
+  const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
+  return outcome.type === 'applied' ? { ...outcome, result } : outcome;
+}
+
+export function toReadReply(
+  { id, headOnly }: Pick<PeerMessageOf<'forwardRead'>, 'id' | 'headOnly'>,
+  outcome: ReadOutcome,
+  ringVersion: number,
+): PeerMessageOf<'readReply'> {
+  const row = outcome.type === 'found' ? outcome.row : null;
+  const isRefused = outcome.type === 'notApplied';
+  return {
+    type: 'readReply',
+    id,
+    result: outcome.type,
+    version: row === null ? null : row.version,
+    contentType: row === null ? '' : row.contentType,
+    value: row === null || headOnly ? noValue : row.value,
+    valueBytes: outcome.type === 'found' ? outcome.valueBytes : 0,
+    staleMs: isRefused ? null : outcome.staleMs,
+    ringVersion,
+    reason: isRefused ? outcome.reason : 'unavailable',
+    detail: isRefused ? wireText(outcome.detail) : '',
+  };
+}
+
+export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: number): ReadOutcome {
+  const { version, contentType, value, valueBytes, staleMs, reason, detail } = message;
+  switch (message.result) {
+    case 'found':
+      if (version !== null)
+        return { type: 'found', row: { version, contentType, value }, valueBytes, partition, staleMs };
+      return { type: 'notApplied', reason: 'unavailable', detail: 'a replica answered without a version' };
+    case 'missing':
+      return { type: 'missing', partition, staleMs };
+    case 'notApplied':
+      return { type: 'notApplied', reason, detail };
+  }
+}
+
+/** Converts the response to a plain write or a transaction to an outcome. */
+export function replyToOutcome(
+  message: PeerMessageOf<'writeReply' | 'transactionReply'>,
+  partition: number,
+): WriteOutcome {
+  return message.type === 'writeReply'
+    ? toWriteOutcome(message, partition)
+    : toTransactionOutcome(message, partition);
+}

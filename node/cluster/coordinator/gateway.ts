@@ -1,0 +1,129 @@
+/**
+ * The entry point for all data requests on a worker. It combines the coordinator for single keys with
+ * listings, version history, watches and key expiry, and routes the peer messages that they exchange.
+ */
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
+import type {
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
+import type { Checksum } from '../../../core/protocol/wire/entry.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { thresholds } from '../../../core/thresholds.js';
+import type { KvBackend, Watch, WatchRequest, WatchSink } from '../../ports.js';
+import { ExpirySweeper } from '../expiry/expiry-sweeper.js';
+import { HistoryService } from '../history/history-service.js';
+import { EventLoopBudget } from '../event-loop-budget.js';
+import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
+import { Coordinator } from './coordinator.js';
+import { PeerRpc } from './peer-rpc.js';
+import { RangeScanService } from './ranges/range-scan-service.js';
+import { WatchService } from '../watch/watch-service.js';
+
+export interface GatewayOptions extends CoordinatorOptions {
+  /** Runs a function once, at the end of the current event loop iteration. */
+  defer: (run: () => void) => void;
+  checksum: Checksum;
+}
+
+export class Gateway implements KvBackend {
+  private readonly coordinator: Coordinator;
+  private readonly expiry: ExpirySweeper;
+  private readonly questions: PeerRpc;
+  private readonly listings: RangeScanService;
+  private readonly watches: WatchService;
+  private readonly histories: HistoryService;
+
+  constructor(private readonly options: GatewayOptions) {
+    const { id, clock, isConnected, send, limits, defer, checksum } = options;
+    this.expiry = new ExpirySweeper(id, clock, options.local);
+    const local = this.expiry.replicas;
+    this.coordinator = new Coordinator({ ...options, local });
+    this.questions = new PeerRpc({ clock, send, isConnected });
+    const turns = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
+    const questions = this.questions;
+    this.listings = new RangeScanService({ id, clock, local, isConnected, questions, turns }, limits);
+    this.histories = new HistoryService({ id, clock, local, isConnected, questions }, limits);
+    this.watches = new WatchService({ id, clock, local, isConnected, checksum, defer, questions });
+  }
+
+  get counts(): CoordinatorCounts {
+    return this.coordinator.counts;
+  }
+
+  get isIdle(): boolean {
+    const isAnswered = this.counts.inFlight === 0 && this.listings.isIdle && this.histories.isIdle;
+    return isAnswered && this.expiry.isIdle;
+  }
+
+  write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+    this.coordinator.write(operation, done);
+  }
+
+  read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
+    this.coordinator.read(operation, done);
+  }
+
+  list(query: RangeQuery, done: (result: RangeResult) => void): void {
+    this.listings.list(query, done);
+  }
+
+  history(query: HistoryQuery, done: (result: HistoryResult) => void): void {
+    this.histories.read(query, done);
+  }
+
+  watch(request: WatchRequest, sink: WatchSink): Watch {
+    return this.watches.watch(request, sink);
+  }
+
+  ring(): RingRecord | null {
+    return this.options.local.ring();
+  }
+
+  /** Number of open watches. */
+  get watching(): number {
+    return this.watches.size;
+  }
+
+  peerMessage(from: WorkerId, message: PeerMessage): void {
+    if (message.type === 'ask' || message.type === 'answer') this.questions.message(from, message);
+    else this.coordinator.peerMessage(from, message);
+  }
+
+  peerConnected(peer: WorkerId): void {
+    this.coordinator.peerConnected(peer);
+    this.expiry.clockCheckpoints.expedite();
+    this.listings.retry();
+  }
+
+  peerDisconnected(peer: WorkerId): void {
+    this.coordinator.peerDisconnected(peer);
+    this.questions.peerDisconnected(peer);
+  }
+
+  ringChanged(): void {
+    this.coordinator.ringChanged();
+    this.expiry.ringChanged();
+    this.listings.retry();
+    this.watches.ringChanged();
+  }
+
+  /** Records the current log time in each partition that has TTLs, so that a consistent cut includes it. */
+  checkpointClocks(): void {
+    this.expiry.clockCheckpoints.writeAll();
+  }
+
+  tick(): void {
+    this.coordinator.tick();
+    this.expiry.tick();
+    this.questions.tick();
+    this.listings.tick();
+    this.histories.tick();
+    this.watches.tick();
+  }
+}

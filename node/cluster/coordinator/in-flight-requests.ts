@@ -1,0 +1,35 @@
+/**
+ * The requests in flight, in arrival order, which is also deadline order. This is a linked list because
+ * requests complete in any order, and a `Set` would be rehashed repeatedly as entries are added and deleted.
+ */
+import { valueBytes, type Request } from './request.js';
+
+export class InFlightRequests {
+  first: Request | null = null;
+  private last: Request | null = null;
+  size = 0;
+  /** Total size of the values being written. */
+  bytes = 0;
+
+  add(request: Request): void {
+    request.earlier = this.last;
+    if (this.last === null) this.first = request;
+    else this.last.later = request;
+    this.last = request;
+    this.size += 1;
+    this.bytes += valueBytes(request);
+  }
+
+  /** Removes a request. Call this exactly once for each added request. */
+  delete(request: Request): void {
+    const { earlier, later } = request;
+    if (earlier === null) this.first = later;
+    else earlier.later = later;
+    if (later === null) this.last = earlier;
+    else later.earlier = earlier;
+    request.earlier = null;
+    request.later = null;
+    this.size -= 1;
+    this.bytes -= valueBytes(request);
+  }
+}

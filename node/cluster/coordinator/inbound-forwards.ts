@@ -1,0 +1,177 @@
+/**
+ * Serves the requests that other workers forward to this one. Each is submitted to the local replica once and
+ * is never forwarded again, so a request takes at most one hop even if the two workers have different rings.
+ *
+ * A duplicated message must not be written twice. Connections deliver in order and a sender's request IDs
+ * increase, so an ID that is not above the highest one seen on the connection is a duplicate. The highest ID
+ * is tracked per boot of the sender. Another boot's IDs are far away in either direction, because its clock
+ * may have been set back, and a delayed message from the previous boot must not make new IDs look like
+ * duplicates.
+ */
+import { partitionOf } from '../../../core/ring/hash.js';
+import { keyBytesUpperBound, largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
+import type { NotApplied, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
+import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { LocalReplicas } from '../../ports.js';
+import { inFlightByteLimit, type LargeWriteLimiter } from './large-write-limiter.js';
+import {
+  fromForwardReadMessage,
+  fromForwardWriteMessage,
+  toReadReply,
+  toTransactionReply,
+  toWriteReply,
+} from './forward-message.js';
+
+/**
+ * Minimum distance between the request IDs of different boots. A boot's first ID is its wall clock time in
+ * milliseconds times 1,000, so this corresponds to one second. A duplicate on one connection is never that
+ * far behind.
+ */
+const runDistance = 1_000_000;
+const runsMax = 4;
+/** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
+const bulkBytesMax = 32 * 1024 * 1024;
+/** Higher than the limit for reads, which are cheaper to repeat than transactions. */
+const transactionBulkBytesMax = 2 * bulkBytesMax;
+
+export interface InboundForwardsOptions {
+  limits: Limits;
+  local: LocalReplicas;
+  send: (peer: WorkerId, message: PeerMessage) => void;
+  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
+  bulkBytesTo: (peer: WorkerId) => number;
+  /**
+   * Maximum number of forwarded requests in progress. `requestBytesMax` limits the total size of their
+   * values.
+   */
+  requestsMax: number;
+  requestBytesMax: number;
+  largeWrites: LargeWriteLimiter;
+}
+
+export class InboundForwards {
+  /** For each peer, the highest request ID per boot seen on the current connection. */
+  private readonly highestIds = new Map<WorkerId, number[]>();
+  /** The trace context of each peer's next write. */
+  private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
+  private inWork = 0;
+  private bytesInWork = 0;
+
+  constructor(private readonly options: InboundForwardsOptions) {}
+
+  /** Discards the state of a peer, whose request IDs may restart on its next connection. */
+  peerDisconnected(peer: WorkerId): void {
+    this.highestIds.delete(peer);
+    this.traces.delete(peer);
+  }
+
+  trace(from: WorkerId, message: PeerMessageOf<'trace'>): void {
+    this.traces.set(from, message);
+  }
+
+  write(from: WorkerId, message: PeerMessageOf<'forwardWrite'>): void {
+    if (this.isRepeated(from, message.id)) return;
+    const { local, limits, send } = this.options;
+    const operation = fromForwardWriteMessage(message);
+    const answerOf = operation.type === 'transaction' ? toTransactionReply : toWriteReply;
+    const reply = (outcome: WriteOutcome) =>
+      send(from, answerOf(message.id, outcome, local.ring()?.version ?? 0));
+    const size = message.value.length;
+    const besides = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
+    const refusal =
+      size > limits.maxValueBytes + besides
+        ? refused('unavailable', 'the value is too large')
+        : this.refuse(message, size);
+    if (refusal !== null) {
+      reply(refusal);
+      return;
+    }
+    this.inWork += 1;
+    this.bytesInWork += size;
+    const traced = this.traces.get(from);
+    if (traced?.id === message.id) operation.trace = traced.traceparent;
+    const done = (outcome: WriteOutcome) => {
+      this.inWork -= 1;
+      this.bytesInWork -= size;
+      reply(this.deliverable(from, outcome));
+    };
+    const { partition, epoch, deadlineMs } = message;
+    if (size < largeValueThresholdBytes) return local.write(partition, epoch, operation, done);
+    this.options.largeWrites.write(partition, epoch, operation, deadlineMs, done);
+  }
+
+  read(from: WorkerId, message: PeerMessageOf<'forwardRead'>): void {
+    if (this.isRepeated(from, message.id)) return;
+    const { local, send } = this.options;
+    const answerTo = (outcome: ReadOutcome) => toReadReply(message, outcome, local.ring()?.version ?? 0);
+    const reply = (outcome: ReadOutcome) => {
+      const answer = answerTo(outcome);
+      // Check the queue at response time, because many reads that waited for one quorum round complete
+      // together.
+      const isRefused =
+        answer.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
+      send(from, isRefused ? answerTo(tooManyWaiting) : answer);
+    };
+    const refusal = this.refuse(message, 0);
+    if (refusal !== null) {
+      reply(refusal);
+      return;
+    }
+    this.inWork += 1;
+    local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
+      this.inWork -= 1;
+      reply(outcome);
+    });
+  }
+
+  /** Returns the outcome, or a failure if it has a large result and the queue to the peer is full. */
+  private deliverable(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
+    if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
+    const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;
+    if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
+    return outcome.type === 'applied' ? { type: 'unknown', reason: tooManyWaiting.detail } : tooManyWaiting;
+  }
+
+  private isRepeated(from: WorkerId, id: number): boolean {
+    const runs = this.highestIds.get(from) ?? [];
+    for (let index = 0; index < runs.length; index += 1) {
+      const highest = runs[index] ?? 0;
+      if (Math.abs(id - highest) >= runDistance) continue;
+      if (id > highest) runs[index] = id;
+      return id <= highest;
+    }
+    runs.push(id);
+    if (runs.length > runsMax) runs.shift();
+    this.highestIds.set(from, runs);
+    return false;
+  }
+
+  /**
+   * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
+   * are validated too, because a key stored in the wrong partition could never be found.
+   */
+  private refuse(
+    message: PeerMessageOf<'forwardWrite'> | PeerMessageOf<'forwardRead'>,
+    size: number,
+  ): NotApplied | null {
+    const { local, requestsMax, requestBytesMax } = this.options;
+    if (this.inWork >= requestsMax || this.bytesInWork + size > inFlightByteLimit(size, requestBytesMax))
+      return refused('overloaded', 'the primary has too many forwarded requests in work');
+    const ring = local.ring();
+    if (ring === null) return refused('unavailable', 'the primary has not received a ring yet');
+    const { key, partition } = message;
+    if (key.length === 0 || key.length > keyBytesUpperBound)
+      return refused('unavailable', 'the key is malformed');
+    if (partitionOf(key, ring.partitionCount) !== partition)
+      return refused('unavailable', 'the key belongs to another partition');
+    return null;
+  }
+}
+
+const tooManyWaiting = refused('overloaded', 'too many values wait to be sent by the primary');
+
+function refused(reason: NotApplied['reason'], detail: string): NotApplied {
+  return { type: 'notApplied', reason, detail };
+}

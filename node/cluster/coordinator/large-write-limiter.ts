@@ -1,0 +1,161 @@
+/**
+ * Admission control for large writes to all partitions that this worker leads. Only as many are submitted to
+ * the replicas as the disks and peers can absorb, and the rest wait in FIFO order. A write that no longer has
+ * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
+ */
+import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { WriteWindow } from '../../../core/replication/primary/write-window.js';
+import type { Clock, LocalReplicas } from '../../ports.js';
+
+/**
+ * Target commit latency of large values, as a fraction of the request deadline. Slower commits shrink the
+ * window.
+ */
+const targetShare = 1 / 20;
+/** Minimum and maximum fraction of the request deadline that is reserved for the commit of a queued write. */
+const commitShare = { least: 1 / 2, most: 9 / 10 };
+/** Safety factor applied to the latest commit latency, because the next commit may be slower. */
+const commitSlack = 1.5;
+/** How long the latest commit latency is used as an estimate, in milliseconds. */
+const rememberedMs = 10_000;
+/**
+ * Fraction of the request deadline after which a write counts as stuck and leaves the window. A partition
+ * without a quorum must not block the writes of other partitions.
+ */
+const stuckShare = 1 / 4;
+/** Fraction of the in-flight byte limit that large values may use. The rest is reserved for small ones. */
+const bytesShare = 3 / 4;
+
+interface LargeWrite {
+  partition: number;
+  epoch: number;
+  operation: WriteOperation;
+  /** The request deadline, in monotonic time. */
+  deadline: number;
+  done: (outcome: WriteOutcome) => void;
+}
+
+interface UnderWay {
+  bytes: number;
+  beganAt: number;
+}
+
+/** Returns the in-flight byte limit that applies to a new value of this size. */
+export function inFlightByteLimit(valueBytes: number, bytesMax: number): number {
+  return valueBytes < largeValueThresholdBytes ? bytesMax : bytesMax * bytesShare;
+}
+
+export class LargeWriteLimiter {
+  private readonly window: WriteWindow;
+  private waiting: LargeWrite[] = [];
+  private isGoingOn = false;
+  /** The writes that count against the window. */
+  private readonly underWay = new Set<UnderWay>();
+  /** Number of submitted writes without a response, including stuck ones. */
+  private unanswered = 0;
+  private newest = { beganAt: -Infinity, committedAt: -Infinity };
+
+  constructor(private readonly options: { limits: Limits; clock: Clock; local: LocalReplicas }) {
+    this.window = new WriteWindow(options.limits.requestDeadlineMs * targetShare);
+  }
+
+  /**
+   * Like `write` of {@link LocalReplicas}, but subject to admission control. `timeLeftMs` is the time until
+   * the request deadline.
+   */
+  write(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    timeLeftMs: number,
+    done: (outcome: WriteOutcome) => void,
+  ): void {
+    const now = this.options.clock.now();
+    const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
+    const isFree = this.waiting.length === 0 && this.window.hasRoomFor(operation.value.length);
+    // If nothing is in flight, always admit the write, to find out whether commits are faster now.
+    const mayBegin = this.unanswered === 0 || timeLeftMs >= this.slowCommitMs(now);
+    if (isFree && mayBegin) return this.begin(write, now);
+    this.waiting.push(write);
+    this.goOn();
+  }
+
+  /** Returns whether the remaining time is less than the minimum that any worker reserves for a commit. */
+  isTooLate(timeLeftMs: number): boolean {
+    return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.least;
+  }
+
+  /** Returns the time that a queued write must have left to be admitted, in milliseconds. */
+  private commitMs(now: number): number {
+    return Math.max(this.options.limits.requestDeadlineMs * commitShare.least, this.slowCommitMs(now));
+  }
+
+  /** Estimates the commit latency from the latest commit. Returns 0 if there is no recent one. */
+  private slowCommitMs(now: number): number {
+    const { beganAt, committedAt } = this.newest;
+    if (now - committedAt > rememberedMs) return 0;
+    const mostMs = this.options.limits.requestDeadlineMs * commitShare.most;
+    return Math.min(mostMs, commitSlack * (committedAt - beganAt));
+  }
+
+  tick(): void {
+    if (this.underWay.size + this.waiting.length === 0) return;
+    const now = this.options.clock.now();
+    const stuckMs = stuckShare * this.options.limits.requestDeadlineMs;
+    for (const write of this.underWay) {
+      if (write.beganAt + stuckMs > now) continue;
+      this.underWay.delete(write);
+      this.window.left(write.bytes);
+      // If no later write has committed either, assume overload rather than a lost quorum.
+      if (write.beganAt >= this.newest.beganAt) this.window.late(write.beganAt, now);
+    }
+    this.goOn();
+    const commitMs = this.commitMs(now);
+    const late = this.waiting.filter(({ deadline }) => deadline - now < commitMs);
+    if (late.length === 0) return;
+    this.waiting = this.waiting.filter((write) => !late.includes(write));
+    for (const { done } of late) done(tooMany);
+  }
+
+  /** Admits queued writes. It guards against re-entry, because a write can complete synchronously. */
+  private goOn(): void {
+    if (this.isGoingOn) return;
+    this.isGoingOn = true;
+    const now = this.options.clock.now();
+    for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
+      const isLate = next.deadline - now < this.commitMs(now);
+      if (!isLate && !this.window.hasRoomFor(next.operation.value.length)) break;
+      this.waiting.shift();
+      if (isLate) next.done(tooMany);
+      else this.begin(next, now);
+    }
+    this.isGoingOn = false;
+  }
+
+  private begin({ partition, epoch, operation, done }: LargeWrite, beganAt: number): void {
+    const write: UnderWay = { bytes: operation.value.length, beganAt };
+    this.underWay.add(write);
+    this.unanswered += 1;
+    this.window.began(write.bytes, beganAt);
+    this.options.local.write(partition, epoch, operation, (outcome) => {
+      this.unanswered -= 1;
+      if (outcome.type === 'applied' && beganAt >= this.newest.beganAt)
+        this.newest = { beganAt, committedAt: this.options.clock.now() };
+      if (this.underWay.delete(write)) this.ended(write, outcome);
+      done(outcome);
+      this.goOn();
+    });
+  }
+
+  private ended({ bytes, beganAt }: UnderWay, { type }: WriteOutcome): void {
+    if (type === 'applied') this.window.committed(bytes, beganAt, this.options.clock.now());
+    else this.window.left(bytes);
+  }
+}
+
+const tooMany: WriteOutcome = {
+  type: 'notApplied',
+  reason: 'overloaded',
+  detail: 'more large values arrive than the disks take',
+};

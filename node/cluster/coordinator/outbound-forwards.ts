@@ -1,0 +1,108 @@
+/** Tracks the requests that were forwarded to other workers, and matches responses to them. */
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { CoordinatorOptions } from './coordinator-options.js';
+import { SupersededReads } from './superseded-reads.js';
+import { toForwardReadMessage, toForwardWriteMessage } from './forward-message.js';
+import type { ReadRequest, Request } from './request.js';
+
+/**
+ * Time after which an unanswered read is sent again, in milliseconds. The message may have been dropped from
+ * a full queue.
+ */
+const askAgainMs = 1_000;
+
+export class OutboundForwards {
+  /** Outstanding requests by offset from `firstId`. The IDs themselves are too large to be fast map keys. */
+  private readonly open = new Map<number, Request>();
+  private readonly earlier = new SupersededReads();
+  /**
+   * The first request ID. It is derived from the wall clock, so that a late response to an earlier boot
+   * matches no request of this one.
+   */
+  private readonly firstId: number;
+  private nextNumber = 0;
+
+  constructor(private readonly options: CoordinatorOptions) {
+    this.firstId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
+  }
+
+  /** Forwards a request to a peer. `epoch` is the partition's epoch in this worker's ring. */
+  send(request: Request, peer: WorkerId, epoch: number): void {
+    const { clock, send, traces } = this.options;
+    const now = clock.now();
+    const number = this.nextNumber;
+    this.nextNumber += 1;
+    const id = this.firstId + number;
+    request.stage = { type: 'forwarded', peer, number, at: now };
+    this.open.set(number, request);
+    const deadlineMs = Math.max(0, Math.ceil(request.deadline - now));
+    const header = { id, partition: request.partition, epoch, deadlineMs };
+    if (request.kind === 'read') return send(peer, toForwardReadMessage(header, request.operation));
+    const { trace } = request.operation;
+    if (traces === true && trace !== undefined) send(peer, { type: 'trace', id, traceparent: trace });
+    const headOnly = request.operation.headOnly === true && this.options.hasCapability?.(peer, 'tx') === true;
+    send(peer, toForwardWriteMessage(header, request.operation, headOnly));
+  }
+
+  /**
+   * Removes and returns the request that a response belongs to. Returns null if it is no longer outstanding
+   * or was sent to another peer.
+   */
+  take(from: WorkerId, id: number): Request | null {
+    const number = id - this.firstId;
+    const request = this.open.get(number);
+    if (request?.stage.type !== 'forwarded' || request.stage.peer !== from) return null;
+    this.open.delete(number);
+    return request;
+  }
+
+  /** Removes and returns the read for a response to one of its earlier attempts, or null if there is none. */
+  takeEarlier(from: WorkerId, id: number): ReadRequest | null {
+    return this.earlier.take(id - this.firstId, from);
+  }
+
+  /**
+   * Removes and yields the requests forwarded to a disconnected peer. Like the other generators here, it
+   * checks each request just before yielding it, because handling one request can change others.
+   */
+  *takeAllOf(peer: WorkerId): Generator<Request> {
+    for (const request of [...this.open.values()]) {
+      if (request.stage.type !== 'forwarded' || request.stage.peer !== peer) continue;
+      this.close(request);
+      yield request;
+    }
+  }
+
+  /** Yields the outstanding reads. Only reads may be resent, because a write could be applied twice. */
+  *reads(): Generator<ReadRequest> {
+    for (const request of [...this.open.values()])
+      if (request.kind === 'read' && request.stage.type === 'forwarded') yield request;
+  }
+
+  /** Yields the reads whose retry timeout has passed. */
+  *lateReads(now: number): Generator<ReadRequest> {
+    for (const request of this.reads()) {
+      // Back off exponentially, because more requests do not help a slow primary.
+      const patienceMs = askAgainMs * 2 ** request.earlierQuestions.length;
+      if (request.stage.type === 'forwarded' && request.stage.at + patienceMs <= now) yield request;
+    }
+  }
+
+  /** Prepares a read for a retry. A response to the current attempt is still accepted. */
+  supersede(request: ReadRequest): void {
+    const { stage } = request;
+    if (stage.type !== 'forwarded') return;
+    this.open.delete(stage.number);
+    this.earlier.add(stage.number, stage.peer, request);
+  }
+
+  /** Stops tracking a request that has completed or timed out. */
+  forget(request: Request): void {
+    this.close(request);
+    if (request.kind === 'read') this.earlier.forget(request);
+  }
+
+  private close({ stage }: Request): void {
+    if (stage.type === 'forwarded') this.open.delete(stage.number);
+  }
+}

@@ -1,0 +1,168 @@
+/** The coordinator's state for one client request, from its arrival to its response. */
+import type {
+  NotAppliedReason,
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+
+/**
+ * The stages of a request:
+ *
+ *   waiting --> local or forwarded --> finished
+ *      ^          |
+ *      +----------+  not applied, and retryable
+ */
+type Stage =
+  | { type: 'waiting'; retryAt: number; ringVersion: number; roomTo?: WorkerId }
+  | { type: 'local' }
+  | { type: 'forwarded'; peer: WorkerId; number: number; at: number }
+  | { type: 'finished' };
+
+interface RequestState {
+  /** The partition of the key, or -1 until a ring is available. */
+  partition: number;
+  deadline: number;
+  stage: Stage;
+  attempts: number;
+  /** The epoch used to route the last attempt, or 0 before the first. */
+  epochTried: number;
+  pauseMs: number;
+  /** Why the last attempt failed. */
+  reason: NotAppliedReason;
+  detail: string;
+  /** The previous and next requests in arrival order. */
+  earlier: Request | null;
+  later: Request | null;
+}
+
+export interface WriteRequest extends RequestState {
+  kind: 'write';
+  operation: WriteOperation;
+  done: (outcome: WriteOutcome) => void;
+  /**
+   * True once an attempt has ended with an unknown outcome. The write can then never be reported as not
+   * applied.
+   */
+  mayBeApplied: boolean;
+}
+
+export interface ReadRequest extends RequestState {
+  kind: 'read';
+  operation: ReadOperation;
+  done: (outcome: ReadOutcome) => void;
+  /** The numbers of the earlier attempts that were retried before they got a response. */
+  earlierQuestions: readonly number[];
+}
+
+export type Request = WriteRequest | ReadRequest;
+
+const notTried: Stage = { type: 'waiting', retryAt: 0, ringVersion: 0 };
+const notTriedYet = 'not tried yet';
+const noQuestions: readonly number[] = [];
+
+export function writeRequest(
+  operation: WriteOperation,
+  deadline: number,
+  done: (outcome: WriteOutcome) => void,
+): WriteRequest {
+  return {
+    kind: 'write',
+    operation,
+    done,
+    mayBeApplied: false,
+    partition: -1,
+    deadline,
+    stage: notTried,
+    attempts: 0,
+    epochTried: 0,
+    pauseMs: 0,
+    reason: 'unavailable',
+    detail: notTriedYet,
+    earlier: null,
+    later: null,
+  };
+}
+
+export function readRequest(
+  operation: ReadOperation,
+  deadline: number,
+  done: (outcome: ReadOutcome) => void,
+): ReadRequest {
+  return {
+    kind: 'read',
+    operation,
+    done,
+    earlierQuestions: noQuestions,
+    partition: -1,
+    deadline,
+    stage: notTried,
+    attempts: 0,
+    epochTried: 0,
+    pauseMs: 0,
+    reason: 'unavailable',
+    detail: notTriedYet,
+    earlier: null,
+    later: null,
+  };
+}
+
+export function valueBytes(request: Request): number {
+  return request.kind === 'write' ? request.operation.value.length : 0;
+}
+
+/**
+ * Returns whether a request is waiting for capacity on the connection to `peer`, or on any connection if
+ * `peer` is omitted.
+ */
+export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boolean {
+  if (stage.type !== 'waiting' || stage.roomTo === undefined) return false;
+  return peer === undefined || stage.roomTo === peer;
+}
+
+/** Returns whether any voter may serve the request. */
+export function allowsAnyVoter(request: Request): boolean {
+  return (
+    request.kind === 'read' &&
+    (request.operation.consistency === 'eventual' || request.operation.atLeast !== null)
+  );
+}
+
+/**
+ * Returns whether a rejection is transient, so that a newer ring, a reconnected peer or a short wait may
+ * resolve it.
+ */
+export function isRetryable(reason: NotAppliedReason): boolean {
+  return reason === 'moved' || reason === 'moving' || reason === 'noQuorum' || reason === 'unavailable';
+}
+
+/**
+ * Adjusts an outcome for a write that had an earlier attempt with an unknown outcome. It keeps only outcomes
+ * that are true whether or not that attempt was applied.
+ */
+export function adjustForUnknownAttempt(outcome: WriteOutcome): WriteOutcome {
+  if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;
+  if (outcome.type === 'notApplied' && outcome.reason === 'idempotencyConflict') return outcome;
+  return { type: 'unknown', reason: 'an earlier attempt was handed out and its outcome was not learnt' };
+}
+
+/** Returns the outcome of a write that has reached its deadline. */
+export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteOutcome {
+  if (request.stage.type !== 'waiting')
+    return { type: 'unknown', reason: `handed to a replica, no answer within ${deadlineMs} ms` };
+  if (request.mayBeApplied)
+    return {
+      type: 'unknown',
+      reason: `an attempt was handed out; its outcome was not learnt: ${request.detail}`,
+    };
+  return { type: 'notApplied', reason: request.reason, detail: request.detail };
+}
+
+export function readTimedOut(request: ReadRequest, deadlineMs: number): ReadOutcome {
+  if (request.stage.type === 'waiting')
+    return { type: 'notApplied', reason: request.reason, detail: request.detail };
+  const detail = `no replica answered within ${deadlineMs} ms`;
+  return { type: 'notApplied', reason: 'unavailable', detail };
+}

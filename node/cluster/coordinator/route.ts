@@ -1,0 +1,66 @@
+/**
+ * Selects the worker that can serve a request for a partition, based on the ring and on which peers are
+ * connected. It is separate from the coordinator so that it can be tested without the request queues.
+ */
+import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
+import { commitQuorum, type PartitionRecord, type WorkerId } from '../../../core/ring/ring-record.js';
+
+export type Route =
+  | { type: 'local' }
+  | { type: 'peer'; peer: WorkerId }
+  | { type: 'none'; reason: NotAppliedReason; detail: string };
+
+/** This worker's ID and its connectivity to peers. */
+export interface KnownPeers {
+  id: WorkerId;
+  isConnected(peer: WorkerId): boolean;
+}
+
+const local: Route = { type: 'local' };
+
+/** Returns the route to the primary, or the reason why it is unreachable. */
+export function routeToPrimary(peers: KnownPeers, partition: number, record: PartitionRecord): Route {
+  const primary = record.primary.id;
+  if (primary === peers.id) return local;
+  if (peers.isConnected(primary)) return { type: 'peer', peer: primary };
+  return { type: 'none', ...explainAbsence(peers, partition, record) };
+}
+
+/**
+ * Returns the route to a reachable voter, preferring this worker, then the primary. `attempt` counts from 0
+ * and rotates through the voters, so that one lagging voter cannot block the request.
+ */
+export function routeToVoter(
+  peers: KnownPeers,
+  partition: number,
+  record: PartitionRecord,
+  attempt: number,
+): Route {
+  const rank = (id: WorkerId) => (id === peers.id ? 0 : id === record.primary.id ? 1 : 2);
+  const candidates = record.voters
+    .map((voter) => voter.id)
+    .filter((id) => id === peers.id || peers.isConnected(id))
+    .sort((a, b) => rank(a) - rank(b));
+  const chosen = candidates[attempt % Math.max(1, candidates.length)];
+  if (chosen === undefined) return { type: 'none', ...explainAbsence(peers, partition, record) };
+  return chosen === peers.id ? local : { type: 'peer', peer: chosen };
+}
+
+function explainAbsence(
+  peers: KnownPeers,
+  partition: number,
+  record: PartitionRecord,
+): { reason: NotAppliedReason; detail: string } {
+  const voters = record.voters.length;
+  const needed = commitQuorum(voters);
+  const reachable = record.voters.filter(
+    (voter) => voter.id === peers.id || peers.isConnected(voter.id),
+  ).length;
+  if (reachable >= needed) {
+    const detail = `the primary of partition ${partition}, ${record.primary.id}, cannot be reached`;
+    return { reason: 'unavailable', detail };
+  }
+  const found = `${reachable} of the ${voters} replicas of partition ${partition} can be reached`;
+  const detail = `${found}, ${needed} are needed`;
+  return { reason: 'noQuorum', detail };
+}

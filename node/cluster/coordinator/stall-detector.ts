@@ -1,0 +1,41 @@
+/**
+ * Detects that this process has just resumed from a long pause, caused by a signal or by a lack of memory or
+ * CPU. Requests that clients sent during the pause are still in its socket buffers. Those clients have timed
+ * out and may have retried elsewhere, so long ago that the idempotency records have expired. Applying such a
+ * write now would overwrite a newer value.
+ */
+import type { Limits } from '../../../core/limits.js';
+
+/** Time within which all requests buffered during a pause are assumed to have been read, in milliseconds. */
+const catchUpMs = 1_000;
+/**
+ * Pause threshold, as a fraction of the minimum retention of idempotency records. A client sends its last
+ * retry when most of that time has passed, so even a short pause can exceed it.
+ */
+const longPart = 1 / 6;
+
+export class StallDetector {
+  private readonly longMs: number;
+  private overSince = -Infinity;
+
+  constructor(
+    { idempotencyTtlMs, idempotencyMinTtlMs }: Limits,
+    private tickedAt: number,
+  ) {
+    this.longMs = longPart * Math.min(idempotencyTtlMs, idempotencyMinTtlMs);
+  }
+
+  /** Records that the process is running. Called on every tick. */
+  tick(now: number): void {
+    if (now - this.tickedAt > this.longMs) this.overSince = now;
+    this.tickedAt = now;
+  }
+
+  /**
+   * Returns whether a long pause has just ended. This also works before the first tick after the pause, when
+   * requests may already be read.
+   */
+  isJustOver(now: number): boolean {
+    return now - this.tickedAt > this.longMs || now - this.overSince < catchUpMs;
+  }
+}

@@ -1,0 +1,252 @@
+/**
+ * Cascading delete: removes dependent keys before their owner.
+ *
+ * The primary rejects the deletion of a key that has dependents and identifies that owner. This module then
+ * deletes the dependents in batches and retries the request, so a new primary can resume the cascade. In a
+ * partition without dependent keys, the overhead per delete is one in-memory lookup.
+ */
+import type { NotApplied, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { RangeChunk } from '../../../core/protocol/messages/range-read.js';
+import {
+  allDependentRecordsRange,
+  dependentsMarkerKey,
+  parseDependentKey,
+  dependentRecordRange,
+} from '../../../core/protocol/model/dependent-keys.js';
+import {
+  encodeTransaction,
+  transactionItemsMax,
+  tryDecodeTransaction,
+  type Transaction,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
+import {
+  blockingOwners,
+  type BlockingOwner,
+} from '../../../core/replication/primary/dependent-key-operations.js';
+import { thresholds } from '../../../core/thresholds.js';
+import type { Clock, LocalReplicas } from '../../ports.js';
+import { scanFirstRows } from './scan-first-rows.js';
+
+type Group = Transaction;
+type Done = (outcome: WriteOutcome) => void;
+/**
+ * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
+ */
+type Ended = (progress: Progress) => void;
+type Progress = 'done' | 'later' | Extract<WriteOutcome, { type: 'notApplied' | 'unknown' }>;
+
+/** A request that is waiting for the deletion of dependent keys. */
+interface Cascade {
+  partition: number;
+  epoch: number;
+  operation: WriteOperation;
+  done: Done;
+  giveUpAt: number;
+  /** Whether a batch may have been applied on behalf of the request. */
+  mayHaveDeleted: boolean;
+}
+
+/** Time limit for a cascade. After it, the request fails and the caller may retry. */
+const patienceMs = 5_000;
+const nothing = new Uint8Array(0);
+const plain = { contentType: '', value: nothing, by: 0, min: null, max: null };
+const consistency = 'linearizable' as const;
+
+export class CascadeDeleter {
+  /** Partitions known to have no dependent keys. */
+  private readonly free = new Set<number>();
+  private tiesSeen = 0;
+  /** Number of in-flight writes that create dependent keys, by partition. Reads do not see them yet. */
+  private readonly inFlight = new Map<number, number>();
+  /** Retries to run on the next tick. */
+  private waiting: (() => void)[] = [];
+
+  constructor(
+    private readonly local: LocalReplicas,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Discards the cached knowledge that a partition has no dependent keys. */
+  forget(partition: number): void {
+    this.free.delete(partition);
+  }
+
+  /** Checks whether a partition has any dependent keys. Called once after this worker becomes primary. */
+  look(partition: number, epoch: number): void {
+    if (this.inFlight.has(partition)) return;
+    const seen = this.tiesSeen;
+    // An eventual read suffices: the primary has every entry committed before it started serving.
+    const read = {
+      range: allDependentRecordsRange,
+      consistency: 'eventual',
+      limit: thresholds.dependentKeysPerWrite,
+    } as const;
+    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+      const isFree = outcome.type === 'found' && outcome.rows.length === 0;
+      if (isFree && this.tiesSeen === seen) this.free.add(partition);
+    });
+  }
+
+  get isIdle(): boolean {
+    return this.waiting.length === 0;
+  }
+
+  tick(): void {
+    if (this.waiting.length === 0) return;
+    for (const run of this.waiting.splice(0)) run();
+  }
+
+  /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
+  write(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
+    this.attempt(partition, epoch, operation, (outcome) => {
+      if (blockingOwners(outcome) === null) return done(outcome);
+      const giveUpAt = this.clock.now() + patienceMs;
+      this.advance({ partition, epoch, operation, done, giveUpAt, mayHaveDeleted: false }, outcome);
+    });
+  }
+
+  /** Handles an outcome of the request: deletes the next batch if dependents block it, or else reports it. */
+  private advance(cascade: Cascade, outcome: WriteOutcome): void {
+    const { partition, epoch, operation } = cascade;
+    const owners = blockingOwners(outcome);
+    if (owners === null || outcome.type !== 'notApplied') return finish(cascade, outcome);
+    const { type, reason, detail } = outcome;
+    if (this.clock.now() >= cascade.giveUpAt) return finish(cascade, { type, reason, detail });
+    const again = () => this.attempt(partition, epoch, operation, (next) => this.advance(cascade, next));
+    const ended: Ended = (progress) => {
+      if (progress === 'done') again();
+      else if (progress === 'later') this.waiting.push(again);
+      else if (progress.type === 'notApplied') finish(cascade, progress);
+      // The batch's outcome is unknown, but the request itself was not applied.
+      else finish(cascade, { type: 'notApplied', reason: 'unavailable', detail: progress.reason });
+    };
+    // The dependents of an expired owner are due for deletion whether or not the request is applied.
+    const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
+    this.readBatch(partition, epoch, owners, (group) => {
+      if ('type' in group) finish(cascade, group);
+      else if (isExpiry) this.submit(partition, epoch, group, ended);
+      else this.submitWithRequest(cascade, group, ended);
+    });
+  }
+
+  private attempt(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
+    // Record new dependents before the write is queued, because a later delete is evaluated after it.
+    const ties = operation.type === 'transaction' && hasTies(operation);
+    if (ties) {
+      this.tiesSeen += 1;
+      this.free.delete(partition);
+      this.count(partition, 1);
+    }
+    if (!this.free.has(partition)) operation.mayHaveTies = true;
+    this.local.write(partition, epoch, operation, (outcome) => {
+      if (ties) this.count(partition, -1);
+      done(outcome);
+    });
+  }
+
+  /**
+   * Submits a batch under the conditions of a request, and the request directly after it. No other write can
+   * then make the request fail once its last batch is applied.
+   *
+   * @param ended - Called if the request has to be repeated. Otherwise the cascade is finished.
+   */
+  private submitWithRequest(cascade: Cascade, group: Group, ended: Ended): void {
+    const { partition, epoch, operation } = cascade;
+    const own = operation.type === 'transaction' ? (tryDecodeTransaction(operation)?.conditions ?? []) : [];
+    const conditions = [...group.conditions, ...own].slice(0, transactionItemsMax);
+    let progress: Progress | null = null;
+    let outcome: WriteOutcome | null = null;
+    // A rejection can be reported only when it is known whether the batch was applied.
+    const join = () => {
+      if (progress === null || outcome === null) return;
+      if (outcome.type === 'notApplied') ended(progress);
+      else finish(cascade, outcome);
+    };
+    this.submit(partition, epoch, { ...group, conditions }, (result) => {
+      progress = result;
+      cascade.mayHaveDeleted ||= result === 'done' || (result !== 'later' && result.type === 'unknown');
+      join();
+    });
+    this.attempt(partition, epoch, operation, (result) => {
+      if (result.type === 'applied') return finish(cascade, result);
+      outcome = result;
+      join();
+    });
+  }
+
+  private count(partition: number, more: number): void {
+    const left = (this.inFlight.get(partition) ?? 0) + more;
+    if (left > 0) this.inFlight.set(partition, left);
+    else this.inFlight.delete(partition);
+  }
+
+  /** Builds the transaction that deletes the next batch of the dependents of `owners`. */
+  private readBatch(
+    partition: number,
+    epoch: number,
+    owners: readonly BlockingOwner[],
+    done: (batch: Group | NotApplied) => void,
+  ): void {
+    const group: Group = { conditions: [], operations: [], reads: [] };
+    const gather = ([owner, ...others]: readonly BlockingOwner[]): void => {
+      const room = thresholds.dependentKeysPerWrite - group.operations.length;
+      if (owner === undefined || room <= 0) return done(group);
+      const read = { range: dependentRecordRange(owner.key), consistency, limit: room + 1 };
+      scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+        if (outcome.type === 'notApplied') return done(outcome);
+        addTies(group, owner, outcome);
+        gather(others);
+      });
+    };
+    gather(owners);
+  }
+
+  private submit(partition: number, epoch: number, group: Group, done: Ended): void {
+    const [first] = group.operations;
+    // The remaining dependents are not committed yet.
+    if (first === undefined) return done('later');
+    const operation: WriteOperation = {
+      type: 'transaction',
+      key: first.key,
+      value: encodeTransaction(group),
+      contentType: '',
+      precondition: { type: 'none', versions: null },
+      idempotencyKey: '',
+    };
+    this.local.write(partition, epoch, operation, (outcome) => {
+      if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
+      else done(outcome.type === 'applied' ? 'done' : 'later');
+    });
+  }
+}
+
+/** Reports the outcome of a request. Once it may have deleted dependent keys, any failure is `unknown`. */
+function finish({ done, mayHaveDeleted }: Cascade, outcome: WriteOutcome): void {
+  if (!mayHaveDeleted || outcome.type === 'applied' || outcome.type === 'unknown') return done(outcome);
+  const cause = outcome.type === 'notApplied' ? outcome.detail : 'a concurrent write made the request fail';
+  done({ type: 'unknown', reason: `dependent keys may have been deleted without their owner (${cause})` });
+}
+
+function hasTies(operation: WriteOperation): boolean {
+  return tryDecodeTransaction(operation)?.operations.some(({ type }) => type === 'tie') === true;
+}
+
+/**
+ * Adds the deletion of an owner's dependents to an atomic batch. The batch's conditions fail, causing a
+ * retry, if the owner has changed or has gained dependents.
+ */
+function addTies({ conditions, operations }: Group, owner: BlockingOwner, { rows, next }: RangeChunk): void {
+  const { key, version, dueAt } = owner;
+  const [mark, ...ties] = rows;
+  if (mark === undefined) return;
+  if (version !== null) conditions.push({ key, version, exists: true });
+  if (dueAt !== null) operations.push({ ...plain, type: 'close', key, by: dueAt });
+  const endOf = ({ key: name }: { key: Uint8Array }): TransactionOperation => {
+    return { ...plain, type: 'endTied', key: parseDependentKey(name, key), value: key };
+  };
+  operations.push(...ties.map(endOf));
+  if (next !== null) return;
+  conditions.push({ key: dependentsMarkerKey(key), version: mark.version, exists: true });
+  operations.push({ ...plain, type: 'delete', key: dependentsMarkerKey(key) });
+}

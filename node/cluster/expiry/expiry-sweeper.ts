@@ -1,0 +1,187 @@
+/**
+ * Expiry sweeper: deletes expired keys and releases expired job claims in the partitions that this worker
+ * leads.
+ *
+ * Expiry times are stored in a time-ordered index in the same partition as their keys. The sweeper keeps only
+ * its scan schedule in memory, so a new primary resumes where the previous one stopped. Partitions without
+ * expiry times are not scanned periodically.
+ */
+import { logClockKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { jobOfClaim } from '../../../core/protocol/model/queue.js';
+import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import { thresholds } from '../../../core/thresholds.js';
+import type { Clock, LocalReplicas } from '../../ports.js';
+import { ClockCheckpoints } from './clock-checkpoints.js';
+import { scanFirstRows } from './scan-first-rows.js';
+import { CascadeDeleter } from './cascade-delete.js';
+
+const retryMs = 500;
+/** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
+const patienceMs = 100;
+const nothing = new Uint8Array(0);
+const plain = { contentType: '', value: nothing, min: null, max: null };
+
+export class ExpirySweeper {
+  /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
+  private readonly lookAt = new Map<number, number>();
+  /** Current epoch of each partition that this worker leads. */
+  private readonly led = new Map<number, number>();
+  /** Partitions that have been checked for dependent keys in the current epoch. */
+  private readonly looked = new Set<number>();
+  /** Wraps the local replicas to observe new expiry times and to cascade deletes to dependent keys. */
+  readonly replicas: LocalReplicas;
+  readonly clockCheckpoints: ClockCheckpoints;
+  private readonly tied: CascadeDeleter;
+
+  constructor(
+    private readonly id: WorkerId,
+    private readonly clock: Clock,
+    private readonly local: LocalReplicas,
+  ) {
+    this.tied = new CascadeDeleter(local, clock);
+    this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
+    this.replicas = {
+      write: (partition, epoch, operation, done) => {
+        if (operation.type === 'put') return local.write(partition, epoch, operation, done);
+        this.tied.write(partition, epoch, operation, (outcome) => {
+          if (outcome.type === 'applied') this.written(partition, operation);
+          done(outcome);
+        });
+      },
+      read: (...call) => local.read(...call),
+      readRange: (...call) => local.readRange(...call),
+      readChanges: (...call) => local.readChanges(...call),
+      readPast: (...call) => local.readPast(...call),
+      awaitCommit: (...call) => local.awaitCommit(...call),
+      logTime: (partition) => local.logTime(partition),
+      ring: () => local.ring(),
+    };
+  }
+
+  /** Updates the set of led partitions, and schedules an initial scan for each one that has a new epoch. */
+  ringChanged(): void {
+    this.clockCheckpoints.expedite();
+    for (const [partition, { epoch, primary }] of this.local.ring()?.partitions.entries() ?? []) {
+      if (primary.id !== this.id) {
+        this.led.delete(partition);
+        this.lookAt.delete(partition);
+        this.clockCheckpoints.setEnabled(partition, false);
+        this.tied.forget(partition);
+      } else if (this.led.get(partition) !== epoch) {
+        this.led.set(partition, epoch);
+        this.looked.delete(partition);
+        this.tied.forget(partition);
+        this.lookAt.set(partition, this.clock.now());
+      }
+    }
+  }
+
+  /** Whether no cascading delete is waiting for the next tick. */
+  get isIdle(): boolean {
+    return this.tied.isIdle;
+  }
+
+  tick(): void {
+    this.tied.tick();
+    this.clockCheckpoints.tick();
+    if (this.lookAt.size === 0) return;
+    const now = this.clock.now();
+    for (const [partition, lookAt] of [...this.lookAt]) if (lookAt <= now) this.look(partition);
+  }
+
+  private written(partition: number, { transaction }: WriteOperation): void {
+    for (const operation of transaction?.operations ?? []) {
+      const dueInMs = earliestDeadlineMs(operation);
+      if (dueInMs === null) continue;
+      this.lookWithin(partition, dueInMs + patienceMs);
+      this.clockCheckpoints.setEnabled(partition, this.led.has(partition));
+    }
+  }
+
+  private checkpointClock(partition: number): void {
+    const epoch = this.led.get(partition);
+    if (epoch === undefined) return;
+    const operation = operationOf([{ ...plain, type: 'checkpointClock', key: logClockKey, by: 0 }]);
+    this.local.write(partition, epoch, operation, () => undefined);
+  }
+
+  private lookWithin(partition: number, ms: number): void {
+    if (!this.led.has(partition)) return;
+    const lookAt = this.clock.now() + ms;
+    this.lookAt.set(partition, Math.min(lookAt, this.lookAt.get(partition) ?? Infinity));
+  }
+
+  private look(partition: number): void {
+    const epoch = this.led.get(partition);
+    const logTime = this.local.logTime(partition);
+    // Any expiry time written from here on schedules a new scan.
+    this.lookAt.delete(partition);
+    if (epoch === undefined) return;
+    if (logTime === null) return this.lookWithin(partition, retryMs);
+    if (!this.looked.has(partition)) this.tied.look(partition, epoch);
+    this.looked.add(partition);
+    // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
+    // before deletion.
+    const range = {
+      start: expiryIndexKey(0, nothing),
+      end: expiryIndexKey(Number.MAX_SAFE_INTEGER, nothing),
+    };
+    const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
+    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+      if (outcome.type === 'notApplied') return this.lookWithin(partition, retryMs);
+      const deadlines = outcome.rows.map(({ key }) => parseExpiryIndexKey(key));
+      const due = deadlines.filter(({ at }) => at <= logTime);
+      const next = deadlines[due.length];
+      // A TTL that was written during this read has scheduled another scan.
+      const hasDeadlines = deadlines.length > 0 || this.lookAt.has(partition);
+      this.clockCheckpoints.setEnabled(partition, hasDeadlines && this.led.has(partition));
+      if (due.length > 0) return this.end(partition, epoch, due);
+      if (next !== undefined) this.lookWithin(partition, next.at - logTime + patienceMs);
+    });
+  }
+
+  /**
+   * Submits the deletes and claim releases. The primary rechecks each, because the TTL may have been renewed.
+   */
+  private end(partition: number, epoch: number, due: readonly { at: number; key: Uint8Array }[]): void {
+    const keys: TransactionOperation[] = [];
+    const claims: TransactionOperation[] = [];
+    for (const { at, key } of due) {
+      const job = jobOfClaim(key);
+      if (job === null) keys.push({ ...plain, type: 'end', key, by: at });
+      else claims.push({ ...plain, type: 'release', key: job, by: at });
+    }
+    const together = keys.length > 0 ? [keys] : [];
+    for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)
+      together.push(claims.slice(at, at + thresholds.expiredClaimsPerWrite));
+    let left = together.length;
+    let isDone = true;
+    for (const operations of together)
+      this.tied.write(partition, epoch, operationOf(operations), (outcome: WriteOutcome) => {
+        isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
+        left -= 1;
+        if (left === 0) this.lookWithin(partition, isDone ? 0 : retryMs);
+      });
+  }
+}
+
+/** Returns a lower bound for the time until a deadline that an operation sets, or null if it sets none. */
+function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
+  if (type === 'expire' || type === 'limit' || type === 'claim') return by;
+  if (type === 'append') return by > 0 ? by : null;
+  // The primary computes the backoff of a released job. The next scan finds it.
+  return type === 'defer' || type === 'release' ? 0 : null;
+}
+
+function operationOf(operations: TransactionOperation[]): WriteOperation {
+  return {
+    type: 'transaction',
+    key: operations[0]?.key ?? nothing,
+    value: encodeTransaction({ conditions: [], operations, reads: [] }),
+    contentType: '',
+    precondition: { type: 'none', versions: null },
+    idempotencyKey: '',
+  };
+}

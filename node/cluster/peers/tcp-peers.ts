@@ -1,0 +1,157 @@
+/**
+ * Manages the connections to other workers. Each pair has one connection, opened by the worker with the
+ * smaller ID. A new connection from the same or a later boot replaces the existing one; one from an earlier
+ * boot is rejected.
+ */
+import { largeValueThresholdBytes } from '../../../core/limits.js';
+import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
+import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
+import { StreamDialer, type DialerOptions } from '../../../platform/stream/stream-dialer.js';
+import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
+import type { Hello, PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
+import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
+import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
+import type { Peers, WorkerInbox } from '../../ports.js';
+
+const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
+
+interface PeerStream {
+  stream: FramedStream;
+  run: PeerBoot;
+  pid: number;
+}
+
+/**
+ * The load on a peer connection: the bytes queued for sending, the urgent part of them, the bytes of large
+ * read responses in the low-priority queue, and the time since the last message from the peer.
+ */
+export interface PeerLoad {
+  queuedBytes: number;
+  urgentBytes: number;
+  bulkBytes: number;
+  silentForMs: number;
+}
+
+export interface TcpPeersOptions extends DialerOptions {
+  /** Returns the latest boot that this worker has recorded for a peer. */
+  seen: (peer: WorkerId) => Hello['seen'];
+}
+
+export class TcpPeers implements Peers {
+  private readonly streams = new Map<WorkerId, PeerStream>();
+  private readonly dialers = new Map<WorkerId, StreamDialer>();
+
+  constructor(
+    private readonly options: TcpPeersOptions,
+    private readonly inbox: () => WorkerInbox,
+  ) {}
+
+  connect(members: ReadonlyMap<WorkerId, Member>): void {
+    for (const [id, dialer] of this.dialers) {
+      const member = members.get(id);
+      const { host, port } = dialer.address;
+      if (member?.host === host && member.peerPort === port) continue;
+      this.dialers.delete(id);
+      dialer.stop();
+    }
+    for (const [id, member] of members) {
+      if (!this.opensTo(id) || this.dialers.has(id)) continue;
+      this.dial(id, { host: member.host, port: member.peerPort });
+    }
+  }
+
+  send(peer: WorkerId, message: PeerMessage): void {
+    const stream = this.streams.get(peer)?.stream;
+    try {
+      // Log entries and leases have priority over snapshot chunks, which have priority over large read
+      // responses.
+      const isCopy = message.type === 'copyChunk';
+      const isRead =
+        (message.type === 'readReply' && message.value.length >= largeValueThresholdBytes) ||
+        ((message.type === 'answer' || message.type === 'transactionReply') &&
+          message.body.length >= largeValueThresholdBytes);
+      if (isCopy || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isCopy);
+      else stream?.sendMessage(peerMessageCodec, message);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      const fields = { peer, type: message.type, reason: error.message };
+      this.options.logger.error('message cannot be encoded', fields);
+    }
+  }
+
+  /**
+   * Calls `run` when the connection has capacity for a large message. It is never called if there is no
+   * connection, or if the connection closes first.
+   */
+  whenRoom(peer: WorkerId, run: () => void): void {
+    this.streams.get(peer)?.stream.whenRoom(run);
+  }
+
+  /** Returns the load on a peer's connection, or null if the peer is not connected. */
+  loadOf(peer: WorkerId): PeerLoad | null {
+    return this.streams.get(peer)?.stream ?? null;
+  }
+
+  /** Returns the process ID of a peer, or null if it is not connected. */
+  pidOf(peer: WorkerId): number | null {
+    return this.streams.get(peer)?.pid ?? null;
+  }
+
+  /** Returns the run ID of a peer, or '' if it is not connected. */
+  runIdOf(peer: WorkerId): string {
+    return this.streams.get(peer)?.run.runId ?? '';
+  }
+
+  /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
+  judge(hello: Hello): HandshakeRejection | null {
+    if (this.opensTo(hello.id)) return 'wrong_direction';
+    const run = this.streams.get(hello.id)?.run;
+    const isOlder = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
+    return isOlder ? 'stale_boot' : null;
+  }
+
+  /** Registers an incoming or outgoing connection after its handshake. */
+  take(stream: FramedStream, hello: Hello, ended: (end: StreamClosure) => void): void {
+    const { id, storeId, bootCount, runId } = hello;
+    this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
+    const peer: PeerStream = { stream, run: { id, storeId, bootCount, runId }, pid: hello.pid };
+    this.streams.set(id, peer);
+    stream.aliveFrame = aliveFrame;
+    stream.handler = {
+      frame: (payload) => this.inbox().peerMessages(id, decode(peerFrameCodec, payload)),
+      closed: (end) => this.lost(peer, end, ended),
+    };
+    this.inbox().peerConnected(peer.run);
+    // The handshake includes the peer's record of this worker's latest boot. Process it like a `remembered`
+    // message.
+    if (hello.seen !== null) this.inbox().peerMessages(id, [{ type: 'remembered', ...hello.seen }]);
+  }
+
+  /** Flushes and closes all connections. */
+  close(): void {
+    for (const dialer of this.dialers.values()) dialer.stop();
+    this.dialers.clear();
+    for (const { stream } of [...this.streams.values()]) stream.close('stopped');
+  }
+
+  private opensTo(peer: WorkerId): boolean {
+    return this.options.self.id < peer;
+  }
+
+  private dial(id: WorkerId, address: StreamDialer['address']): void {
+    const dialer = new StreamDialer(address, id, this.options, {
+      seen: () => this.options.seen(id),
+      opened: (stream, hello) => this.take(stream, hello, (end) => dialer.lost(end)),
+    });
+    this.dialers.set(id, dialer);
+    dialer.start();
+  }
+
+  private lost(peer: PeerStream, end: StreamClosure, ended: (end: StreamClosure) => void): void {
+    ended(end);
+    if (this.streams.get(peer.run.id) !== peer) return;
+    this.streams.delete(peer.run.id);
+    this.inbox().peerDisconnected(peer.run.id);
+  }
+}

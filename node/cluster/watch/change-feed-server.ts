@@ -1,0 +1,151 @@
+/**
+ * Serves committed changes from the partitions that this worker leads to local and remote change feeds.
+ * Requests are long polls: if there is nothing new, they wait, so that watchers are notified as soon as a
+ * write commits.
+ */
+import {
+  emptyLogPosition,
+  type ChangesOutcome,
+  type PartitionChanges,
+  type ChangesRequest,
+} from '../../../core/protocol/messages/change-feed-message.js';
+import { thresholds } from '../../../core/thresholds.js';
+import type { Clock, LocalReplicas } from '../../ports.js';
+
+/** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
+const quorumWaitMs = 1_000;
+
+export type PartitionChangesCallback = (parts: PartitionChanges[]) => void;
+
+interface Waiting {
+  partitions: Map<number, ChangesRequest['partitions'][number]>;
+  bytesMax: number;
+  giveUpAt: number;
+  /** Partitions that may have new commits since they were last read. */
+  changed: Set<number>;
+  /** The results so far. */
+  parts: PartitionChanges[];
+  /** The number of reads in progress, and how many of them need a lease or a quorum. */
+  reads: number;
+  confirmations: number;
+  readAt: number;
+  done: PartitionChangesCallback;
+}
+
+export class ChangeFeedServer {
+  private readonly waiting = new Set<Waiting>();
+  /** One callback per partition, which the replica invokes on the next commit. */
+  private readonly alarms = new Map<number, () => void>();
+  private isPlanned = false;
+
+  constructor(
+    private readonly local: LocalReplicas,
+    private readonly clock: Clock,
+    /** Runs a function once, at the end of the current event loop iteration. */
+    private readonly defer: (run: () => void) => void,
+  ) {}
+
+  /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
+  answer({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
+    const waiting: Waiting = {
+      partitions: new Map(partitions.map((asked) => [asked.partition, asked])),
+      bytesMax,
+      giveUpAt: this.clock.now() + waitMs,
+      changed: new Set(partitions.map(({ partition }) => partition)),
+      parts: [],
+      reads: 0,
+      confirmations: 0,
+      readAt: 0,
+      done,
+    };
+    this.waiting.add(waiting);
+    this.look(waiting);
+  }
+
+  tick(): void {
+    const now = this.clock.now();
+    for (const waiting of [...this.waiting]) {
+      const { reads, confirmations, parts, readAt, giveUpAt } = waiting;
+      const isBlocked = reads === confirmations && parts.length > 0 && now - readAt >= quorumWaitMs;
+      if (isBlocked || (reads === 0 && giveUpAt <= now)) this.finish(waiting);
+    }
+  }
+
+  get isIdle(): boolean {
+    return this.waiting.size === 0;
+  }
+
+  private finish(waiting: Waiting): void {
+    if (this.waiting.delete(waiting)) waiting.done([...waiting.parts]);
+  }
+
+  /** Reads the partitions that may have changed, and keeps waiting if there is nothing to return. */
+  private look(waiting: Waiting): void {
+    const { changed, parts } = waiting;
+    waiting.changed = new Set();
+    waiting.readAt = this.clock.now();
+    waiting.reads = 1;
+    let bytes = 0;
+    const settle = () => {
+      waiting.reads -= 1;
+      if (waiting.reads > 0) return;
+      if (parts.length > 0 || waiting.giveUpAt <= this.clock.now()) this.finish(waiting);
+      else if (waiting.changed.size > 0) this.look(waiting);
+    };
+    for (const partition of changed) {
+      const asked = waiting.partitions.get(partition);
+      if (asked === undefined) continue;
+      waiting.reads += 1;
+      // Register before reading, so that no commit is missed.
+      this.local.awaitCommit(partition, this.alarmOf(partition));
+      const { epoch, after } = asked;
+      if (after === null) waiting.confirmations += 1;
+      this.local.readChanges(partition, epoch, { after, bytesMax: waiting.bytesMax }, (outcome) => {
+        if (after === null) waiting.confirmations -= 1;
+        const part = partOf(partition, outcome, after === null);
+        if (part !== null && bytes < thresholds.watchResponseBytes) parts.push(part);
+        for (const entry of part?.entries ?? []) bytes += entry.length;
+        settle();
+      });
+    }
+    settle();
+  }
+
+  private alarmOf(partition: number): () => void {
+    let alarm = this.alarms.get(partition);
+    if (alarm === undefined) {
+      alarm = () => {
+        for (const waiting of this.waiting)
+          if (waiting.partitions.has(partition)) waiting.changed.add(partition);
+        this.plan();
+      };
+      this.alarms.set(partition, alarm);
+    }
+    return alarm;
+  }
+
+  /** Defers reading, so that all commits of one event loop iteration go into one response. */
+  private plan(): void {
+    if (this.isPlanned) return;
+    this.isPlanned = true;
+    this.defer(() => {
+      this.isPlanned = false;
+      for (const waiting of [...this.waiting]) {
+        if (waiting.changed.size > 0 && waiting.reads === 0) this.look(waiting);
+      }
+    });
+  }
+}
+
+/**
+ * Converts a read outcome to a response part, or to null if there is nothing to report. `isFirst` means that
+ * the request asked for the current position, which is reported even without entries.
+ */
+function partOf(partition: number, outcome: ChangesOutcome, isFirst: boolean): PartitionChanges | null {
+  const nothing = { partition, entries: [], through: emptyLogPosition, detail: '' };
+  if (outcome.type === 'gone') return { ...nothing, state: 'gone' };
+  if (outcome.type === 'notApplied') return { ...nothing, state: 'refused', detail: outcome.detail };
+  const { entries, through } = outcome;
+  if (entries.length === 0 && !isFirst) return null;
+  return { ...nothing, state: 'found', entries: entries.map(({ bytes }) => bytes), through };
+}

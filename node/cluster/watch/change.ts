@@ -1,0 +1,70 @@
+/** A change event for watchers. Caches its serialized forms, because many watchers may receive it. */
+import { Buffer } from 'node:buffer';
+import { entryChanges, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import { toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { expiryRecordKey, isInternalKey } from '../../../core/protocol/model/expiry.js';
+import { claimRecordPrefix } from '../../../core/protocol/model/queue.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+
+export class Change {
+  private readonly written = new Map<string, Buffer>();
+
+  constructor(
+    private readonly content: EntryChange,
+    /** Whether the key expired, as opposed to being explicitly deleted. */
+    readonly isExpired = false,
+    /** Whether this change is a consumer claiming a job. */
+    readonly isClaimed = false,
+  ) {}
+
+  get kind(): EntryChange['kind'] {
+    return this.content.kind;
+  }
+
+  get key(): Uint8Array {
+    return this.content.key;
+  }
+
+  get version(): Version {
+    return this.content.version;
+  }
+
+  get contentType(): string {
+    return this.content.contentType;
+  }
+
+  get value(): Uint8Array {
+    return this.content.value;
+  }
+
+  /** Returns the change serialized by `write`, cached by the format name `form`. */
+  as(form: string, write: (change: Change) => string): Buffer {
+    let bytes = this.written.get(form);
+    if (bytes === undefined) {
+      bytes = Buffer.from(write(this));
+      this.written.set(form, bytes);
+    }
+    return bytes;
+  }
+}
+
+/** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
+export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
+  const isShown = ({ key }: EntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
+  const changes = entryChanges(entry);
+  if (changes.length === 1) return changes.filter(isShown).map((change) => new Change(change, false));
+  const ended = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
+  const hasEnded = (change: EntryChange) => ended.includes(toKeyString(expiryRecordKey(change.key)));
+  const claims = changes.filter(
+    ({ kind, key }) => kind === 'put' && toKeyString(key).startsWith(claimRecordPrefix),
+  );
+  const isClaimed = ({ key }: EntryChange) =>
+    claims.some((claim) => toKeyString(claim.key) === claimRecordPrefix + toKeyString(key));
+  return changes.filter(isShown).map((change) => new Change(change, hasEnded(change), isClaimed(change)));
+}
+
+/** Returns whether the change after index `at` belongs to the same transaction. */
+export function continuesTransaction(changes: readonly Change[], at: number): boolean {
+  const [version, next] = [changes[at]?.version, changes[at + 1]?.version];
+  return version !== undefined && next?.seq === version.seq && next.epoch === version.epoch;
+}

@@ -1,0 +1,108 @@
+/**
+ * Watch cursors: opaque resume tokens that encode a log position per watched partition. A cursor references
+ * no worker or ring, so it is valid on any worker and after partitions move.
+ *
+ *   1.<base64url of varints: cluster ID hash, partition count, all-partitions flag, entry count, then per
+ *     entry: partition delta, zigzag epoch delta, seq>
+ *
+ * When all partitions are watched, empty ones are omitted.
+ */
+import { Buffer } from 'node:buffer';
+import { emptyLogPosition } from '../../../core/protocol/messages/change-feed-message.js';
+import { hashBytes } from '../../../core/ring/hash.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+
+/** Log position by partition. */
+export type Positions = ReadonlyMap<number, Version>;
+
+const form = '1.';
+/**
+ * Varint base (LEB128): seven bits per byte, least significant first, with the high bit as continuation flag.
+ */
+const base = 128;
+const partitionsMax = 65_536;
+
+/** The last encoded cursor. Identical watches share a positions object, so it is encoded once for all. */
+let newest = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
+
+export function formatCursor(clusterId: string, partitionCount: number, positions: Positions): string {
+  const isNewest = newest.positions === positions && newest.partitionCount === partitionCount;
+  if (!isNewest || newest.clusterId !== clusterId)
+    newest = { clusterId, partitionCount, positions, text: write(clusterId, partitionCount, positions) };
+  return newest.text;
+}
+
+function write(clusterId: string, partitionCount: number, positions: Positions): string {
+  const bytes: number[] = [];
+  const add = (number: number) => {
+    let rest = number;
+    for (; rest >= base; rest = Math.floor(rest / base)) bytes.push((rest % base) + base);
+    bytes.push(rest);
+  };
+  const isAll = positions.size === partitionCount;
+  const listed = [...positions].filter(([, { seq }]) => seq > 0 || !isAll).sort(([a], [b]) => a - b);
+  add(markOf(clusterId));
+  add(partitionCount);
+  add(isAll ? 1 : 0);
+  add(listed.length);
+  let before = { partition: -1, epoch: 0 };
+  for (const [partition, { epoch, seq }] of listed) {
+    const growth = epoch - before.epoch;
+    add(partition - before.partition);
+    add(growth < 0 ? -2 * growth - 1 : 2 * growth);
+    add(seq);
+    before = { partition, epoch };
+  }
+  return form + Buffer.from(bytes).toString('base64url');
+}
+
+/**
+ * Decodes a cursor.
+ *
+ * @returns The positions, null if the cursor is malformed or truncated, or `elsewhere` if it belongs to
+ *   another cluster, such as the one whose backup this cluster was restored from.
+ */
+export function parseCursor(
+  text: string,
+  clusterId: string,
+  partitionCount: number,
+): Positions | 'elsewhere' | null {
+  if (!text.startsWith(form) || !/^[\w-]*$/.test(text.slice(form.length))) return null;
+  const bytes = Buffer.from(text.slice(form.length), 'base64url');
+  let at = 0;
+  const read = (): number => {
+    let number = 0;
+    for (let scale = 1; ; scale *= base) {
+      const byte = bytes[at] ?? NaN;
+      at += 1;
+      number += (byte % base) * scale;
+      if (!(byte >= base)) return number;
+    }
+  };
+  const [mark, count] = [read(), read()];
+  if (!Number.isSafeInteger(mark) || !(count >= 1 && count <= partitionsMax)) return null;
+  const positions = new Map<number, Version>();
+  if (read() === 1)
+    for (let partition = 0; partition < count; partition += 1) positions.set(partition, emptyLogPosition);
+  const listed = read();
+  if (!(listed <= count)) return null;
+  let [partition, epoch] = [-1, 0];
+  for (let index = 0; index < listed; index += 1) {
+    partition += read();
+    const growth = read();
+    epoch += growth % 2 === 1 ? -(growth + 1) / 2 : growth / 2;
+    positions.set(partition, { epoch, seq: read() });
+  }
+  const isWhole = at === bytes.length && partition < count && [...positions.values()].every(isPosition);
+  if (!isWhole) return null;
+  return mark === markOf(clusterId) && count === partitionCount ? positions : 'elsewhere';
+}
+
+function isPosition({ epoch, seq }: Version): boolean {
+  return Number.isSafeInteger(epoch) && epoch >= 0 && Number.isSafeInteger(seq);
+}
+
+/** Hashes the cluster ID, to distinguish clusters without including the ID in the cursor. */
+function markOf(clusterId: string): number {
+  return hashBytes(Buffer.from(clusterId)).high;
+}

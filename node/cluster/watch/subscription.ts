@@ -1,0 +1,217 @@
+/**
+ * One client's watch. In each partition it either follows the shared feed, or is behind and catches up from
+ * its own position through a private feed.
+ *
+ *   behind --reaches the shared position--> following --client applies backpressure--> behind
+ */
+import type { Version } from '../../../core/protocol/model/operation.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import { extractChanges, type Change } from './change.js';
+import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
+import type { Positions } from './cursor.js';
+import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
+
+/** The operations that subscriptions require from the shared feed. */
+export interface SharedFeed {
+  /** Returns the position of the shared feed, whose latest changes may still be queued; null if unknown. */
+  positionOf(partition: number): Version | null;
+  /**
+   * Returns the known positions of `partitions`. Calls with the same array share one result until a position
+   * advances.
+   */
+  positionsOf(partitions: readonly number[]): Positions;
+  leave(subscription: Subscription): void;
+  /** The current confirmation round; see `FeedFreshness`. */
+  readonly round: number;
+  /** Returns true if the feed has delivered every write that was acknowledged before `round` ended. */
+  isConfirmed(partitions: readonly number[], round: number): boolean;
+  /** Confirms the subscription's partitions as soon as possible, then calls its `tellIfLive`. */
+  requestConfirmation(subscription: Subscription): void;
+  /**
+   * Returns the partition in which changes are still queued for a subscription, and the position that
+   * precedes them. Returns null if the subscription has received all changes up to the shared positions.
+   */
+  undelivered(subscription: Subscription): { partition: number; from: Version } | null;
+  /** Discards the changes that are queued for a subscription. */
+  cancelDelivery(subscription: Subscription): void;
+}
+
+export class Subscription implements Watch {
+  /** Own positions in partitions where it is behind. Null means starting wherever the shared feed starts. */
+  private readonly behind = new Map<number, Version | null>();
+  private readonly ownFeed: ChangeFeed;
+  /**
+   * Positions ahead of the shared feed, as in a cursor from another worker. Changes up to them are skipped.
+   */
+  private readonly known = new Map<number, Version>();
+  private isPaused = false;
+  private isLive = false;
+  private hasBegun = false;
+  private startRound = Infinity;
+  private wasConfirmed = false;
+  isOver = false;
+
+  constructor(
+    readonly request: WatchRequest,
+    private readonly sink: WatchSink,
+    private readonly shared: SharedFeed,
+    options: ChangeFeedOptions,
+  ) {
+    this.ownFeed = new ChangeFeed(options, {
+      changes: (partition, entries, through) => this.caughtUp(partition, entries, through),
+      gone: () => this.gone(),
+    });
+  }
+
+  start(): void {
+    const { partitions, since, confirmsLazily = false } = this.request;
+    this.startRound = this.shared.round;
+    if (!confirmsLazily) this.shared.requestConfirmation(this);
+    for (const partition of partitions) this.behind.set(partition, since?.get(partition) ?? null);
+    for (const partition of partitions) this.tryToFollow(partition);
+    this.tellIfLive();
+  }
+
+  isConfirmed(): boolean {
+    this.wasConfirmed ||= this.shared.isConfirmed(this.request.partitions, this.startRound);
+    return this.wasConfirmed;
+  }
+
+  follows(partition: number): boolean {
+    return !this.behind.has(partition) && !this.isOver;
+  }
+
+  /** Receives changes from the shared feed for a partition that this subscription follows. */
+  take(partition: number, changes: readonly Change[]): void {
+    // These changes were committed before the watch started.
+    if (!this.hasBegun && this.request.since === null) return;
+    const known = this.known.get(partition);
+    const fresh = known === undefined ? changes : this.withoutKnown(partition, changes, known);
+    if (fresh.length > 0 && !this.isOver && !this.sink.changes(fresh)) this.pause();
+  }
+
+  private withoutKnown(partition: number, changes: readonly Change[], known: Version): readonly Change[] {
+    const fresh = changes.filter(({ version }) => version.epoch > known.epoch || version.seq > known.seq);
+    const [first] = fresh;
+    if (first === undefined) return fresh;
+    this.known.delete(partition);
+    // A later epoch reused this sequence number, so the client saw history that was rolled back, as in a
+    // restore.
+    if (first.version.seq <= known.seq) this.gone();
+    return fresh;
+  }
+
+  /** Called when the shared feed obtains its initial position in a partition. */
+  feedBegan(partition: number): void {
+    if (this.isPaused || !this.behind.has(partition)) return;
+    this.tryToFollow(partition);
+    this.tellIfLive();
+  }
+
+  /** Resumes delivery after backpressure. */
+  resume(): void {
+    if (!this.isPaused || this.isOver) return;
+    this.isPaused = false;
+    for (const partition of [...this.behind.keys()]) this.tryToFollow(partition);
+    this.tellIfLive();
+  }
+
+  /**
+   * Returns the positions from which a client can resume: the sink has received every matching change up to
+   * them. Every cursor is derived from these positions.
+   */
+  positions(): Positions {
+    const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
+    if (this.behind.size === 0 && this.known.size === 0 && queued === null)
+      return this.shared.positionsOf(this.request.partitions);
+    const positions = new Map<number, Version>();
+    for (const partition of this.request.partitions) {
+      const delivered = queued?.partition === partition ? queued.from : this.shared.positionOf(partition);
+      const position = this.behind.get(partition) ?? this.known.get(partition) ?? delivered;
+      if (position !== null) positions.set(partition, position);
+    }
+    return positions;
+  }
+
+  ringChanged(): void {
+    if (this.ownFeed.size > 0) this.ownFeed.ringChanged();
+  }
+
+  tick(): void {
+    this.ownFeed.tick();
+  }
+
+  stop(): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    for (const partition of this.behind.keys()) this.ownFeed.remove(partition);
+    this.shared.leave(this);
+  }
+
+  gone(): void {
+    if (this.isOver) return;
+    this.stop();
+    this.sink.gone();
+  }
+
+  end(): void {
+    if (this.isOver) return;
+    this.stop();
+    this.sink.ended();
+  }
+
+  /** Detaches from the shared feed. After {@link resume}, the subscription reads on from its positions. */
+  private pause(): void {
+    this.isPaused = true;
+    this.isLive = false;
+    for (const [partition, position] of this.positions()) this.behind.set(partition, position);
+    this.shared.cancelDelivery(this);
+    for (const partition of this.request.partitions) this.ownFeed.remove(partition);
+    this.known.clear();
+  }
+
+  private tryToFollow(partition: number): void {
+    const position = this.behind.get(partition);
+    if (position === undefined || this.isPaused || this.isOver) return;
+    const shared = this.shared.positionOf(partition);
+    if (shared === null) return;
+    const isBehind = position !== null && position.seq < shared.seq;
+    if (isBehind) {
+      if (this.ownFeed.positionOf(partition) === undefined) this.ownFeed.add(partition, position);
+      return;
+    }
+    // Epochs never decrease in a log, so a position at or past the feed's with an older epoch is from another
+    // log.
+    if (position !== null && position.epoch < shared.epoch) return this.gone();
+    this.behind.delete(partition);
+    this.ownFeed.remove(partition);
+    if (position !== null && position.seq > shared.seq) this.known.set(partition, position);
+  }
+
+  private caughtUp(partition: number, entries: readonly Entry[], through: Version): void {
+    if (this.isPaused || this.isOver) return;
+    const shared = this.shared.positionOf(partition);
+    // Stop at the shared feed's position. Later changes arrive through the shared feed.
+    const isAhead = shared !== null && through.seq > shared.seq;
+    const taken = isAhead ? entries.filter(({ seq }) => seq <= shared.seq) : entries;
+    this.behind.set(partition, isAhead ? shared : through);
+    const { watched } = this.request;
+    const isWatched = (key: string) =>
+      watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text));
+    const changes = taken.flatMap((entry) => extractChanges(entry, isWatched));
+    const goesOn = changes.length === 0 || this.sink.changes(changes);
+    this.tryToFollow(partition);
+    if (goesOn) this.tellIfLive();
+    else this.pause();
+  }
+
+  /** Reports `live` to the sink once the subscription has caught up with a confirmed feed. */
+  tellIfLive(): void {
+    if (this.isLive || this.behind.size > 0 || this.isOver) return;
+    if (this.request.confirmsLazily !== true && !this.isConfirmed()) return;
+    this.isLive = true;
+    this.hasBegun = true;
+    if (!this.sink.live()) this.pause();
+  }
+}

@@ -1,0 +1,287 @@
+/**
+ * Manages all watchers on this worker. They share one feed per partition, and each change is matched and
+ * serialized once regardless of the number of recipients. Large fan-outs are spread over event loop
+ * iterations so that they do not block writes.
+ */
+import { toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { thresholds } from '../../../core/thresholds.js';
+import { extractChanges, type Change } from './change.js';
+import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
+import type { Positions } from './cursor.js';
+import { FeedFreshness } from './feed-freshness.js';
+import { Subscription, type SharedFeed } from './subscription.js';
+import type { WatchRequest, WatchSink } from '../../ports.js';
+import { WatchIndex } from './watch-index.js';
+
+/** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
+const bytesOfOne = 16 * 1024;
+/** Approximate memory overhead of a queued part. */
+const partOverheadBytes = 1024;
+/**
+ * How long a feed is kept after its last watcher leaves, because polling clients return soon. Otherwise each
+ * poll would leave requests pending on other workers, which limit their number.
+ */
+const unwatchedMs = 5_000;
+
+interface Part {
+  partition: number;
+  entries: readonly Entry[];
+  through: Version;
+  bytes: number;
+}
+
+/** The fan-out of one {@link Part}, which can span several event loop iterations. */
+interface Delivery {
+  partition: number;
+  /** Position of the shared feed before this part. */
+  from: Version;
+  through: Version;
+  /** The subscriptions that have yet to receive the part, each with its matching changes. */
+  pending: Map<Subscription, Change[]>;
+}
+
+export class WatchHub implements SharedFeed {
+  private readonly feed: ChangeFeed;
+  private readonly freshness: FeedFreshness;
+  /** Subscriptions that become live when their partitions have been confirmed. */
+  private readonly unconfirmed = new Set<Subscription>();
+  private readonly index = new WatchIndex<Subscription>();
+  private readonly subscriptions = new Set<Subscription>();
+  /** Watcher count by partition. `positions` holds the shared feed's position in each. */
+  private readonly watchers = new Map<number, number>();
+  /** Time at which the last watcher left, for partitions whose feed is still running. */
+  private readonly unwatched = new Map<number, number>();
+  private readonly positions = new Map<number, Version>();
+  /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
+  private newest: { partitions: readonly number[]; positions: Positions } | null = null;
+  private parts: Part[] = [];
+  private queuedBytes = 0;
+  private delivery: Delivery | null = null;
+  private isPlanned = false;
+  private isNotifyPlanned = false;
+
+  constructor(private readonly options: ChangeFeedOptions) {
+    this.feed = new ChangeFeed(options, {
+      changes: (partition, entries, through) => this.enqueue(partition, entries, through),
+      gone: (partition) => this.lost(partition),
+      sending: () => this.freshness.advanceRound(),
+    });
+    this.freshness = new FeedFreshness(options, () => this.notifyUnconfirmed());
+  }
+
+  get size(): number {
+    return this.subscriptions.size;
+  }
+
+  /** Registers a subscription. The caller must call its `start` method. */
+  watch(request: WatchRequest, sink: WatchSink): Subscription {
+    const subscription = new Subscription(request, sink, this, this.options);
+    this.subscriptions.add(subscription);
+    for (const watched of request.watched) this.index.add(watched, subscription);
+    for (const partition of request.partitions) {
+      if (!this.watchers.has(partition)) this.startFeed(partition);
+      this.watchers.set(partition, (this.watchers.get(partition) ?? 0) + 1);
+      this.unwatched.delete(partition);
+    }
+    return subscription;
+  }
+
+  get round(): number {
+    return this.freshness.round;
+  }
+
+  isConfirmed(partitions: readonly number[], round: number): boolean {
+    return this.freshness.isConfirmed(partitions, round);
+  }
+
+  requestConfirmation(subscription: Subscription): void {
+    this.unconfirmed.add(subscription);
+    this.freshness.request(subscription.request.partitions);
+  }
+
+  /** Runs once per event loop iteration, because one response confirms many partitions. */
+  private notifyUnconfirmed(): void {
+    if (this.isNotifyPlanned || this.unconfirmed.size === 0) return;
+    this.isNotifyPlanned = true;
+    this.options.defer(() => {
+      this.isNotifyPlanned = false;
+      for (const subscription of [...this.unconfirmed]) {
+        if (!subscription.isConfirmed()) continue;
+        this.unconfirmed.delete(subscription);
+        subscription.tellIfLive();
+      }
+    });
+  }
+
+  private startFeed(partition: number): void {
+    this.feed.add(partition, null);
+    this.freshness.add(partition);
+  }
+
+  undelivered(subscription: Subscription): Pick<Delivery, 'partition' | 'from'> | null {
+    return this.delivery?.pending.has(subscription) === true ? this.delivery : null;
+  }
+
+  cancelDelivery(subscription: Subscription): void {
+    this.delivery?.pending.delete(subscription);
+  }
+
+  positionOf(partition: number): Version | null {
+    return this.positions.get(partition) ?? null;
+  }
+
+  positionsOf(partitions: readonly number[]): Positions {
+    if (this.newest?.partitions !== partitions) {
+      const positions = new Map<number, Version>();
+      for (const partition of partitions) {
+        const position = this.positions.get(partition);
+        if (position !== undefined) positions.set(partition, position);
+      }
+      this.newest = { partitions, positions };
+    }
+    return this.newest.positions;
+  }
+
+  leave(subscription: Subscription): void {
+    if (!this.subscriptions.delete(subscription)) return;
+    this.cancelDelivery(subscription);
+    this.unconfirmed.delete(subscription);
+    for (const watched of subscription.request.watched) this.index.delete(watched, subscription);
+    for (const partition of subscription.request.partitions) {
+      const watchers = (this.watchers.get(partition) ?? 1) - 1;
+      this.watchers.set(partition, watchers);
+      if (watchers === 0) this.unwatched.set(partition, this.options.clock.now());
+    }
+  }
+
+  private endUnwatched(): void {
+    const since = this.options.clock.now() - unwatchedMs;
+    for (const [partition, unwatchedAt] of this.unwatched) {
+      if (unwatchedAt > since) continue;
+      this.unwatched.delete(partition);
+      this.watchers.delete(partition);
+      this.forget(partition);
+      this.feed.remove(partition);
+      this.freshness.remove(partition);
+    }
+  }
+
+  /** Discards a partition's position and queued changes, which do not apply to a restarted feed. */
+  private forget(partition: number): void {
+    this.positions.delete(partition);
+    this.newest = null;
+    this.parts = this.parts.filter((part) => part.partition !== partition);
+    this.queuedBytes = this.parts.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (this.delivery?.partition === partition) this.delivery = null;
+  }
+
+  ringChanged(): void {
+    this.feed.ringChanged();
+    this.freshness.ringChanged();
+    for (const subscription of this.subscriptions) subscription.ringChanged();
+  }
+
+  tick(): void {
+    if (this.watchers.size === 0) return;
+    this.endUnwatched();
+    this.feed.tick();
+    this.freshness.tick();
+    for (const subscription of [...this.subscriptions]) subscription.tick();
+    const silent = this.freshness.stalePartitions();
+    if (silent.length > 0) this.endThoseOf(silent);
+  }
+
+  /**
+   * Closes the subscriptions that include a stale partition, so that their clients reconnect to another
+   * worker.
+   */
+  private endThoseOf(silent: readonly number[]): void {
+    for (const subscription of [...this.subscriptions])
+      if (silent.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
+  }
+
+  /** Handles a feed that cannot resume from its position. All of its subscriptions have missed changes. */
+  private lost(partition: number): void {
+    // Restart the feed first, because a client may resubscribe immediately and expects it to be running.
+    this.forget(partition);
+    this.startFeed(partition);
+    for (const subscription of [...this.subscriptions])
+      if (subscription.request.partitions.includes(partition)) subscription.gone();
+  }
+
+  private enqueue(partition: number, entries: readonly Entry[], through: Version): void {
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, partOverheadBytes);
+    this.parts.push({ partition, entries, through, bytes });
+    this.queuedBytes += bytes;
+    if (this.queuedBytes > thresholds.watchQueueBytes) this.feed.pause();
+    this.tell();
+  }
+
+  /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
+  private tell(): void {
+    let left = thresholds.watchFanOut;
+    while (left > 0) {
+      if (this.delivery !== null) {
+        left = this.deliver(this.delivery, left);
+        continue;
+      }
+      const part = this.parts.shift();
+      if (part === undefined) return this.feed.resume();
+      this.queuedBytes -= part.bytes;
+      this.begin(part);
+    }
+    if (this.isPlanned) return;
+    this.isPlanned = true;
+    this.options.defer(() => {
+      this.isPlanned = false;
+      this.tell();
+    });
+  }
+
+  /** Delivers to pending subscriptions until `budget` is used up, and returns the remaining budget. */
+  private deliver({ partition, through, pending }: Delivery, budget: number): number {
+    let left = budget;
+    for (const [subscription, changes] of pending) {
+      pending.delete(subscription);
+      subscription.take(partition, changes);
+      left -= costOf(changes);
+      if (left <= 0) return left;
+    }
+    if (this.delivery?.pending !== pending) return left;
+    this.delivery = null;
+    this.freshness.delivered(partition, through);
+    return left;
+  }
+
+  private begin({ partition, entries, through }: Part): void {
+    if (!this.watchers.has(partition)) return;
+    const from = this.positions.get(partition);
+    this.positions.set(partition, through);
+    this.newest = null;
+    const found = new Map<Subscription, Change[]>();
+    for (const entry of entries) {
+      for (const change of extractChanges(entry, () => true)) {
+        for (const subscription of this.index.of(toKeyString(change.key))) {
+          if (!subscription.follows(partition)) continue;
+          const changes = found.get(subscription);
+          if (changes === undefined) found.set(subscription, [change]);
+          else if (changes.at(-1) !== change) changes.push(change);
+        }
+      }
+    }
+    if (from !== undefined) {
+      this.delivery = { partition, from, through, pending: found };
+      return;
+    }
+    this.freshness.delivered(partition, through);
+    for (const subscription of [...this.subscriptions])
+      if (subscription.request.partitions.includes(partition)) subscription.feedBegan(partition);
+  }
+}
+
+function costOf(changes: readonly Change[]): number {
+  let cost = 1;
+  for (const { value } of changes) cost += value.length / bytesOfOne;
+  return cost;
+}

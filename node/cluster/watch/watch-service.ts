@@ -1,0 +1,45 @@
+/**
+ * Entry point of the watch subsystem. Wires up local watchers and serves change requests from other workers.
+ */
+import {
+  changesResponseCodec,
+  changesRequestCodec,
+} from '../../../core/protocol/messages/change-feed-message.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
+import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
+import { ChangeFeedServer } from './change-feed-server.js';
+import { changesRpcKind, type ChangeFeedOptions } from './change-feed.js';
+import { WatchHub } from './watch-hub.js';
+
+export class WatchService {
+  private readonly answers: ChangeFeedServer;
+  private readonly hub: WatchHub;
+
+  constructor(options: Omit<ChangeFeedOptions, 'answers'>) {
+    const { local, clock, defer, questions } = options;
+    this.answers = new ChangeFeedServer(local, clock, defer);
+    this.hub = new WatchHub({ ...options, answers: this.answers });
+    questions.answer(changesRpcKind, (body, answer) =>
+      this.answers.answer(decode(changesRequestCodec, body), (parts) =>
+        answer(encode(changesResponseCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
+      ),
+    );
+  }
+
+  get size(): number {
+    return this.hub.size;
+  }
+
+  watch(request: WatchRequest, sink: WatchSink): Watch {
+    return this.hub.watch(request, sink);
+  }
+
+  ringChanged(): void {
+    this.hub.ringChanged();
+  }
+
+  tick(): void {
+    this.answers.tick();
+    this.hub.tick();
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Schedules table checkpoints, which allow the log to be compacted. One runs every few seconds if entries
+ * were applied since the last.
+ */
+import type { AppliedPosition, Clock, Table } from '../ports.js';
+
+const everyMs = 2_000;
+
+export class CheckpointScheduler {
+  private notBefore = 0;
+  private running = false;
+  /** True if entries were applied since the last checkpoint started. */
+  private isWanted = false;
+
+  constructor(
+    private readonly table: Table,
+    private readonly clock: Clock,
+    private readonly done: (positions: AppliedPosition[]) => void,
+  ) {}
+
+  get isIdle(): boolean {
+    return !this.running && !this.isWanted;
+  }
+
+  applied(): void {
+    this.isWanted = true;
+  }
+
+  /**
+   * Starts a checkpoint if one is due. Called on every tick.
+   *
+   * @param isFinishing - True while an applied batch is being released from memory. No checkpoint starts
+   *   then: its positions would be capped at the part released so far, and nothing would trigger another one.
+   */
+  tick(isFinishing: boolean, isDiskFull: boolean): void {
+    // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting
+    // the log frees space.
+    const isWanted = (this.isWanted || isDiskFull) && !isFinishing;
+    if (this.running || !isWanted || this.clock.now() < this.notBefore) return;
+    this.running = true;
+    this.isWanted = false;
+    this.table.checkpoint((positions) => {
+      this.running = false;
+      this.notBefore = this.clock.now() + everyMs;
+      this.done(positions);
+    });
+  }
+}

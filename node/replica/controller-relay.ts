@@ -1,0 +1,55 @@
+/**
+ * Relays messages for controllers that cannot reach a worker directly and go through another worker instead.
+ * A relayed link is identified by the names of the intermediate worker and the controller.
+ */
+import {
+  controlRequestCodec,
+  workerReportCodec,
+  type ControlRequest,
+  type ControlRequestOf,
+  type WorkerReport,
+} from '../../core/protocol/messages/control-message.js';
+import type { PeerMessageOf } from '../../core/protocol/messages/peer-message.js';
+import { decode, encode, WireError } from '../../core/protocol/wire/wire.js';
+import type { WorkerId } from '../../core/ring/ring-record.js';
+import type { WorkerOptions } from '../ports.js';
+
+/** Prefix of the controller name on a relayed link. */
+const relayed = 'through ';
+
+export class ControllerRelay {
+  constructor(
+    private readonly options: WorkerOptions,
+    /** Handles a request that is addressed to this worker. */
+    private readonly take: (controller: string, request: ControlRequest) => void,
+  ) {}
+
+  report(controller: string, report: WorkerReport): void {
+    if (!controller.startsWith(relayed)) return this.options.controllers.send(controller, report);
+    const [via = '', name = ''] = controller.slice(relayed.length).split(' ');
+    const payload = encode(workerReportCodec, report);
+    this.options.peers.send(via, { type: 'relay', controller: name, towards: 'controller', payload });
+  }
+
+  /** Forwards a controller's request to another worker. */
+  forward(controller: string, { worker, payload }: ControlRequestOf<'relay'>): void {
+    this.options.peers.send(worker, { type: 'relay', controller, towards: 'worker', payload });
+  }
+
+  /**
+   * Handles a relayed message: a request for this worker, or a report for a controller that is connected to
+   * it.
+   */
+  relay(peer: WorkerId, message: PeerMessageOf<'relay'>): void {
+    const { controller, payload } = message;
+    if (message.towards === 'controller') {
+      return this.options.controllers.send(controller, { type: 'relayed', worker: peer, payload });
+    }
+    try {
+      this.take(`${relayed}${peer} ${controller}`, decode(controlRequestCodec, payload));
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.options.observe({ message: 'relayed request does not parse', fields: { reason: error.message } });
+    }
+  }
+}

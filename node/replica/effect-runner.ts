@@ -1,0 +1,133 @@
+/**
+ * Executes the effects of the replica state machine on the ports, in order. The log commands of one step are
+ * submitted together, so that they share one transaction.
+ */
+import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
+import type { LogCommand, LogResult } from '../../core/protocol/messages/log-command.js';
+import type { Effect } from '../../core/replication/state/effect.js';
+import type { WorkerOptions } from '../ports.js';
+
+export interface EffectHandlers {
+  /** Passes the completion of an effect back to the state machine. */
+  resume: (continuation: () => void) => void;
+  /** Runs at the end of the event loop iteration if the state machine requested a flush. */
+  flush: () => void;
+  report: (controller: string, report: WorkerReport) => void;
+  /** Called after a batch was applied to the table, so that a checkpoint can be scheduled. */
+  applied: () => void;
+}
+
+type DiskEffect = Exclude<
+  Effect,
+  { type: 'log' | 'send' | 'answer' | 'report' | 'flush' | 'connect' | 'note' | 'stop' }
+>;
+
+export class EffectRunner {
+  private queue: Effect[] = [];
+  private running = false;
+  private commands: LogCommand[] = [];
+  private commandsDone: ((result: LogResult) => void)[] = [];
+  /** Once true, no further effects are executed. */
+  ended = false;
+
+  constructor(
+    private readonly options: WorkerOptions,
+    private readonly handlers: EffectHandlers,
+  ) {}
+
+  /**
+   * Executes effects. Returns false if called from an effect's callback; the new effects then run after those
+   * already queued.
+   */
+  run(effects: Effect[]): boolean {
+    if (this.running) {
+      for (const effect of effects) this.queue.push(effect);
+      return false;
+    }
+    this.queue = effects;
+    this.running = true;
+    try {
+      for (let at = 0; !this.ended; at += 1) {
+        const effect = this.queue[at];
+        if (effect === undefined) break;
+        this.execute(effect);
+      }
+      this.submitCommands();
+    } finally {
+      this.running = false;
+    }
+    return true;
+  }
+
+  private submitCommands(): void {
+    if (this.commands.length === 0) return;
+    const { commands, commandsDone } = this;
+    this.commands = [];
+    this.commandsDone = [];
+    this.options.log.submit(commands, (results) => {
+      this.handlers.resume(() => results.forEach((result, index) => commandsDone[index]?.(result)));
+    });
+  }
+
+  private execute(effect: Effect): void {
+    const { options } = this;
+    switch (effect.type) {
+      case 'log':
+        this.commands.push(effect.command);
+        this.commandsDone.push(effect.done);
+        return;
+      case 'send':
+        return options.peers.send(effect.peer, effect.message);
+      case 'answer':
+        return effect.done();
+      case 'report':
+        return this.handlers.report(effect.controller, effect.report);
+      case 'flush':
+        return options.defer(this.handlers.flush);
+      case 'connect':
+        return options.peers.connect(effect.members);
+      case 'note':
+        return options.observe({ message: effect.message, fields: effect.fields });
+      case 'stop':
+        this.ended = true;
+        return options.stop(effect.reason, effect.isKept);
+      default:
+        return this.executeOnDisk(effect);
+    }
+  }
+
+  private executeOnDisk(effect: DiskEffect): void {
+    const { log, table } = this.options;
+    const { resume, applied } = this.handlers;
+    switch (effect.type) {
+      case 'readLog': {
+        const { partition, fromSeq, bytesMax } = effect;
+        return log.read(partition, fromSeq, bytesMax, (entries) => resume(() => effect.done(entries)));
+      }
+      case 'apply': {
+        return table.apply(effect.batches, effect.dataFormat, (outcome) => {
+          if (outcome === 'applied') applied();
+          resume(() => effect.done(outcome));
+        });
+      }
+      case 'openCopy':
+        return table.openCopy(effect.partition, (copy) => resume(() => effect.done(copy)));
+      case 'readCopy':
+        return table.readCopy(effect.handle, effect.bytesMax, (chunk) => resume(() => effect.done(chunk)));
+      case 'closeCopy':
+        return table.closeCopy(effect.handle);
+      case 'stage':
+        return table.stage(effect.partition, effect.stage, (outcome) => resume(() => effect.done(outcome)));
+      case 'installCopy':
+        return table.installCopy(effect.partition, effect.number, (time) => resume(() => effect.done(time)));
+      case 'drop':
+        return table.drop(effect.partition, () => resume(effect.done));
+      case 'keepAccess':
+        return this.options.access?.keep(effect.copy, (isGood) => resume(() => effect.done(isGood)));
+      case 'adoptAccess':
+        return this.options.access?.adopt(effect.copy);
+      case 'deletePutAside':
+        return this.options.deletePutAside(effect.number);
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/** Reads the idempotency record of a write from the table. */
+import { Buffer } from 'node:buffer';
+import { createHash, hash } from 'node:crypto';
+import { scopedRecordId } from '../../core/protocol/model/idempotency.js';
+import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import type { IdempotencyLookup } from '../../core/replication/primary/idempotency.js';
+import type { Table } from '../ports.js';
+
+/** Reused for small inputs, for which creating a hash object costs more than hashing. */
+const scratch = Buffer.allocUnsafeSlow(16 * 1024);
+const noBytes = new Uint8Array(0);
+
+function sha256(text: string, bytes: Uint8Array = noBytes): string {
+  const length = text.length + bytes.length;
+  if (length > scratch.length)
+    return createHash('sha256').update(text, 'latin1').update(bytes).digest('base64url');
+  const input = scratch.subarray(0, length);
+  input.write(text, 'latin1');
+  input.set(bytes, text.length);
+  return hash('sha256', input, 'base64url');
+}
+
+/** Returns the scoped record ID of a write that has an idempotency key. */
+export function recordIdOf(operation: WriteOperation): string {
+  return scopedRecordId(operation, sha256);
+}
+
+/**
+ * Looks up the idempotency record of a write, preferring a scoped record to an unscoped one.
+ *
+ * @returns Null if the write has no idempotency key.
+ */
+export function lookUpIdempotency(
+  table: Pick<Table, 'getReply'>,
+  partition: number,
+  operation: WriteOperation,
+): IdempotencyLookup | null {
+  if (operation.idempotencyKey === '') return null;
+  const recordId = recordIdOf(operation);
+  const reply = table.getReply(partition, recordId) ?? table.getReply(partition, operation.idempotencyKey);
+  return { recordId, reply };
+}

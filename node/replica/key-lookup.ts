@@ -1,0 +1,216 @@
+/**
+ * Loads the stored state that an operation needs. The state machine's caches are checked first, because a
+ * table lookup costs more than all other work that a primary does for an operation.
+ */
+import { valueBytesUpperBound } from '../../core/limits.js';
+import type {
+  Operation,
+  ReadOperation,
+  Row,
+  Version,
+  WriteOperation,
+} from '../../core/protocol/model/operation.js';
+import { findKeyChange } from '../../core/protocol/wire/entry-changes.js';
+import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
+import { claimKey } from '../../core/protocol/model/queue.js';
+import { keysToAttachDependent, dependentsMarkerKey } from '../../core/protocol/model/dependent-keys.js';
+import {
+  transactionKeys,
+  observedKeys,
+  keysOfJobOperation,
+  tryDecodeTransaction,
+  type Transaction,
+} from '../../core/protocol/model/transaction.js';
+import { partitionOf } from '../../core/ring/hash.js';
+import type { ReplicaMachine } from '../../core/replication/replica-machine.js';
+import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
+import type { Table } from '../ports.js';
+import { QueueLookup } from './queue-lookup.js';
+
+/** Limit for the stored values that one client transaction loads, all in one event loop iteration. */
+const loadedBytesMax = 128 * 1024 * 1024;
+const noValue = new Uint8Array(0);
+/** Placeholder version, used when only the existence of a row matters. */
+const someVersion: Version = { epoch: 0, seq: 0 };
+/** Operations that do not depend on the stored value of their key. */
+const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
+
+export class KeyLookup {
+  private readonly queues: QueueLookup;
+
+  constructor(
+    private readonly table: Table,
+    private readonly machine: ReplicaMachine,
+    /** Called when a row fails its checksum. */
+    private readonly foundCorruption: (partition: number) => void,
+  ) {
+    this.queues = new QueueLookup(table, machine);
+  }
+
+  /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
+  row(partition: number, operation: ReadOperation): Row | null | 'corrupt' {
+    const { consistency, atLeast } = operation;
+    if (consistency === 'linearizable' && atLeast === null) {
+      const known = this.machine.known(partition, operation, true);
+      if (known !== undefined && (known.row !== null || known.version === null)) return known.row;
+    }
+    return this.rowInTable(partition, operation);
+  }
+
+  /**
+   * Returns the stored version for a write, or null if the key does not exist. Without a precondition, the
+   * version may be a placeholder.
+   */
+  version(partition: number, operation: WriteOperation): Version | null | 'corrupt' {
+    const known = this.machine.known(partition, operation, false);
+    if (known !== undefined) return known.version;
+    if (operation.precondition.type !== 'none') {
+      const row = this.rowInTable(partition, operation);
+      return row === 'corrupt' ? row : (row?.version ?? null);
+    }
+    const found = this.table.has(partition, operation.key);
+    if (found !== 'corrupt') return found ? someVersion : null;
+    this.foundCorruption(partition);
+    return found;
+  }
+
+  /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
+  isTooLarge(partition: number, operation: WriteOperation): boolean {
+    const transaction = tryDecodeTransaction(operation);
+    // Only expiry uses `close`. It cannot split a rejected transaction, and bounds the number of keys itself.
+    if (transaction === null || transaction.operations.some(({ type }) => type === 'close')) return false;
+    const keys = returnedKeys(transaction);
+    if (keys.length * valueBytesUpperBound <= loadedBytesMax) return false;
+    let bytes = 0;
+    for (const key of new Map(keys.map((each) => [toKeyString(each), each])).values())
+      bytes += this.table.valueBytes(partition, key);
+    return bytes > loadedBytesMax;
+  }
+
+  /** Returns the total size of the values that a transaction can return, without loading them. */
+  returnedBytes(partition: number, operation: WriteOperation): number {
+    const transaction = tryDecodeTransaction(operation);
+    if (transaction === null || operation.headOnly === true) return 0;
+    return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
+  }
+
+  /** Returns the size of a key's value in the table or in the log, whichever is larger. Both are loaded. */
+  private valueBytes(partition: number, key: Uint8Array): number {
+    const { leader = null, log } = this.machine.context.replicas.get(partition) ?? {};
+    const text = toKeyString(key);
+    const seq = leader === null ? null : latestUnappliedSeq(leader, text, Infinity);
+    const entry = seq === null ? undefined : log?.entryAt(seq);
+    const loggedBytes = entry === undefined ? 0 : findKeyChange(entry, text).value.length;
+    return Math.max(loggedBytes, this.table.valueBytes(partition, key));
+  }
+
+  /**
+   * Loads the rows that a transaction needs, by `toKeyString`.
+   *
+   * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if finding an
+   *   unclaimed job takes more than one event loop iteration.
+   */
+  rowsOf(partition: number, operation: WriteOperation): Map<string, Row | null> | null | 'corrupt' | 'long' {
+    const transaction = tryDecodeTransaction(operation);
+    const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
+    if (transaction === null) return null;
+    const jobs = this.queues.keysOf(partition, transaction);
+    if (jobs === 'corrupt') this.foundCorruption(partition);
+    if (typeof jobs === 'string') return jobs;
+    const needed = readKeys(transaction, jobs);
+    const expiring = expiringKeys(transaction);
+    const [ownKey, cached] = [toKeyString(operation.key), this.cachedHead(partition, operation, transaction)];
+    const rows = new Map<string, Row | null>();
+    for (const key of [...transactionKeys(transaction), ...jobs]) {
+      if (!isInternalKey(toKeyString(key)) && partitionOf(key, partitionCount) !== partition) return null;
+      const text = toKeyString(key);
+      let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
+      if (row === undefined)
+        row = needed.has(text)
+          ? this.rowInTable(partition, { ...operation, key })
+          : this.existence(partition, key);
+      if (row === 'corrupt') return row;
+      rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
+    }
+    if (operation.mayHaveTies !== true) return rows;
+    const keys = transaction.operations.map(({ key }) => key);
+    const marks = this.marksOf(partition, keys);
+    if (marks === 'corrupt') return marks;
+    for (const [name, mark] of marks) rows.set(name, mark);
+    if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
+    // The expiry record of a dependent key references its owner, which the transaction may be deleting.
+    for (const key of observedKeys(transaction).map(expiryRecordKey)) {
+      const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, { ...operation, key });
+      if (row === 'corrupt') return row;
+      rows.set(toKeyString(key), row);
+    }
+    return rows;
+  }
+
+  /** Returns the operation's row without its value, if the value is not needed and the version is cached. */
+  private cachedHead(
+    partition: number,
+    operation: WriteOperation,
+    { operations }: Transaction,
+  ): Row | null | undefined {
+    if (operation.headOnly !== true || !operations.every(({ type }) => ignoresValue.has(type)))
+      return undefined;
+    const version = this.machine.known(partition, operation, false)?.version;
+    return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
+  }
+
+  /** Loads the dependents markers of these keys, by the `toKeyString` of each marker. */
+  marksOf(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
+    const marks = new Map<string, Row | null>();
+    for (const mark of keys.map(dependentsMarkerKey)) {
+      const row = this.existence(partition, mark);
+      if (row === 'corrupt') return row;
+      marks.set(toKeyString(mark), row);
+    }
+    return marks;
+  }
+
+  /**
+   * Returns a placeholder row if the key exists. It is used for keys that are only replaced or deleted,
+   * because loading a thousand large values would take a gigabyte.
+   */
+  private existence(partition: number, key: Uint8Array): Row | null | 'corrupt' {
+    const found = this.table.has(partition, key);
+    if (found === 'corrupt') this.foundCorruption(partition);
+    if (found === 'corrupt' || !found) return found === 'corrupt' ? found : null;
+    return { version: someVersion, contentType: '', value: noValue };
+  }
+
+  private rowInTable(partition: number, { key }: Operation): Row | null | 'corrupt' {
+    const row = this.table.get(partition, key);
+    if (row === 'corrupt') this.foundCorruption(partition);
+    return row;
+  }
+}
+
+/** Returns the keys whose values can appear in the result of a transaction, with duplicates. */
+function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  const increments = operations.filter(({ type }) => type === 'increment');
+  return [...conditions, ...increments].map(({ key }) => key).concat(reads);
+}
+
+/** Returns the keys that expiry removes. It handles hundreds at once, and needs only their versions. */
+function expiringKeys({ operations }: Transaction): Set<string> {
+  const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
+  return new Set(removals.map(({ key }) => toKeyString(key)));
+}
+
+/** Returns the keys for which a transaction needs the row itself, not only its existence. */
+function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
+  const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
+  const items = [...conditions, ...operations.filter(isRead)];
+  const ending = operations.filter(isRead).flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
+  const owners = operations.flatMap(({ type, key, value }) =>
+    type === 'tie' ? keysToAttachDependent(key, value) : [],
+  );
+  const jobRecords = operations.flatMap(keysOfJobOperation);
+  return new Set(
+    [...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString),
+  );
+}

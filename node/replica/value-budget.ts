@@ -1,0 +1,50 @@
+/**
+ * Limits the stored values that the transactions in progress on a primary load and return.
+ *
+ * A request of 100 bytes can read 8 MiB, and its result stays in memory until it is committed or confirmed.
+ * Without a limit, a hundred such requests exhaust the worker's memory and stall its heartbeats.
+ */
+import { largeValueThresholdBytes } from '../../core/limits.js';
+import type { WriteCallback } from '../../core/replication/state/effect.js';
+import type { Clock } from '../ports.js';
+
+/** The last transaction that is admitted can exceed this, so that one of any size makes progress. */
+const reservedBytesMax = 16 * 1024 * 1024;
+/** A partition that completes nothing for this long, such as one without a quorum, limits only itself. */
+const stalledMs = 2_000;
+
+export class ValueBudget {
+  private readonly partitions = new Map<number, { bytes: number; progressAt: number }>();
+
+  /** @param endOfTurn - Runs a function once, at the end of the current event loop iteration. */
+  constructor(
+    private readonly clock: Pick<Clock, 'now'>,
+    private readonly endOfTurn: (run: () => void) => void,
+  ) {}
+
+  /**
+   * Reserves bytes for a transaction until the end of the event loop iteration in which it completes.
+   * Transactions on small values are always admitted.
+   *
+   * @returns The callback to use instead of `done`, or null if the budget is used up.
+   */
+  reserve(partition: number, bytes: number, done: WriteCallback): WriteCallback | null {
+    if (bytes < largeValueThresholdBytes) return done;
+    const now = this.clock.now();
+    let total = 0;
+    for (const [other, reserved] of this.partitions)
+      if (other === partition || now - reserved.progressAt < stalledMs) total += reserved.bytes;
+    if (total >= reservedBytesMax) return null;
+    const own = this.partitions.get(partition) ?? { bytes: 0, progressAt: now };
+    this.partitions.set(partition, own);
+    own.bytes += bytes;
+    return (outcome) => {
+      this.endOfTurn(() => {
+        own.bytes -= bytes;
+        own.progressAt = this.clock.now();
+        if (own.bytes === 0) this.partitions.delete(partition);
+      });
+      done(outcome);
+    };
+  }
+}

@@ -1,0 +1,385 @@
+/**
+ * The I/O shell around the replica state machine. It timestamps each event, executes the resulting effects on
+ * the ports, and feeds their results back. All replication decisions are made by the state machine.
+ */
+import { largeValueThresholdBytes } from '../../core/limits.js';
+import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
+import type { PeerBoot } from '../../core/protocol/messages/log-command.js';
+import type {
+  NotApplied,
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../core/protocol/model/operation.js';
+import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
+import type { ChangesOutcome, ChangesRead } from '../../core/protocol/messages/change-feed-message.js';
+import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
+import type { RangeOutcome, RangeRead } from '../../core/protocol/messages/range-read.js';
+import { quarantineTotals, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
+import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
+import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
+import type { ClockReading } from '../../core/replication/state/replica-context.js';
+import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
+import type { Effect } from '../../core/replication/state/effect.js';
+import { ReplicaMachine } from '../../core/replication/replica-machine.js';
+import type { StoredWriteState } from '../../core/replication/primary/writes.js';
+import { hasLease, isServing } from '../../core/replication/primary/read-lease.js';
+import { ReplicaStats } from '../../core/replication/state/replica-stats.js';
+import type { Replica } from '../../core/replication/state/replica.js';
+import { isRuleEnabled } from '../../core/safety-rules.js';
+import { CheckpointScheduler } from './checkpoint-scheduler.js';
+import { ControllerRelay } from './controller-relay.js';
+import { EffectRunner } from './effect-runner.js';
+import { lookUpIdempotency } from './idempotency-lookup.js';
+import type { LocalReplicas, WorkerInbox, WorkerOptions } from '../ports.js';
+import { KeyLookup } from './key-lookup.js';
+import { EventLoopBudget } from '../cluster/event-loop-budget.js';
+import { ValueBudget } from './value-budget.js';
+
+/** Budget for reading large values in one event loop iteration, in bytes. */
+const largeBytesPerTurn = 512 * 1024;
+
+const tooLarge: WriteOutcome = {
+  type: 'unchanged',
+  result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
+};
+/** The coordinator retries this reason until the request's deadline. */
+const tooManyValues: WriteOutcome = {
+  type: 'notApplied',
+  reason: 'unavailable',
+  detail: 'too many transactions are reading large values',
+};
+const tooLargeToReplay: WriteOutcome = {
+  type: 'unknown',
+  reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
+};
+
+export class Worker implements WorkerInbox, LocalReplicas {
+  private readonly machine: ReplicaMachine;
+  private readonly effects: EffectRunner;
+  private readonly stored: KeyLookup;
+  private readonly largeReads: EventLoopBudget;
+  private readonly transactionValues: ValueBudget;
+  private readonly controllers: ControllerRelay;
+  private readonly checkpoints: CheckpointScheduler;
+  private ringVersion = 0;
+  private onRing: (ring: RingRecord) => void = () => undefined;
+  private readonly at: ClockReading = { now: 0, wall: 0 };
+  private beforeCut: () => void = () => undefined;
+  /** Stats for metrics. */
+  readonly measured: ReplicaStats;
+
+  constructor(private readonly options: WorkerOptions) {
+    this.measured = new ReplicaStats(options.timesWrites ?? true);
+    this.machine = new ReplicaMachine({
+      ...options,
+      measurements: this.measured,
+      position: () => options.log.position,
+      heldAccess: options.access?.found,
+    });
+    this.stored = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
+    this.largeReads = new EventLoopBudget(largeBytesPerTurn, options.defer);
+    this.transactionValues = new ValueBudget(options.clock, options.defer);
+    this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
+    this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
+      if (!this.effects.ended) this.run(this.machine.checkpointed(this.instant(), positions));
+    });
+    this.effects = new EffectRunner(options, {
+      resume: (continuation) => {
+        if (!this.effects.ended) this.run(this.machine.resume(this.instant(), continuation));
+      },
+      flush: () => {
+        if (!this.effects.ended) this.run(this.machine.flush(this.instant()));
+      },
+      report: (controller, report) => this.controllers.report(controller, report),
+      applied: () => this.checkpoints.applied(),
+    });
+  }
+
+  start(): void {
+    this.run(this.machine.start(this.instant(), this.options.recovered));
+  }
+
+  /** True if the next tick has no work in progress to advance. */
+  get isIdle(): boolean {
+    return this.machine.isIdle && this.checkpoints.isIdle;
+  }
+
+  /**
+   * Runs timer-driven work. Call this every `limits.tickIntervalMs`, or about five times less often while the worker
+   * is idle.
+   */
+  tick(): void {
+    this.run(this.machine.tick(this.instant()));
+    this.checkpoints.tick(this.machine.isFinishing, this.isDiskFull());
+  }
+
+  /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
+  leave(): void {
+    this.run(this.machine.leave(this.instant()));
+  }
+
+  /** Stops the worker. No further effects are executed, whatever events still arrive. */
+  end(): void {
+    this.effects.ended = true;
+  }
+
+  get leading(): number {
+    return this.inspect().filter((replica) => replica.leader?.active === true).length;
+  }
+
+  onRingChange(listener: (ring: RingRecord) => void): void {
+    this.onRing = listener;
+  }
+
+  /** Sets a listener that runs just before a consistent cut is taken. The cut includes its writes. */
+  onBeforeCut(listener: () => void): void {
+    this.beforeCut = listener;
+  }
+
+  /**
+   * Returns the live replica objects, for status pages and the simulator's checkers. Callers must not modify
+   * them.
+   */
+  inspect(): Replica[] {
+    return [...this.machine.context.replicas.values()];
+  }
+
+  /** Number of partitions for which this worker holds a valid read lease. */
+  get leased(): number {
+    const { context } = this.machine;
+    return this.inspect().filter((replica) => {
+      const { leader } = replica;
+      return leader !== null && isServing(replica) && hasLease(context, replica, leader);
+    }).length;
+  }
+
+  get controllerCount(): number {
+    return this.machine.context.controllers.size;
+  }
+
+  get copiesSent(): number {
+    return this.machine.context.copiesSent;
+  }
+
+  ring(): RingRecord | null {
+    return this.machine.context.ring;
+  }
+
+  isDiskFull(): boolean {
+    return this.machine.context.diskPressure.isHigh;
+  }
+
+  /** Totals of the quarantined local stores in the data directory. */
+  get putAside(): QuarantineTotals {
+    return quarantineTotals(this.machine.context.diskPressure.putAside);
+  }
+
+  diskMeasured(space: DiskSpace): void {
+    this.run(this.machine.diskMeasured(this.instant(), space));
+  }
+
+  connectedPeers(): WorkerId[] {
+    return [...this.machine.context.peers.keys()];
+  }
+
+  /**
+   * Returns the latest recorded boot of a peer's local store, or null if there is none. Without `storeId`,
+   * the most recently seen local store is used.
+   */
+  rememberedRun(peer: WorkerId, storeId = ''): PeerBoot | null {
+    const { peerMemory } = this.machine.context;
+    return (storeId === '' ? peerMemory.latest(peer) : peerMemory.of(peer, storeId)) ?? null;
+  }
+
+  write(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    done: (outcome: WriteOutcome) => void,
+  ): void {
+    if (this.effects.ended) return done(ending);
+    const { machine } = this;
+    if (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done)))
+      return;
+    if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
+    const version = this.stored.version(partition, operation);
+    if (version === 'corrupt') return done(corrupt);
+    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
+    const stored: StoredWriteState = { version, idempotency };
+    if (operation.type === 'delete' && operation.mayHaveTies === true) {
+      const marks = this.stored.marksOf(partition, [operation.key]);
+      if (marks === 'corrupt') return done(corrupt);
+      stored.rows = marks;
+    }
+    this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
+  }
+
+  private transact(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    respond: (outcome: WriteOutcome) => void,
+  ): void {
+    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
+    if (this.stored.isTooLarge(partition, operation))
+      return respond(idempotency?.reply ? tooLargeToReplay : tooLarge);
+    const bytes = this.stored.returnedBytes(partition, operation);
+    const done = this.transactionValues.reserve(partition, bytes, respond);
+    if (done === null) return respond(tooManyValues);
+    const rows = this.stored.rowsOf(partition, operation);
+    if (rows === 'corrupt') return done(corrupt);
+    if (rows === null) return done(malformed);
+    if (rows === 'long') return done(longQueue);
+    const stored = { version: null, idempotency, rows };
+    this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
+  }
+
+  read(
+    partition: number,
+    epoch: number,
+    operation: ReadOperation,
+    done: (outcome: ReadOutcome) => void,
+  ): void {
+    if (this.effects.ended) return done(ending);
+    const { largeReads } = this;
+    if (
+      largeReads.isSpent &&
+      this.options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes
+    )
+      return largeReads.wait(() => this.read(partition, epoch, operation, done));
+    const row = this.stored.row(partition, operation);
+    if (row === 'corrupt') return done(corrupt);
+    if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
+    this.run(this.machine.read(this.instant(), partition, epoch, operation, row, done));
+  }
+
+  readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void {
+    if (this.effects.ended) return done(ending);
+    const table = this.options.table.readRange(partition, read);
+    if (table === 'corrupt') {
+      this.foundCorruption(partition);
+      return done(corrupt);
+    }
+    this.run(this.machine.readRange(this.instant(), partition, epoch, read, table, done));
+  }
+
+  readChanges(
+    partition: number,
+    epoch: number,
+    read: ChangesRead,
+    done: (outcome: ChangesOutcome) => void,
+  ): void {
+    if (this.effects.ended) return done(ending);
+    this.run(this.machine.readChanges(this.instant(), partition, epoch, read, done));
+  }
+
+  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
+    if (this.effects.ended) return done(ending);
+    this.run(this.machine.readPast(this.instant(), partition, read, done));
+  }
+
+  logTime(partition: number): number | null {
+    return this.machine.logTime(this.instant(), partition);
+  }
+
+  awaitCommit(partition: number, run: () => void): void {
+    this.machine.awaitCommit(partition, run);
+  }
+
+  /**
+   * Handles corruption that a read or the scrub has found. A null `partition` means a structure shared by all
+   * partitions.
+   */
+  foundCorruption(partition: number | null): void {
+    this.run(this.machine.foundCorruption(this.instant(), partition));
+  }
+
+  peerConnected(peer: PeerBoot): void {
+    this.run(this.machine.peerConnected(this.instant(), peer));
+  }
+
+  peerDisconnected(peer: WorkerId): void {
+    this.run(this.machine.peerDisconnected(this.instant(), peer));
+  }
+
+  peerMessages(peer: WorkerId, messages: PeerMessage[]): void {
+    for (const message of messages) if (message.type === 'relay') this.controllers.relay(peer, message);
+    this.run(this.machine.peerMessages(this.instant(), peer, messages));
+  }
+
+  controllerConnected(controller: string, runId: string): void {
+    this.run(this.machine.controllerConnected(this.instant(), controller, runId));
+  }
+
+  controllerDisconnected(controller: string): void {
+    this.options.archives?.controllerGone(controller);
+    this.options.keyRestores?.controllerGone(controller);
+    this.run(this.machine.controllerDisconnected(this.instant(), controller));
+  }
+
+  controllerRequest(controller: string, request: ControlRequest): void {
+    if (request.type === 'relay') return this.controllers.forward(controller, request);
+    if (request.type === 'restore') return this.restore(controller, request);
+    if (request.type === 'backup') return this.options.archives?.order(controller, request.order);
+    if (request.type === 'log') return this.options.archives?.orderLog(controller, request.order);
+    if (request.type === 'keyRestore') return this.options.keyRestores?.order(controller, request.order);
+    const startsCut = request.type === 'longHold' || (request.type === 'mark' && request.step === 'hold');
+    if (startsCut) this.beforeCut();
+    this.run(this.machine.controllerRequest(this.instant(), controller, request));
+  }
+
+  private restore(controller: string, { requestId, wanted, order }: ControlRequestOf<'restore'>): void {
+    const mayRestore = this.isEmpty || !isRuleEnabled('restore-needs-empty-store');
+    const state = mayRestore ? this.options.restorer?.take(wanted, order) : notEmpty;
+    if (state !== undefined) this.controllers.report(controller, { type: 'restore', requestId, ...state });
+  }
+
+  /** True if the worker has no data, and no ring that could list its local store. */
+  private get isEmpty(): boolean {
+    const hasData = ({ log, lostLog }: Replica) => log.syncedEpoch > 0 || log.lastSeq > 0 || lostLog;
+    return this.ring() === null && !this.inspect().some(hasData);
+  }
+
+  /** Reads both clocks into a reused object. That is safe because each step copies the values first. */
+  private instant(): ClockReading {
+    const { clock } = this.options;
+    this.at.now = clock.now();
+    this.at.wall = clock.wall();
+    return this.at;
+  }
+
+  private run(effects: Effect[]): void {
+    if (!this.effects.run(effects)) return;
+    if (this.measured.isAnswering) this.measured.answered(this.options.clock.now());
+    this.tellRing();
+  }
+
+  private tellRing(): void {
+    const ring = this.ring();
+    if (ring === null || ring.version === this.ringVersion) return;
+    this.ringVersion = ring.version;
+    this.onRing(ring);
+  }
+}
+
+const corrupt: NotApplied = {
+  type: 'notApplied',
+  reason: 'moved',
+  detail: 'a row of this replica is damaged',
+};
+const malformed: NotApplied = {
+  type: 'notApplied',
+  reason: 'unavailable',
+  detail: 'the transaction is malformed',
+};
+/** The scan's progress is cached, so a retry continues it. */
+const longQueue: NotApplied = {
+  type: 'notApplied',
+  reason: 'unavailable',
+  detail: 'many jobs of the queue are held, and it takes a moment to find one that is not',
+};
+/** The outcome of all requests after `end`, when the local store may already be closed. */
+const ending: NotApplied = { type: 'notApplied', reason: 'unavailable', detail: 'this worker is ending' };
+const notEmpty = { failed: 'It holds a ring, or data.', found: null, made: null };

@@ -1,0 +1,93 @@
+/**
+ * REST API metrics. Requests only increment counters, which are converted to series when metrics are scraped.
+ */
+import { BucketHistogram, latencyBuckets } from '../../core/histogram.js';
+import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../core/protocol/model/operation.js';
+import type { Metrics } from '../../platform/metrics/metrics.js';
+import type { CoordinatorCounts } from '../cluster/coordinator/coordinator-options.js';
+import {
+  statusCodeClasses,
+  requestMethods,
+  requestMetrics,
+  type failureReasons,
+} from '../telemetry/metrics/worker-metrics.js';
+import { RequestCounts } from './request-counts.js';
+
+type FailureReason = (typeof failureReasons)[number];
+
+/** Metric label by failure reason. Null marks a client error, which is not counted as a failure. */
+const reasonOf: Record<NotAppliedReason, FailureReason | null> = {
+  noQuorum: 'no_quorum',
+  moving: 'moving',
+  moved: 'unavailable',
+  unavailable: 'unavailable',
+  overloaded: 'overloaded',
+  full: 'disk_full',
+  idempotencyConflict: null,
+};
+
+export class ApiMetrics {
+  private readonly requests = new RequestCounts();
+  private readonly seconds = requestMethods.map(() =>
+    statusCodeClasses.map(() => new BucketHistogram(latencyBuckets)),
+  );
+  private readonly failures = { read: new Map<string, number>(), write: new Map<string, number>() };
+
+  constructor(private readonly metrics: Metrics) {
+    metrics.total(requestMetrics.requests, () =>
+      this.requests.all().map(({ method, code, count }) => [{ method, code }, count] as const),
+    );
+    metrics.histogram(requestMetrics.requestSeconds, () => this.distributions());
+    metrics.total(requestMetrics.failures, () => this.failureCounts());
+  }
+
+  /** Counts a request without recording its latency, for rejected requests and long polls. */
+  counted(method: string, status: number): void {
+    this.requests.count(method, status);
+  }
+
+  /** Counts a request and records `tookMs`, measured from when the request was fully received. */
+  answered(method: string, status: number, tookMs: number): void {
+    if (!this.metrics.enabled) return;
+    this.requests.count(method, status);
+    const row = requestMethods.indexOf(method as (typeof requestMethods)[number]);
+    this.seconds[row]?.[Math.floor(status / 100) - 2]?.record(tookMs / 1_000);
+  }
+
+  /** Counts an outcome if the operation was not applied or its result is unknown. */
+  outcome(operation: 'read' | 'write', outcome: WriteOutcome | ReadOutcome): void {
+    if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') return;
+    const reason = outcome.type === 'unknown' ? 'outcome_unknown' : reasonOf[outcome.reason];
+    if (reason === null) return;
+    const counts = this.failures[operation];
+    counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  }
+
+  private *distributions() {
+    for (const [row, method] of requestMethods.entries())
+      for (const [column, codeClass] of statusCodeClasses.entries()) {
+        const distribution = this.seconds[row]?.[column];
+        if (distribution !== undefined) yield [{ method, class: codeClass }, distribution] as const;
+      }
+  }
+
+  private *failureCounts() {
+    for (const operation of ['read', 'write'] as const)
+      for (const [reason, count] of this.failures[operation]) yield [{ operation, reason }, count] as const;
+  }
+}
+
+/** Registers the coordinator's counters as metrics. */
+export function registerGatewayMetrics(
+  metrics: Metrics,
+  gateway: { counts: CoordinatorCounts; watching: number },
+): void {
+  const { counts } = gateway;
+  metrics.gauge(requestMetrics.watches, () => gateway.watching);
+  metrics.gauge(requestMetrics.inFlight, () => counts.inFlight);
+  metrics.total(requestMetrics.forwards, () => counts.forwarded);
+  metrics.total(requestMetrics.forwardsBroken, () => counts.forwardsBroken);
+  metrics.total(requestMetrics.repeated, () => counts.retried);
+  metrics.total(requestMetrics.overloaded, () => counts.overloaded);
+  metrics.total(requestMetrics.expired, () => counts.expired);
+}

@@ -1,0 +1,124 @@
+/**
+ * Assembles a worker's REST API. Data routes use a dedicated HTTP server, and all other routes use Express.
+ */
+import type { Server } from 'node:net';
+import type { Limits } from '../../core/limits.js';
+import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
+import { systemTimers, type Clock } from '../../platform/time/clock.js';
+import { OriginGuard, type AllowedOrigins } from '../../platform/http/origin-guard.js';
+import { LoopbackBypass } from '../../platform/http/loopback-bypass.js';
+import type { Probes } from '../../platform/http/probe-routes.js';
+import { RequestErrorBoundary } from '../../platform/http/request-error-boundary.js';
+import type { Logger } from '../../platform/logger.js';
+import type { Metrics } from '../../platform/metrics/metrics.js';
+import type { RequestAuthorizer } from './auth/authorizer.js';
+import { ApiMetrics } from './api-metrics.js';
+import { dataRoutes, ServedRoutes, type DataRoute } from './data-routes.js';
+import { withFailStop } from './fail-stop-backend.js';
+import { requestMetrics } from '../telemetry/metrics/worker-metrics.js';
+import { defaultHttpLimits, type HttpLimits } from './server/limits.js';
+import { ClientTls } from './server/client-tls.js';
+import { HttpServer } from './server/server.js';
+import type { KvBackend, Timers } from '../ports.js';
+import { KvService } from '../service/kv-service.js';
+import { FailureLog } from './request-id.js';
+import { createStatusApp } from './routes/status-routes.js';
+import type { StatusProviders } from '../telemetry/status/status-view.js';
+
+export interface ApiOptions extends AllowedOrigins {
+  workerId: string;
+  store: KvBackend;
+  views: StatusProviders;
+  probes: Probes;
+  limits: Limits;
+  clock: Clock;
+  /** Times out requests that wait. Defaults to the system's timers. */
+  timers?: Timers;
+  logger: Logger;
+  metrics: Metrics;
+  latency: LatencyHistory;
+  /** The authorizer. Without one, all requests are allowed. */
+  gate?: RequestAuthorizer | null;
+  /** URL of the controller's status page, or null if it is not configured. */
+  livePage?: string | null;
+  /** Client TLS settings. Defaults to plaintext only. */
+  tls?: ClientTls;
+  /** Loopback authentication bypass. Disabled by default. */
+  door?: LoopbackBypass;
+  /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
+  routes?: readonly DataRoute[];
+  /** Overrides for the default connection limits and timeouts. */
+  bounds?: Partial<HttpLimits>;
+}
+
+export interface Api {
+  /** The server, which is not listening yet. */
+  server: Server;
+  /** Shared with the other HTTP servers of the process. */
+  faults: RequestErrorBoundary;
+  /** Keeps serving, but makes every further response ask its client to reconnect elsewhere. */
+  leave(): void;
+  /** Terminates long-running requests that are no longer permitted. Call after `tls` or `door` changes. */
+  recheck(): void;
+  /** Stops listening and drains the connections. Those still open after `timeoutMs` are aborted. */
+  close(timeoutMs: number): Promise<void>;
+}
+
+/** Minimum interval between warnings about too many connections. */
+const crowdedToldMs = 60_000;
+
+export function createApi(options: ApiOptions): Api {
+  const { limits, clock, logger, metrics, latency, gate = null, timers = systemTimers } = options;
+  const faults = new RequestErrorBoundary(logger, metrics);
+  const store = withFailStop(options.store, (error) => faults.fatal(error));
+  const { tls = new ClientTls('none', null, null), door = new LoopbackBypass(false) } = options;
+  const guard = new OriginGuard(options);
+  const bounds = { ...defaultHttpLimits, ...options.bounds };
+  const crowdedOut = metrics.counter(requestMetrics.crowdedOut);
+  let crowdedToldAt = -Infinity;
+  const failures = new FailureLog(logger, clock);
+  const requests = new ApiMetrics(metrics);
+  const service = new KvService({
+    store,
+    limits,
+    clock,
+    timers,
+    latency,
+    authorizer: gate,
+    metrics: requests,
+  });
+  const shared = { faults, guard, gate, door };
+  const http = new HttpServer({
+    routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
+    service,
+    refused: (method, status) => requests.counted(method, status),
+    others: createStatusApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
+    clock,
+    bounds,
+    tls,
+    ...shared,
+    failed: (request) => {
+      latency.failed(clock.wall());
+      failures.tell(request);
+    },
+    crowded: (action) => {
+      crowdedOut.add({ action });
+      if (clock.now() - crowdedToldAt < crowdedToldMs) return;
+      crowdedToldAt = clock.now();
+      logger.warn('clients have too many connections', { action, most: bounds.connectionsMax });
+    },
+  });
+  metrics.gauge(requestMetrics.connections, () => http.connectionCount);
+  metrics.gauge(requestMetrics.certificateEnd, () => tls.certificateEndsAt / 1_000);
+  metrics.total(requestMetrics.plain, () => [
+    [{ result: 'served' }, tls.plain.served],
+    [{ result: 'rejected' }, tls.plain.refused],
+  ]);
+  return {
+    server: http.server,
+    faults,
+    leave: () => http.leave(),
+    recheck: () => http.recheck(),
+    close: (timeoutMs) => http.close(timeoutMs),
+  };
+}

@@ -1,0 +1,59 @@
+/** Decides which requests are recorded in the audit log, and builds their records. */
+import type { RequiredPermission } from '../../../core/access/permissions.js';
+import type { AuditLevel, AuditRecord } from '../../../platform/access/audit-log.js';
+import type { ApiRequest } from '../request-types.js';
+import type { AuthContext } from './authorizer.js';
+import { permissionScope } from './format-permissions.js';
+import { isWritePermission, requiredPermissions } from './required-permissions.js';
+
+export interface AuditSink {
+  level: AuditLevel;
+  /** Whether the backlog of unwritten records is full, so that new writes must be rejected. */
+  readonly isBacklogged?: boolean;
+  tell(line: AuditRecord): void;
+}
+
+export interface Denial {
+  /** The missing permission, or null if the client is unauthenticated. */
+  need: RequiredPermission | null;
+  status: number;
+  /** Whether the request was allowed anyway because of `observe` mode. */
+  isObserved: boolean;
+}
+
+export class Auditor {
+  constructor(private readonly log: AuditSink) {}
+
+  /** True if writes are audited and the log has no capacity for more of them. */
+  get isBacklogged(): boolean {
+    const { level, isBacklogged } = this.log;
+    return isBacklogged === true && (level === 'writes' || level === 'all');
+  }
+
+  denied(subject: string, visit: AuthContext, call: ApiRequest, { need, status, isObserved }: Denial): void {
+    if (this.log.level === 'none') return;
+    const [first] = requiredPermissions(call);
+    const missing = need ?? first;
+    const what =
+      missing === undefined ? { verb: call.type } : { verb: missing.verb, ...permissionScope(missing) };
+    const audit = isObserved ? 'would-deny' : 'denied';
+    this.log.tell({ audit, subject, ...what, ...factsOf(visit, status) });
+  }
+
+  /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
+  done(subject: () => string, visit: AuthContext, call: ApiRequest, status: number | undefined): void {
+    const { level } = this.log;
+    // A request that was admitted and later denied has already been recorded.
+    const isDenied = status === 401 || status === 403;
+    if (level === 'none' || level === 'denied' || isDenied) return;
+    for (const need of requiredPermissions(call)) {
+      if (level === 'writes' && !isWritePermission(need)) continue;
+      const what = { verb: need.verb, ...permissionScope(need) };
+      this.log.tell({ audit: 'allowed', subject: subject(), ...what, ...factsOf(visit, status) });
+    }
+  }
+}
+
+function factsOf({ requestId, address }: AuthContext, status: number | undefined) {
+  return { status, requestId: requestId === '' ? undefined : requestId, address };
+}

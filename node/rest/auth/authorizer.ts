@@ -1,0 +1,118 @@
+/** Authorizer interface and client identity types. Without an authorizer, all requests are allowed. */
+import { KvorumError } from '../../../core/errors.js';
+import { accessVerbs, type RequiredPermission, type Permissions } from '../../../core/access/permissions.js';
+import type { AccessRule } from '../../../platform/access/policy-parser.js';
+import type { VerifiedClaims } from '../../../platform/access/jwt-verifier.js';
+import type { ApiRequest } from '../request-types.js';
+import type { ClientRateLimiter } from './token-bucket.js';
+
+export interface ClientIdentity {
+  /** Human-readable name of the authenticated identity. */
+  subject: string;
+  /** Names of the access policies that apply to this identity. */
+  access: readonly string[];
+  rules: readonly AccessRule[];
+}
+
+/** Identity of all clients when authentication is disabled. */
+export const anonymousIdentity: ClientIdentity = {
+  subject: 'everybody',
+  access: [],
+  rules: [{ keys: ['*'], verbs: accessVerbs }],
+};
+
+/** An authenticated client. */
+export interface AuthenticatedClient extends ClientIdentity {
+  rights: Permissions;
+  /** Generation of the access policy from which this client's permissions were derived. */
+  round: number;
+  /** Expiry time of the credential, in Unix milliseconds. */
+  endsAt: number;
+  /** Verified token claims, or null if the credential is not a signed token. */
+  signed: VerifiedClaims | null;
+  /** Rate limit state, or null if the client is unlimited. */
+  allowance: ClientRateLimiter | null;
+}
+
+/** Identity of a client that uses the loopback authentication bypass without a token. */
+export const loopbackIdentity: ClientIdentity = {
+  subject: 'somebody whom Kubernetes lets into the pod',
+  access: [],
+  rules: [{ keys: ['*'], verbs: accessVerbs }],
+};
+
+/** Per-connection cache of the last `Authorization` header and the client that it identified. */
+export interface AuthenticationCache {
+  authorization: string | null;
+  client: AuthenticatedClient | null;
+}
+
+/** The authentication context of one request. */
+export interface AuthContext {
+  /** The `Authorization` header, or null if it is absent. */
+  authorization: string | null;
+  /**
+   * Whether the loopback authentication bypass applies. Kubernetes has already authorized access to the pod.
+   */
+  isLocal?: boolean;
+  /** The request ID, or an empty string if there is none. */
+  requestId: string;
+  /** Remote address of the connection. */
+  address: string;
+  /** Cache used by the authorizer, because requests on a connection usually come from the same client. */
+  memory?: AuthenticationCache;
+  /**
+   * Set by {@link RequestAuthorizer.check}: the client that this request is charged and attributed to, even if its token
+   * expires or is revoked before the request completes.
+   */
+  client?: AuthenticatedClient | null;
+}
+
+export interface RequestAuthorizer {
+  /** Whether authentication is disabled. */
+  readonly isOpen: boolean;
+  /**
+   * Authenticates and authorizes a request. Charges nothing, so it may be called repeatedly.
+   *
+   * @throws KvorumError unless the client may access everything that the request changes or reveals.
+   */
+  check(visit: AuthContext, call: ApiRequest): void;
+  /** Returns whether a client that passed {@link check} has another permission. Records nothing. */
+  permits(visit: AuthContext, need: RequiredPermission): boolean;
+  /**
+   * Charges one request to the client's rate limit. Call once per request, after {@link check}.
+   *
+   * @throws KvorumError `rate-limited` if the limit is exhausted.
+   */
+  admit(visit: AuthContext): void;
+  /**
+   * Charges the request body. Call once per request, immediately before performing it.
+   *
+   * @throws KvorumError `rate-limited` if the byte limit is exhausted, or `overloaded` if the request is a
+   * write that the audit log has no capacity to record.
+   */
+  start(visit: AuthContext, call: ApiRequest, bodyBytes: number): void;
+  /** Charges part of a streamed request body. */
+  charge(visit: AuthContext, bytes: number): void;
+  /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
+  delayMs(visit: AuthContext): number;
+  /**
+   * Audits a completed request and charges its response body. Call whether or not the client is connected.
+   *
+   * @param status - The HTTP status; undefined if there is none, as for a row of an import.
+   */
+  answered(visit: AuthContext, call: ApiRequest, status: number | undefined, responseBytes?: number): void;
+  /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
+  identify(authorization: string | null, address: string): ClientIdentity;
+  /** Resolves once any pending signature verification of the token has finished. Never rejects. */
+  proved(authorization: string | null, address: string): Promise<void>;
+  /** Registers a callback that runs whenever permissions may have changed. */
+  onChange(changed: () => void): void;
+}
+
+/** Thrown while a token's signature is being verified. Repeat the check after `proof` resolves. */
+export class VerificationPendingError extends KvorumError {
+  constructor(readonly proof: Promise<void>) {
+    super('unauthenticated', 'Nothing was applied. Your token has not been checked yet: ask again.');
+  }
+}

@@ -1,0 +1,41 @@
+/** Describes a required permission for error messages and the audit log. */
+import { Buffer } from 'node:buffer';
+import type { RequiredPermission } from '../../../core/access/permissions.js';
+import { endOfPrefix, minDataKey } from '../../../core/protocol/model/key-range.js';
+
+const shownMax = 200;
+
+/** The scope of a permission: one key, a prefix or a range. Empty for cluster-wide permissions. */
+export interface PermissionScope {
+  key?: string;
+  prefix?: string;
+  from?: string;
+  /** Exclusive upper bound. */
+  to?: string;
+}
+
+export function permissionScope({ keys }: RequiredPermission): PermissionScope {
+  if (keys === null) return {};
+  if (keys instanceof Uint8Array) return { key: textOf(keys) };
+  const { start, end } = keys;
+  const isFirst = Buffer.compare(start, minDataKey) === 0;
+  if (isFirst && end === null) return { prefix: '' };
+  const behind = endOfPrefix(start);
+  if (behind !== null && end !== null && Buffer.compare(behind, end) === 0) return { prefix: textOf(start) };
+  return { from: isFirst ? '' : textOf(start), ...(end === null ? {} : { to: textOf(end) }) };
+}
+
+/** Formats a permission, for example `read "shop/1"`. */
+export function formatPermission(need: RequiredPermission): string {
+  const { key, prefix, from, to } = permissionScope(need);
+  const quoted = (text: string) => JSON.stringify(text.slice(0, shownMax));
+  if (key !== undefined) return `${need.verb} ${quoted(key)}`;
+  if (prefix === '') return `${need.verb} all keys`;
+  if (prefix !== undefined) return `${need.verb} all keys that begin with ${quoted(prefix)}`;
+  if (from === undefined) return 'look at the store as a whole (view)';
+  return `${need.verb} all keys from ${quoted(from)} ${to === undefined ? 'on' : `to ${quoted(to)}`}`;
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8');
+}

@@ -1,0 +1,130 @@
+/**
+ * Route table of the data API, with one entry per path. These routes bypass Express and are served by a
+ * lighter HTTP implementation. Each entry determines the path's OpenAPI definition, `Allow` header and 405
+ * responses.
+ */
+import { KvorumError } from '../../core/errors.js';
+import type { Limits } from '../../core/limits.js';
+import type { Clock } from '../../platform/time/clock.js';
+import type { ApiMetrics } from './api-metrics.js';
+import type { ApiRequest } from './request-types.js';
+import { BatchEndpoint } from './routes/batch-endpoint.js';
+import {
+  batchOperations,
+  exportOperations,
+  historyOperations,
+  listOperations,
+  transactionOperations,
+  watchOperations,
+} from './openapi/multi-key-operations.js';
+import { TransactionEndpoint } from './routes/transaction-endpoint.js';
+import { keyOperations } from './openapi/key-operations.js';
+import { claimOperations, redriveOperations } from './openapi/queues.js';
+import { pathKey, queryKey } from './openapi/components.js';
+import type { Endpoint } from './endpoint.js';
+import type { RequestHead } from './server/request-head.js';
+import type { SplitTarget } from './key-path.js';
+import { HistoryEndpoint } from './routes/history-endpoint.js';
+import { ExportEndpoint } from './routes/export-endpoint.js';
+import { ListEndpoint } from './routes/list-endpoint.js';
+import { WatchEndpoint } from './routes/watch-endpoint.js';
+import { KvEndpoint } from './routes/kv-endpoint.js';
+import { ClaimEndpoint } from './routes/claim-endpoint.js';
+import { RedriveEndpoint } from './routes/redrive-endpoint.js';
+import type { KvService } from '../service/kv-service.js';
+
+/** The dependencies of endpoints. They have no access to the store except through the service. */
+export interface DataServices {
+  service: KvService;
+  limits: Limits;
+  clock: Clock;
+  metrics: ApiMetrics;
+}
+
+export interface DataRoute {
+  /** OpenAPI path template. A trailing parameter may contain slashes. */
+  path: string;
+  /** OpenAPI path item. Its operations define the allowed methods. */
+  contract: object;
+  endpoint(services: DataServices): Endpoint;
+}
+
+const keys = ({ service, limits }: DataServices) => new KvEndpoint(service, limits);
+
+export const dataRoutes: readonly DataRoute[] = [
+  {
+    path: '/v1/batch',
+    contract: batchOperations,
+    endpoint: ({ service, limits }) => new BatchEndpoint(service, limits),
+  },
+  { path: '/v1/keys', contract: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
+  {
+    path: '/v1/txn',
+    contract: transactionOperations,
+    endpoint: ({ service, limits }) => new TransactionEndpoint(service, limits),
+  },
+  { path: '/v1/claim', contract: claimOperations, endpoint: ({ service }) => new ClaimEndpoint(service) },
+  {
+    path: '/v1/redrive',
+    contract: redriveOperations,
+    endpoint: ({ service }) => new RedriveEndpoint(service),
+  },
+  { path: '/v1/watch', contract: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
+  {
+    path: '/v1/export',
+    contract: exportOperations,
+    endpoint: ({ service, clock }) => new ExportEndpoint(service, clock),
+  },
+  {
+    path: '/v1/history',
+    contract: historyOperations,
+    endpoint: ({ service }) => new HistoryEndpoint(service),
+  },
+  { path: '/v1/kv', contract: keyOperations(queryKey, ''), endpoint: keys },
+  { path: '/v1/kv/{key}', contract: keyOperations(pathKey, 'ByPath'), endpoint: keys },
+];
+
+export class ServedRoute {
+  /** Value of the `Allow` header. */
+  readonly allow: string;
+  private readonly methods: readonly string[];
+
+  constructor(
+    { contract }: DataRoute,
+    readonly endpoint: Endpoint,
+  ) {
+    this.methods = Object.keys(contract)
+      .filter((name) => name !== 'parameters')
+      .map((name) => name.toUpperCase());
+    this.allow = this.methods.join(', ');
+  }
+
+  /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
+  accept(head: RequestHead, target: SplitTarget): ApiRequest {
+    if (!this.methods.includes(head.method))
+      throw new KvorumError('method-not-allowed', `This path takes ${this.allow}, not ${head.method}.`);
+    const call = this.endpoint.accept(head, target);
+    if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw this.endpoint.bodyTooLarge();
+    return call;
+  }
+}
+
+export class ServedRoutes {
+  private readonly whole = new Map<string, ServedRoute>();
+  private readonly beginnings: { path: string; route: ServedRoute }[] = [];
+
+  constructor(routes: readonly DataRoute[], services: DataServices) {
+    for (const declared of routes) {
+      const route = new ServedRoute(declared, declared.endpoint(services));
+      const parameterAt = declared.path.indexOf('{');
+      if (parameterAt < 0) this.whole.set(declared.path, route);
+      else this.beginnings.push({ path: declared.path.slice(0, parameterAt), route });
+    }
+  }
+
+  /** Returns the route for a path, or null if it is not a data route. */
+  find(path: string): ServedRoute | null {
+    for (const beginning of this.beginnings) if (path.startsWith(beginning.path)) return beginning.route;
+    return this.whole.get(path) ?? null;
+  }
+}

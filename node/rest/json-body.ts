@@ -1,0 +1,42 @@
+/** Decodes JSON request bodies. */
+import { Buffer, isUtf8 } from 'node:buffer';
+import { malformedBody } from '../service/json-fields.js';
+
+/** Request bodies are nested less deeply. */
+const depthMax = 4;
+
+/** Parses a JSON body, or throws `malformed-body`. Invalid UTF-8 is rejected, because replacement characters would merge distinct keys. */
+export function parseJson(body: Uint8Array): unknown {
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+  if (!isUtf8(bytes))
+    throw malformedBody(invalidFieldOf(bytes), 'it is not valid UTF-8; send binary values as valueBase64');
+  try {
+    return JSON.parse(bytes.toString('utf8'));
+  } catch (error) {
+    throw malformedBody('the body', `it is not JSON (${(error as Error).message})`);
+  }
+}
+
+/** Returns the path of the first string that is not valid UTF-8, such as `do[1].key`. */
+function invalidFieldOf(bytes: Buffer): string {
+  const find = (value: unknown, path: string, depth: number): string | null => {
+    if (typeof value === 'string') return isUtf8(Buffer.from(value, 'latin1')) ? null : path;
+    if (typeof value !== 'object' || value === null || depth === depthMax) return null;
+    for (const [name, child] of Object.entries(value)) {
+      const found = find(
+        child,
+        Array.isArray(value) ? `${path}[${name}]` : `${path}.${name.slice(0, 40)}`,
+        depth + 1,
+      );
+      if (found !== null) return found;
+    }
+    return null;
+  };
+  try {
+    // Latin-1 preserves the bytes. Escapes are removed, because they would produce other characters.
+    const path = find(JSON.parse(bytes.toString('latin1').replace(/\\(?:u[\da-f]{4}|.)/gi, '_')), '', 0);
+    return path === null || path === '' ? 'the body' : `field ${path.replace(/^\./, '')}`;
+  } catch {
+    return 'the body';
+  }
+}

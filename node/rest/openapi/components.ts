@@ -1,0 +1,146 @@
+/** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
+import { errorKinds, type ErrorCode } from '../../../core/errors.js';
+import { versionPattern } from '../../service/versions.js';
+import { keySchema } from './schema-builders.js';
+
+const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
+const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';
+const etag = {
+  description: 'The version of the value: `"epoch-seq"`. Never the same for two values of a key.',
+  schema: { type: 'string', pattern: etagPattern },
+};
+export const requiredEtag = { ...etag, required: true };
+export const replayedHeader = {
+  description: 'Present if the answer is that of an earlier request with the same Idempotency-Key.',
+  schema: { type: 'string', enum: ['true'] },
+};
+export const staleHeader = {
+  description: 'On reads that any replica may answer: how old the answer may be, in milliseconds.',
+  schema: { type: 'string', pattern: '^[0-9]+$' },
+};
+export const waitedHeader = {
+  description: 'With `wait`: how many seconds had passed when the store was asked for this answer.',
+  schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
+};
+export const expiresInHeader = {
+  description: 'With `includeTtl=true`, of a key that ends by itself: the seconds that it has.',
+  schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
+};
+const requestIdSent = {
+  description:
+    'Names the request in the log of the worker; replies to requests that came with one have it too.',
+  schema: { type: 'string', minLength: 1, maxLength: 128 },
+};
+const retryAfter = {
+  required: true,
+  description: 'Seconds.',
+  schema: { type: 'string', pattern: '^[0-9]+$' },
+};
+
+/** Returns OpenAPI responses for the error codes, grouped by HTTP status. */
+export function errorResponses(...codes: ErrorCode[]): Record<string, object> {
+  const byStatus = new Map<number, ErrorCode[]>();
+  for (const code of codes) {
+    const { status } = errorKinds[code];
+    byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
+  }
+  return Object.fromEntries(
+    [...byStatus].map(([status, all]) => {
+      const description = all.map((code) => `${errorKinds[code].title} (\`${code}\`)`).join('; ');
+      return [String(status), { description, headers: problemHeaders(status), content: problemContent }];
+    }),
+  );
+}
+
+function problemHeaders(status: number): Record<string, object> {
+  return { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
+}
+
+function ownHeaders(status: number): Record<string, object> {
+  if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
+  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waitedHeader };
+  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedHeader };
+  if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
+  if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
+  return {};
+}
+
+const always = errorResponses(
+  'malformed-request',
+  'malformed-key',
+  'malformed-query',
+  'unknown-parameter',
+  'malformed-header',
+  'unexpected-body',
+  'method-not-allowed',
+  'request-timeout',
+  'uri-too-long',
+  'expectation-failed',
+  'overloaded',
+  'headers-too-large',
+  'not-implemented',
+  'no-quorum',
+  'partition-moving',
+  'unavailable',
+  'http-version-not-supported',
+);
+export const readErrorCodes = { ...always, ...errorResponses('key-not-found', 'precondition-failed') };
+export const writeErrorCodes = {
+  ...always,
+  ...errorResponses('precondition-failed', 'idempotency-key-reused', 'outcome-unknown', 'disk-full'),
+};
+
+export function headerParameter(name: string, description: string, schema: object = { type: 'string' }) {
+  return { name, in: 'header', required: false, description, schema };
+}
+export function queryParameter(name: string, description: string, schema: object) {
+  return { name, in: 'query', required: false, description, schema };
+}
+
+const key = { name: 'key', required: true, schema: keySchema };
+export const queryKey = {
+  ...key,
+  in: 'query',
+  description: '1 to 1,024 bytes of UTF-8 without NUL. Taken literally; `+` is a space, as in all queries.',
+};
+export const pathKey = {
+  ...key,
+  in: 'path',
+  description:
+    'The same key in the path, where `/` and `+` may stand for themselves. ' +
+    'Many programs fold `..` and `//` there before they send it.',
+};
+const entityTag = '(W/)?"[!#-~]*"';
+const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
+/** A version, with or without the quotes of an entity tag. */
+export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
+export const ifMatch = headerParameter(
+  'If-Match',
+  'Only if the key is in one of these versions, or, with *, exists.',
+  entityTags,
+);
+export const ifNoneMatch = headerParameter(
+  'If-None-Match',
+  'Only if the key is in none of these versions, or, with *, absent.',
+  entityTags,
+);
+export const idempotencyKey = headerParameter(
+  'Idempotency-Key',
+  '1 to 255 printable ASCII characters: a retry returns the first response. Scoped to the key that is written.',
+  { type: 'string', minLength: 1, maxLength: 255, pattern: '^[ -~]+$' },
+);
+export const requestId = headerParameter(
+  'X-Request-Id',
+  '1 to 128 visible ASCII characters: the name of the request.',
+);
+export const readParameters = [
+  queryParameter('consistency', '`eventual`: any replica may answer, from committed data.', {
+    type: 'string',
+    enum: ['linearizable', 'eventual'],
+    default: 'linearizable',
+  }),
+  queryParameter('minVersion', 'A version: any replica may answer that has got that far.', versionParameter),
+  ifMatch,
+  ifNoneMatch,
+  requestId,
+];

@@ -1,0 +1,191 @@
+/** `/v1/kv` and `/v1/kv/{key}` in the OpenAPI specification. */
+import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
+import { maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import { tagPattern } from '../../service/write-fields.js';
+import {
+  expiresInHeader,
+  idempotencyKey,
+  ifMatch,
+  ifNoneMatch,
+  errorResponses,
+  queryParameter,
+  readParameters,
+  readErrorCodes,
+  replayedHeader,
+  requestId,
+  requiredEtag,
+  staleHeader,
+  versionParameter,
+  waitedHeader,
+  writeErrorCodes,
+} from './components.js';
+import { keySchema, safeInteger, ttlSeconds } from './schema-builders.js';
+
+function valueResponses(content: object | null): Record<string, object> {
+  const times = {
+    'Kvorum-Stale-Ms': staleHeader,
+    'Kvorum-Waited-Seconds': waitedHeader,
+    'Kvorum-Expires-In': expiresInHeader,
+  };
+  const headers = { ETag: requiredEtag, ...times };
+  return {
+    '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
+    '304': { description: 'The key is in the version that If-None-Match names.', headers },
+    ...readErrorCodes,
+    ...errorResponses('history-compacted'),
+  };
+}
+
+const timeToLive = queryParameter(
+  'ttl',
+  'The TTL in seconds. `keep` preserves the expiry of an existing key, and fails if the key is absent.',
+  // A positive number. The pattern cannot express the limit of 315,360,000 exactly.
+  {
+    type: 'string',
+    pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
+  },
+);
+const owner = queryParameter('owner', 'Another key of the same {tag}: this one ends with it.', {
+  ...keySchema,
+  pattern: tagPattern,
+});
+const pastVersion = queryParameter(
+  'version',
+  'The value that the key had in this version.',
+  versionParameter,
+);
+const withTime = queryParameter('includeTtl', 'With the header `Kvorum-Expires-In`.', {
+  type: 'boolean',
+  default: false,
+});
+const seconds = { type: 'integer', minimum: 0, maximum: 60 };
+const waitForLock = queryParameter(
+  'wait',
+  'With `ttl` and `If-None-Match: *`: so many seconds for the key to be free.',
+  seconds,
+);
+const waitForChange = queryParameter(
+  'wait',
+  'Seconds to wait for a version that `If-None-Match` does not name; without it, for any value.',
+  seconds,
+);
+const flag = { type: 'boolean', default: false };
+const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
+const rawContent = { 'application/octet-stream': raw, '*/*': raw };
+const receiptResponse = (description: string) => ({
+  description,
+  headers: {
+    ETag: requiredEtag,
+    'Idempotency-Replayed': replayedHeader,
+    'Kvorum-Waited-Seconds': waitedHeader,
+  },
+  content: { 'application/json': { schema: { $ref: '#/components/schemas/WriteResult' } } },
+});
+
+const postOperation = (by: string) => ({
+  operationId: `incrementValue${by}`,
+  summary:
+    'Adds to a whole number, which is 0 where the key is absent; renews a value that ends, or a claim; appends a job',
+  parameters: [
+    queryParameter('increment', 'What is added; may be negative.', safeInteger),
+    queryParameter('min', 'Nothing is applied if the number would be less.', safeInteger),
+    queryParameter('max', 'Nothing is applied if it would be more.', safeInteger),
+    queryParameter('ttl', 'Seconds after which the number ends, if this makes it.', ttlSeconds),
+    queryParameter(
+      'renew',
+      'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
+      ttlSeconds,
+    ),
+    queryParameter(
+      'enqueue',
+      'Instead: the body is a job of the queue that the key names, as `{jobs}/`.',
+      flag,
+    ),
+    queryParameter('delay', 'With `enqueue`: seconds before the job can be claimed.', {
+      type: 'number',
+      minimum: 0,
+      maximum: delaySecondsMax,
+    }),
+    queryParameter(
+      'release',
+      'Instead: ends the claim on a job. It is retried after this many seconds, or after its exponential `backoff`; ' +
+        'after its last attempt it is dead-lettered. `cancel` retries it at once and does not count the attempt.',
+      { type: 'string', pattern: '^(backoff|cancel|[0-9]+([.][0-9]+)?)?$' },
+    ),
+    queryParameter('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
+      type: 'integer',
+      minimum: 1,
+      maximum: maxAttemptsLimit,
+    }),
+    ifMatch,
+    ifNoneMatch,
+    idempotencyKey,
+    requestId,
+  ],
+  requestBody: { required: false, description: 'The job that is appended, as it is.', content: rawContent },
+  responses: {
+    '201': receiptResponse('Appended, under the key that it tells.'),
+    '200': {
+      description: 'The new number; or what the value has.',
+      headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
+      content: { 'application/json': { schema: { $ref: '#/components/schemas/IncrementResult' } } },
+    },
+    ...writeErrorCodes,
+    ...errorResponses('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
+    ...errorResponses('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
+  },
+});
+
+/**
+ * Returns the single-key path item. `by` is a suffix for the operation IDs, which name functions in generated
+ * clients.
+ */
+export const keyOperations = (parameter: object, by: string) => ({
+  parameters: [parameter],
+  get: {
+    operationId: `getValue${by}`,
+    summary: 'Reads a value',
+    parameters: [...readParameters, waitForChange, withTime, pastVersion],
+    responses: valueResponses(rawContent),
+  },
+  head: {
+    operationId: `headValue${by}`,
+    summary: 'The headers of a value, without its length',
+    parameters: [...readParameters, waitForChange, withTime, pastVersion],
+    responses: valueResponses(null),
+  },
+  put: {
+    operationId: `putValue${by}`,
+    summary: 'Stores the body under the key',
+    parameters: [timeToLive, owner, waitForLock, ifMatch, ifNoneMatch, idempotencyKey, requestId],
+    requestBody: { required: true, description: 'The value, as it is.', content: rawContent },
+    responses: {
+      '200': receiptResponse('Replaced.'),
+      '201': receiptResponse('Created.'),
+      ...writeErrorCodes,
+      ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
+      ...errorResponses('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
+    },
+  },
+  post: postOperation(by),
+  delete: {
+    operationId: `deleteValue${by}`,
+    summary: 'Removes the key',
+    parameters: [ifMatch, ifNoneMatch, idempotencyKey, requestId],
+    responses: {
+      '204': {
+        description: 'Removed.',
+        headers: {
+          'Kvorum-Version': {
+            required: true,
+            description: 'The version of the removal, for `minVersion`.',
+            schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
+          },
+          'Idempotency-Replayed': replayedHeader,
+        },
+      },
+      ...writeErrorCodes,
+      ...errorResponses('key-not-found'),
+    },
+  },
+});

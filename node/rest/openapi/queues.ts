@@ -1,0 +1,110 @@
+/** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
+import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
+import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import { tagPattern } from '../../service/write-fields.js';
+import {
+  idempotencyKey,
+  errorResponses,
+  queryParameter,
+  replayedHeader,
+  requestId,
+  requiredEtag,
+  waitedHeader,
+  writeErrorCodes,
+} from './components.js';
+import { keySchema } from './schema-builders.js';
+
+const json = (schema: string) => ({
+  'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
+});
+const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
+
+export const claimOperations = {
+  post: {
+    operationId: 'claimJob',
+    summary: 'Claims the first available job of a queue',
+    parameters: [
+      {
+        ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', {
+          type: 'string',
+          maxLength: maxQueueNameBytes,
+          pattern: tagPattern,
+        }),
+        required: true,
+      },
+      queryParameter('ttl', 'Seconds until the claim expires, unless it is renewed.', {
+        type: 'number',
+        exclusiveMinimum: 0,
+        maximum: claimSecondsMax,
+        default: 30,
+      }),
+      queryParameter('wait', 'Seconds to wait if no job is available.', {
+        type: 'integer',
+        minimum: 0,
+        maximum: 60,
+      }),
+      queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
+        type: 'integer',
+        minimum: 0,
+        maximum: maxAttemptsLimit,
+        default: defaultRetryPolicy.maxAttempts,
+      }),
+      queryParameter(
+        'retryAfter',
+        'Seconds of backoff after the first attempt. It doubles with each further attempt.',
+        {
+          ...seconds,
+          default: defaultRetryPolicy.retryAfterMs / 1_000,
+        },
+      ),
+      queryParameter(
+        'maxRetryAfter',
+        'Maximum backoff in seconds. Defaults to 900, or to `retryAfter` if that is larger.',
+        seconds,
+      ),
+      idempotencyKey,
+      requestId,
+    ],
+    responses: {
+      '200': {
+        description: 'The job. `DELETE` with its version in `If-Match` completes it.',
+        headers: {
+          ETag: requiredEtag,
+          'Idempotency-Replayed': replayedHeader,
+          'Kvorum-Waited-Seconds': waitedHeader,
+        },
+        content: json('ClaimResult'),
+      },
+      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited-Seconds': waitedHeader } },
+      ...writeErrorCodes,
+      ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
+    },
+  },
+};
+
+export const redriveOperations = {
+  post: {
+    operationId: 'redriveJob',
+    summary: 'Moves a dead-lettered job back to its original key, and resets its attempt count',
+    parameters: [
+      {
+        ...queryParameter('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
+          ...keySchema,
+          pattern: `${tagPattern.slice(0, -1)}~dead/[^\\x00]*~[0-9a-z]+-[0-9a-z]+$`,
+        }),
+        required: true,
+      },
+      idempotencyKey,
+      requestId,
+    ],
+    responses: {
+      '200': {
+        description: 'The job is in its queue again, under the returned key.',
+        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
+        content: json('WriteResult'),
+      },
+      ...writeErrorCodes,
+      ...errorResponses('key-not-found'),
+    },
+  },
+};

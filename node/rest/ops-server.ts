@@ -1,0 +1,29 @@
+/**
+ * Serves health probes and metrics on a dedicated port, so that client load cannot starve them. Exposes no
+ * keys or other stored data.
+ */
+import { createServer, type Server } from 'node:http';
+import express from 'express';
+import {
+  addProbeRoutes,
+  installFallbackHandlers,
+  type ProbeOptions,
+} from '../../platform/http/probe-routes.js';
+import type { RequestErrorBoundary } from '../../platform/http/request-error-boundary.js';
+
+const connectionsMax = 256;
+/** A short timeout suffices because these requests have no body. */
+const requestTimeoutMs = 5_000;
+
+/** Creates the server, which is not listening yet. */
+export function createOpsServer(options: ProbeOptions, faults: RequestErrorBoundary): Server {
+  const app = express();
+  app.disable('x-powered-by');
+  app.disable('etag');
+  addProbeRoutes(app, options);
+  installFallbackHandlers(app, faults);
+  const server = createServer({ requestTimeout: requestTimeoutMs }, app);
+  server.headersTimeout = requestTimeoutMs;
+  server.maxConnections = connectionsMax;
+  return server;
+}

@@ -1,0 +1,27 @@
+/** Parses header fields and query parameters that several routes share. */
+import { KvorumError } from '../../core/errors.js';
+import type { RequestHead } from './server/request-head.js';
+
+const printable = /^[\x20-\x7e]+$/;
+
+/** Returns the `Idempotency-Key` of a request, or '' if it has none. Throws `malformed-header`. */
+export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 255): string {
+  if (idempotencyKey === null) return '';
+  if (idempotencyKey.length <= lengthMax && printable.test(idempotencyKey)) return idempotencyKey;
+  throw new KvorumError('malformed-header', `Idempotency-Key: 1 to ${lengthMax} printable ASCII characters`);
+}
+
+/** Throws `malformed-header` if a write has a condition that it would otherwise ignore. */
+export function rejectConditions({
+  ifMatch,
+  ifNoneMatch,
+}: Pick<RequestHead, 'ifMatch' | 'ifNoneMatch'>): void {
+  if (ifMatch === null && ifNoneMatch === null) return;
+  const name = ifMatch === null ? 'If-None-Match' : 'If-Match';
+  throw new KvorumError('malformed-header', `Nothing was applied: ${name} does not apply to this request.`);
+}
+
+/** Parses a non-negative decimal number, as programming languages print it. Returns NaN for other text. */
+export function parseDecimal(text: string): number {
+  return /^\d+(?:\.\d+)?(?:[eE]-\d+)?$/.test(text) ? Number(text) : NaN;
+}

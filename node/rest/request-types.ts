@@ -1,0 +1,15 @@
+/** Every request of the API that is authorized. `auth/required-permissions.ts` returns the permissions for each. */
+import type { Command } from '../service/commands.js';
+import type { WatchCommand } from '../service/watch/watch-command.js';
+import type { RowRequest } from '../service/import/import-file.js';
+
+/** An import request. It references no key itself, so each row is authorized as a separate request. */
+export type ImportRequest = { type: 'import' } | RowRequest;
+
+export type StatusRequest =
+  /** A request for cluster status, which involves no key. */
+  | { type: 'view' }
+  /** A request for a key's placement. `isOwn` is set if another worker forwarded it for its client. */
+  | { type: 'explain'; key: Uint8Array; isOwn: boolean };
+
+export type ApiRequest = Command | WatchCommand | ImportRequest | StatusRequest;

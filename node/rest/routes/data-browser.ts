@@ -1,0 +1,27 @@
+/**
+ * Serves the data browser, a web UI for viewing and editing keys. Its static files contain no data and need
+ * no token. It accesses keys through the API like any other client.
+ */
+import type { Express } from 'express';
+import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../../platform/http/probe-routes.js';
+import { serveStaticAssets } from '../../../platform/http/static-routes.js';
+
+export const dataBrowserPath = '/ui/';
+
+export const dataBrowser = {
+  path: dataBrowserPath,
+  folder: '',
+  style: 'data.css',
+  firstModule: 'ui/data-browser/main.js',
+};
+
+/** Adds the data browser's routes. `livePage` is the URL of the status page, or null if not configured. */
+export function addDataBrowser(app: Express, livePage: string | null): void {
+  // A relative redirect also works behind a proxy.
+  app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));
+  addGetRoute(app, `${dataBrowserPath}links.json`, (_request, response) =>
+    jsonResponse(response, { livePage }),
+  );
+  serveStaticAssets(app, /^\/ui\//, dataBrowser);
+  rejectOtherMethods(app, dataBrowserPath);
+}

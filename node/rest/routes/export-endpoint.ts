@@ -1,0 +1,133 @@
+/**
+ * `/v1/export`: streams the keys of a range as NDJSON, followed by a trailer. The next page is read while the
+ * client receives the current one, so an export of any length holds at most two pages. With `limit`, the
+ * response is one page as JSON.
+ */
+import { Buffer } from 'node:buffer';
+import { KvorumError } from '../../../core/errors.js';
+import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import type { Clock } from '../../ports.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
+import type { Endpoint } from '../endpoint.js';
+import type { RequestHead } from '../server/request-head.js';
+import { parseQuery, type SplitTarget } from '../key-path.js';
+import { parseBooleanParameter, parseListQuery, rangeParameters } from './range-request.js';
+import { failureResponse, rangeJsonResponse } from './range-response.js';
+
+const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
+const pageBytesMax = 1024 * 1024;
+/** How long a stream retries a page that cannot be read. */
+const retryForMs = 60_000;
+const retryPauseMs = 500;
+
+interface ExportCall extends ExportCommand {
+  isPaged: boolean;
+}
+
+export class ExportEndpoint implements Endpoint<ExportCall> {
+  readonly executesCommands = true;
+  readonly bodyBytesMax = 0;
+
+  constructor(
+    private readonly service: KvService,
+    private readonly clock: Clock,
+  ) {}
+
+  bodyTooLarge(): KvorumError {
+    return new KvorumError('unexpected-body', 'GET takes no body.');
+  }
+
+  accept(_head: RequestHead, target: SplitTarget): ExportCall {
+    const parameters = parseQuery(target.query, exportParameters);
+    const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
+    const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
+    return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
+  }
+
+  /** The first page determines the status. */
+  perform(
+    _method: string,
+    call: ExportCall,
+    _body: Uint8Array,
+    respond: (reply: HttpResponse) => void,
+    caller: Caller,
+  ): void {
+    const format = ({ isPaged }: ExportCall, page: ExportResult) => {
+      if (page.type !== 'found') return failureResponse(page);
+      return isPaged ? pageReply(page) : streamReply(new ExportStream(this.clock, page));
+    };
+    this.service.execute(caller, call, format, respond);
+  }
+}
+
+function pageReply({ rows, omitted, after }: ExportPage): HttpResponse {
+  return rangeJsonResponse({
+    keys: rows,
+    omitted,
+    nextAfter: after === null ? undefined : Buffer.from(after).toString(),
+  });
+}
+
+function streamReply(source: ResponseBodySource): HttpResponse {
+  const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
+  return { status: 200, headers, body: '', source };
+}
+
+class ExportStream implements ResponseBodySource {
+  readonly isEndless = false;
+  private output: ResponseBodySink | null = null;
+  private rows = 0;
+  private omitted = 0;
+  private failingSince = Infinity;
+  private isWritable = true;
+
+  /** @param page - The page to write next; null until it has been read. */
+  constructor(
+    private readonly clock: Clock,
+    private page: ExportPage | null,
+  ) {}
+
+  begin(output: ResponseBodySink): void {
+    this.output = output;
+    this.writePage();
+  }
+
+  drained(): void {
+    this.isWritable = true;
+    this.writePage();
+  }
+
+  stopped(): void {
+    this.output = null;
+  }
+
+  private writePage(): void {
+    const { page, output } = this;
+    if (page === null || output === null || !this.isWritable) return;
+    this.page = null;
+    this.rows += page.rows.length;
+    this.omitted += page.omitted;
+    const trailer = { end: true, rows: this.rows, omitted: this.omitted > 0 ? this.omitted : undefined };
+    const lines = page.after === null ? [...page.rows, trailer] : page.rows;
+    this.isWritable = output.write(Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join('')));
+    if (page.after === null) output.end();
+    else void this.read(page.readAfter, page.after);
+  }
+
+  private async read(readAfter: ExportPage['readAfter'], after: Uint8Array): Promise<void> {
+    const page = await readAfter(after);
+    if (this.output === null) return;
+    if (page.type === 'found') {
+      this.failingSince = Infinity;
+      this.page = page;
+      this.writePage();
+      return;
+    }
+    const now = this.clock.now();
+    this.failingSince = Math.min(this.failingSince, now);
+    if (now - this.failingSince > retryForMs) this.output.abort();
+    else setTimeout(() => void this.read(readAfter, after), retryPauseMs);
+  }
+}

@@ -1,0 +1,87 @@
+/** `/v1/history`: lists the retained versions of a key, latest first. */
+import { Buffer } from 'node:buffer';
+import { KvorumError } from '../../../core/errors.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import type { HistoricalVersion } from '../../../core/protocol/messages/history.js';
+import type { HttpResponse } from '../../../platform/http/response.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
+import type { Endpoint } from '../endpoint.js';
+import { formatVersion } from '../../service/versions.js';
+import type { RequestHead } from '../server/request-head.js';
+import { parseRequestKey, parseQuery, type SplitTarget } from '../key-path.js';
+import { parseBooleanParameter } from './range-request.js';
+import { failureResponse, rangeJsonResponse } from './range-response.js';
+import { valueFields } from '../../../platform/value-fields.js';
+
+const limitUsual = 100;
+const limitMax = 1_000;
+
+export class HistoryEndpoint implements Endpoint<HistoryCommand> {
+  readonly executesCommands = true;
+  readonly bodyBytesMax = 0;
+
+  constructor(private readonly service: KvService) {}
+
+  bodyTooLarge(): KvorumError {
+    return new KvorumError('unexpected-body', 'This takes no body.');
+  }
+
+  accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
+    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
+    const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
+    const limit = numberIn(parameters, 'limit') ?? limitUsual;
+    if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
+    const throughSeq = numberIn(parameters, 'after') ?? 0;
+    const asked = {
+      key,
+      version: null,
+      throughSeq,
+      limit,
+      hasValues: parseBooleanParameter(parameters, 'values'),
+    };
+    return { type: 'history', query: asked, withExpiry: parseBooleanParameter(parameters, 'includeTtl') };
+  }
+
+  perform(
+    _method: string,
+    command: HistoryCommand,
+    _body: Uint8Array,
+    respond: (reply: HttpResponse) => void,
+    caller: Caller,
+  ): void {
+    this.service.execute(caller, command, historyReply, respond);
+  }
+}
+
+function historyReply({ query: { key, hasValues } }: HistoryCommand, result: VersionsResult): HttpResponse {
+  if (result.type === 'notApplied') return failureResponse(result);
+  const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
+  const versions = changes.map((change) => ({
+    ...rowOf(change, hasValues),
+    ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
+  }));
+  const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
+  return rangeJsonResponse({ key: Buffer.from(key).toString('utf8'), versions, ...after });
+}
+
+function rowOf(change: HistoricalVersion, hasValue: boolean): object {
+  const { isDelete, created, contentType, valueBytes, value } = change;
+  const version = formatVersion(change.version);
+  if (isDelete) return { version, deleted: true };
+  const type = contentType === '' ? {} : { contentType };
+  const first = created ? { created } : {};
+  return { version, ...first, bytes: valueBytes, ...type, ...(hasValue ? valueFields(value) : {}) };
+}
+
+function numberIn(parameters: ReadonlyMap<string, string>, name: string): number | null {
+  const text = parameters.get(name);
+  if (text === undefined) return null;
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw malformed(`${name} is a whole number above 0`);
+}
+
+function malformed(why: string): KvorumError {
+  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
+}

@@ -1,0 +1,120 @@
+/** `/v1/import`: passes the request body to the import operation as it arrives. */
+import type { Express, Request, Response } from 'express';
+import { KvorumError } from '../../../core/errors.js';
+import { jsonResponse, rejectOtherMethods, sendResponse } from '../../../platform/http/probe-routes.js';
+import { toAsciiJson, problemDetails, problemResponse } from '../../../platform/http/response.js';
+import { randomId } from '../../../platform/random.js';
+import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/import-file.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { RequestAuthorizer, AuthContext } from '../auth/authorizer.js';
+import { authorizeRequest } from '../auth/auth-middleware.js';
+import { parseQuery, splitTarget } from '../key-path.js';
+import { parseBooleanParameter } from './range-request.js';
+import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
+import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
+import { throttleBody, waitForCapacity } from './throttled-body.js';
+
+export const importPath = '/v1/import';
+export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
+const discardForMs = 2_000;
+
+interface ImportServices {
+  service: KvService;
+  gate: RequestAuthorizer | null;
+}
+
+type RequestOptions = Pick<ImportSettings, 'isPartial' | 'existing' | 'isDryRun' | 'reportsOwnerless'>;
+
+export function addImportRoute(app: Express, { service, gate }: ImportServices): void {
+  const places = new ImportLimiter();
+  const handle = async (request: Request, response: Response) => {
+    const visit = authorizeRequest(gate, request, { type: 'import' });
+    const options = parseOptions(request);
+    const file = service.createImport(toCaller(visit, request), {
+      ...options,
+      idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
+      throttle: () => waitForCapacity(request, gate, visit),
+    });
+    const place = places.take();
+    if (place === null)
+      throw new KvorumError('overloaded', 'Nothing was applied: this worker is running too many imports.');
+    try {
+      const body = place.pieces(gate === null ? request : throttleBody(request, gate, visit));
+      jsonResponse(response, formatResult(await file.run(body), options));
+    } catch (error) {
+      if (error instanceof ImportEvictedError) {
+        sendError(
+          response,
+          file.failure('import-interrupted', 'The upload was too slow, and others were waiting'),
+        );
+        return;
+      }
+      // Many clients read the response only after they have sent the whole body.
+      await discardBody(request);
+      if (error instanceof ImportError) sendError(response, error);
+      // A client that has disconnected is not a failure of the server.
+      else if (error !== request.errored && !request.socket.destroyed) throw error;
+    } finally {
+      place.leave();
+    }
+  };
+  app.put(importPath, handle);
+  app.post(importPath, handle);
+  rejectOtherMethods(app, importPath, 'PUT, POST');
+}
+
+/** Extends the visit itself, because the gate stores the authenticated client in it. */
+function toCaller(visit: AuthContext, request: Request): Caller {
+  const traceparent = request.get('traceparent') ?? null;
+  const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
+  return Object.assign(visit, fields, { traceparent, whenBarred: () => undefined });
+}
+
+function parseOptions(request: Request): RequestOptions {
+  rejectConditions({
+    ifMatch: request.get('If-Match') ?? null,
+    ifNoneMatch: request.get('If-None-Match') ?? null,
+  });
+  const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
+  const onConflict = parameters.get('onConflict');
+  const missingOwner = parameters.get('missingOwner');
+  const isDryRun = parseBooleanParameter(parameters, 'dryRun');
+  if (onConflict !== undefined && onConflict !== 'skip' && onConflict !== 'overwrite')
+    throw new KvorumError('malformed-query', 'onConflict must be skip or overwrite');
+  const existing = onConflict === undefined ? null : onConflict === 'skip' ? 'keep' : 'replace';
+  if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
+  if (missingOwner !== undefined && missingOwner !== 'report')
+    throw new KvorumError('malformed-query', 'missingOwner must be report');
+  const isPartial = parseBooleanParameter(parameters, 'partial');
+  return { isPartial, existing, isDryRun, reportsOwnerless: missingOwner !== undefined };
+}
+
+function formatResult(result: ImportResult, { existing, reportsOwnerless }: RequestOptions): object {
+  const { stored, counts, samples, ownerMissingLines } = result;
+  const { created, replaced, equal: unchanged, kept: skipped } = counts;
+  const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
+  const ownerMissing = ownerMissingLines.length;
+  const notStored = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerMissing });
+  return {
+    rows: stored,
+    ...Object.fromEntries(notStored.filter(([, count]) => count > 0)),
+    ...(existing === null ? {} : { created, replaced, unchanged, skipped, ownerMissing, sampleKeys }),
+    ...(reportsOwnerless ? { ownerMissingLines } : {}),
+  };
+}
+
+function sendError(response: Response, { code, detail, applied }: ImportError): void {
+  sendResponse(response, {
+    ...problemResponse(code, detail),
+    body: `${toAsciiJson({ ...problemDetails(code, detail), applied })}\n`,
+  });
+}
+
+/** Reads and discards the rest of a request body, for at most two seconds. */
+async function discardBody(request: Request): Promise<void> {
+  if (request.readableEnded || request.destroyed) return;
+  const ended = new Promise<void>((resolve) => void request.once('close', resolve).once('end', resolve));
+  request.resume();
+  await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, discardForMs))]);
+}

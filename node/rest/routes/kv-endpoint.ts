@@ -1,0 +1,68 @@
+/** `/v1/kv`: requests for one key. */
+import { KvorumError } from '../../../core/errors.js';
+import type { Limits } from '../../../core/limits.js';
+import type { HttpResponse } from '../../../platform/http/response.js';
+import { operationFor } from '../../service/commands.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { Endpoint } from '../endpoint.js';
+import type { RequestHead } from '../server/request-head.js';
+import type { SplitTarget } from '../key-path.js';
+import { parseKeyCommand, type KeyCommand } from './kv-request.js';
+import { getResponse, getVersionResponse, writeResponse } from './kv-response.js';
+import { enqueueResponse, incrementResponse, releaseResponse } from './transaction-response.js';
+
+export class KvEndpoint implements Endpoint<KeyCommand> {
+  readonly executesCommands = true;
+  readonly bodyBytesMax: number;
+
+  constructor(
+    private readonly service: KvService,
+    private readonly limits: Limits,
+  ) {
+    this.bodyBytesMax = limits.maxValueBytes;
+  }
+
+  bodyTooLarge(): KvorumError {
+    return new KvorumError(
+      'value-too-large',
+      `A value is at most ${this.bodyBytesMax} bytes (--max-value-bytes).`,
+    );
+  }
+
+  accept(head: RequestHead, target: SplitTarget): KeyCommand {
+    const command = parseKeyCommand(head, target, this.limits);
+    // Rejects an invalid request before its value is uploaded.
+    operationFor(command).validate?.(command, null);
+    return command;
+  }
+
+  perform(
+    _method: string,
+    command: KeyCommand,
+    body: Uint8Array,
+    respond: (reply: HttpResponse) => void,
+    caller: Caller,
+  ): void {
+    const { service } = this;
+    switch (command.type) {
+      case 'get':
+        return service.execute(caller, command, getResponse, respond);
+      case 'put':
+        command.value = body;
+        return service.execute(caller, command, writeResponse, respond);
+      case 'delete':
+      case 'renew':
+        return service.execute(caller, command, writeResponse, respond);
+      case 'getVersion':
+        return service.execute(caller, command, getVersionResponse, respond);
+      case 'increment':
+        return service.execute(caller, command, incrementResponse, respond);
+      case 'append':
+        command.value = body;
+        return service.execute(caller, command, enqueueResponse, respond);
+      case 'release':
+        return service.execute(caller, command, releaseResponse, respond);
+    }
+  }
+}

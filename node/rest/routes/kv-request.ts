@@ -1,0 +1,237 @@
+/** Parses a request for one key into a command, before its body is read. */
+import { Buffer } from 'node:buffer';
+import { KvorumError } from '../../../core/errors.js';
+import { keyBytesUpperBound, type Limits } from '../../../core/limits.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { claimSecondsMax, delaySecondsMax } from '../../../core/protocol/model/queue.js';
+import type { AppendCommand } from '../../service/operations/append.js';
+import type { DeleteCommand } from '../../service/operations/delete.js';
+import type { GetVersionCommand } from '../../service/operations/get-version.js';
+import type { GetCommand } from '../../service/operations/get.js';
+import type { IncrementCommand } from '../../service/operations/increment.js';
+import type { PutCommand } from '../../service/operations/put.js';
+import type { ReleaseCommand } from '../../service/operations/release.js';
+import type { RenewCommand } from '../../service/operations/renew.js';
+import { toDelayMs } from '../../service/queue-fields.js';
+import { parseVersion } from '../../service/versions.js';
+import { checkTransactionalCondition, validationError, toTtlMs, type Expiry } from '../../service/write.js';
+import { parseTagCondition, writePrecondition } from '../entity-tag.js';
+import type { RequestHead } from '../server/request-head.js';
+import { validateKey, parseRequestKey, kvPrefix, parseQuery, type SplitTarget } from '../key-path.js';
+import { checkIdempotencyKey, parseDecimal, rejectConditions } from '../request-fields.js';
+import { parseWaitMs } from './watch-request.js';
+
+type PostCommand = IncrementCommand | RenewCommand | AppendCommand | ReleaseCommand;
+/** `encodedKey`: the key as it appears in the path, or '' if it is in the query. The response reuses it. */
+export type PutRequest = PutCommand & { encodedKey: string };
+export type KeyCommand = GetCommand | GetVersionCommand | PutRequest | DeleteCommand | PostCommand;
+
+type Parameters = ReadonlyMap<string, string>;
+
+const readParameters = ['key', 'consistency', 'minVersion', 'wait', 'includeTtl', 'version'];
+const deleteParameters = ['key'];
+const putParameters = ['key', 'ttl', 'owner', 'wait'];
+/** The parameter that selects each kind of POST, and the options of that kind. */
+const postOptions = {
+  increment: ['min', 'max', 'ttl'],
+  renew: [],
+  release: ['minAttempt'],
+  enqueue: ['delay'],
+} as const;
+const postKinds = Object.keys(postOptions) as (keyof typeof postOptions)[];
+const postParameters = ['key', ...new Set([...postKinds, ...Object.values(postOptions).flat()])];
+const contentTypeLengthMax = 255;
+const noValue = new Uint8Array(0);
+const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+[ \t]*(?:;[\x20-\x7e\t]*)?$/;
+
+/** Returns the command of a request. The value of a put or append is empty. Throws {@link KvorumError}. */
+export function parseKeyCommand(head: RequestHead, { path, query }: SplitTarget, limits: Limits): KeyCommand {
+  const { method } = head;
+  if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
+  if (method === 'PUT') {
+    const parameters = parseQuery(query, putParameters);
+    return parsePut(head, parseRequestKey(path, parameters, limits.maxKeyBytes), parameters, path);
+  }
+  const parameters = parseQuery(query, method === 'DELETE' ? deleteParameters : readParameters);
+  const key = parseRequestKey(path, parameters, keyBytesUpperBound);
+  if (head.isChunked || (head.contentLength ?? 0) > 0)
+    throw new KvorumError('unexpected-body', `${method} takes no body.`);
+  if (method !== 'DELETE') return parseGet(head, key, parameters);
+  const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  return { type: 'delete', key, condition, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
+}
+
+function parseGet(
+  head: RequestHead,
+  key: Uint8Array,
+  parameters: Parameters,
+): GetCommand | GetVersionCommand {
+  const ifMatch = head.ifMatch === null ? null : parseTagCondition('If-Match', head.ifMatch);
+  const ifNoneMatch = head.ifNoneMatch === null ? null : parseTagCondition('If-None-Match', head.ifNoneMatch);
+  const version = parameters.get('version');
+  if (version !== undefined) {
+    rejectOthers(parameters, 'version', []);
+    return { type: 'getVersion', key, version: versionIn('version', version), ifMatch, ifNoneMatch };
+  }
+  const consistency = parameters.get('consistency') ?? 'linearizable';
+  if (consistency !== 'linearizable' && consistency !== 'eventual')
+    throw malformed('consistency must be linearizable or eventual');
+  const includeTtl = parameters.get('includeTtl') ?? 'false';
+  if (includeTtl !== 'true' && includeTtl !== 'false') throw malformed('includeTtl must be true or false');
+  const wait = parameters.get('wait');
+  const minVersion = parameters.get('minVersion');
+  return {
+    type: 'get',
+    key,
+    consistency,
+    atLeast: minVersion === undefined ? null : versionIn('minVersion', minVersion),
+    headOnly: head.method === 'HEAD',
+    withExpiry: includeTtl === 'true',
+    waitMs: wait === undefined ? 0 : parseWaitMs(wait),
+    ifMatch,
+    ifNoneMatch,
+  };
+}
+
+function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, path: string): PutRequest {
+  const wait = parameters.get('wait');
+  return {
+    type: 'put',
+    key,
+    value: noValue,
+    contentType: contentTypeOf(head),
+    condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
+    expiry: parseExpiry(parameters.get('ttl'), parameters.get('owner')),
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+    waitMs: wait === undefined ? null : parseWaitMs(wait),
+    encodedKey: path.slice(kvPrefix.length),
+  };
+}
+
+function parseExpiry(ttl: string | undefined, owner: string | undefined): Expiry | null {
+  if (ttl !== undefined && owner !== undefined) throw malformed('ttl and owner exclude each other');
+  if (owner !== undefined)
+    return { type: 'owner', owner: validateKey(Buffer.from(owner), keyBytesUpperBound) };
+  if (ttl === undefined) return null;
+  return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: toTtlMs(parseDecimal(ttl), 'ttl') };
+}
+
+/** Checks the header fields that describe a value, and returns its content type, or '' if it has none. */
+function contentTypeOf(head: RequestHead): string {
+  if (head.contentRange !== null)
+    throw new KvorumError('malformed-header', 'Content-Range: a value is replaced as a whole');
+  if (head.contentEncoding !== null && head.contentEncoding.toLowerCase() !== 'identity')
+    throw new KvorumError(
+      'unsupported-media-type',
+      'Content-Encoding is not stored: send the value as it is.',
+    );
+  if (head.contentLength === null && !head.isChunked)
+    throw new KvorumError('length-required', 'A value requires Content-Length or chunked encoding.');
+  const type = head.contentType ?? '';
+  if (type === '' || (type.length <= contentTypeLengthMax && mediaType.test(type) && !type.includes('\t')))
+    return type;
+  throw new KvorumError(
+    'unsupported-media-type',
+    `Content-Type: a media type of at most ${contentTypeLengthMax} ASCII characters`,
+  );
+}
+
+function parsePost(head: RequestHead, path: string, all: Parameters, limits: Limits): PostCommand {
+  // Generated clients send `enqueue=false` for a flag that is not set.
+  const parameters = new Map([...all].filter(([name, text]) => name !== 'enqueue' || text !== 'false'));
+  const kind = postKinds.find((name) => parameters.has(name));
+  // A stored key can exceed the limit: it was restored, or generated by an append, or the limit was lowered.
+  const isForStoredKey = kind === 'renew' || kind === 'release';
+  const key = parseRequestKey(path, parameters, isForStoredKey ? keyBytesUpperBound : limits.maxKeyBytes);
+  if (kind === undefined) throw malformed(`POST requires one of the parameters ${postKinds.join(', ')}`);
+  rejectOthers(parameters, kind, postOptions[kind]);
+  if (kind === 'increment') return parseIncrement(head, key, parameters);
+  if (kind === 'renew') return parseRenew(head, key, parameters.get(kind) ?? '');
+  return kind === 'release' ? parseRelease(head, key, parameters) : parseAppend(head, key, parameters);
+}
+
+function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Parameters): IncrementCommand {
+  const ttl = parameters.get('ttl');
+  return {
+    type: 'increment',
+    key,
+    by: integerIn(parameters, 'increment') ?? 0,
+    min: integerIn(parameters, 'min'),
+    max: integerIn(parameters, 'max'),
+    condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
+    ttlMs: ttl === undefined ? null : toTtlMs(parseDecimal(ttl), 'ttl'),
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+  };
+}
+
+function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewCommand {
+  if (head.ifMatch === null)
+    throw new KvorumError(
+      'precondition-required',
+      'A renewal needs If-Match with the version, or * for any.',
+    );
+  const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  const ttlMs = toTtlMs(parseDecimal(seconds), 'renew');
+  checkTransactionalCondition(condition, null);
+  const version = condition.versions?.[0] ?? null;
+  return { type: 'renew', key, version, ttlMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
+}
+
+function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters): AppendCommand {
+  const flag = parameters.get('enqueue');
+  if (flag !== '' && flag !== 'true') throw malformed('enqueue takes no value');
+  rejectConditions(head);
+  return {
+    type: 'append',
+    key,
+    delayMs: toDelayMs(parseDecimal(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay'),
+    value: noValue,
+    contentType: contentTypeOf(head),
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+  };
+}
+
+function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters): ReleaseCommand {
+  const mode = parameters.get('release') ?? '';
+  const minAttempt = integerIn(parameters, 'minAttempt') ?? undefined;
+  const isNamed = mode === 'backoff' || mode === 'cancel';
+  const field = 'release, unless it is backoff or cancel,';
+  const retry = isNamed ? mode : toDelayMs(mode === '' ? 0 : parseDecimal(mode), claimSecondsMax, field);
+  const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  const [version] = versions ?? [];
+  if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
+    throw new KvorumError('precondition-required', 'A release needs If-Match with the version of the claim.');
+  return {
+    type: 'release',
+    key,
+    version,
+    retry,
+    minAttempt,
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+  };
+}
+
+/** Rejects parameters that are valid for the method, but do not apply together with `selector`. */
+function rejectOthers(parameters: Parameters, selector: string, options: readonly string[]): void {
+  const other = [...parameters.keys()].find((name) => !['key', selector, ...options].includes(name));
+  if (other !== undefined) throw malformed(`${other} cannot be combined with ${selector}`);
+}
+
+function integerIn(parameters: Parameters, name: string): number | null {
+  const text = parameters.get(name);
+  if (text === undefined) return null;
+  const number = /^-?\d{1,16}$/.test(text) ? Number(text) : NaN;
+  if (Number.isSafeInteger(number)) return number;
+  throw malformed(`${name} must be an integer of at most 2^53 - 1`);
+}
+
+/** Parses a version, with or without the quotes of an entity tag. */
+function versionIn(name: string, text: string): Version {
+  const version = parseVersion(/^"(.*)"$/.exec(text)?.[1] ?? text);
+  if (version !== null) return version;
+  throw malformed(`${name} must be a version such as 486597520-17`);
+}
+
+function malformed(problem: string): KvorumError {
+  return validationError('malformed-query', null, problem);
+}

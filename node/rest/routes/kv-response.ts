@@ -1,0 +1,163 @@
+/** Formats the results of single-key commands as HTTP responses. */
+import { Buffer } from 'node:buffer';
+import type { ErrorCode } from '../../../core/errors.js';
+import type { NotApplied, NotAppliedReason, Version } from '../../../core/protocol/model/operation.js';
+import { toAsciiJson, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import type { DeleteCommand } from '../../service/operations/delete.js';
+import type { GetVersionCommand, GetVersionResult } from '../../service/operations/get-version.js';
+import type { GetResult, ReadResult } from '../../service/operations/get.js';
+import type { PutCommand, PutResult } from '../../service/operations/put.js';
+import type { RenewCommand } from '../../service/operations/renew.js';
+import type { AppliedWrite, PreconditionFailed } from '../../service/store-operations.js';
+import { formatVersion } from '../../service/versions.js';
+
+type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?: string };
+
+/** Matches a path segment that has no percent-encoding and needs no escaping in JSON. */
+const plainKey = /^[!$&-[\]-~]+$/;
+
+const errorCodes: Record<NotAppliedReason, ErrorCode> = {
+  moved: 'unavailable',
+  unavailable: 'unavailable',
+  moving: 'partition-moving',
+  noQuorum: 'no-quorum',
+  overloaded: 'overloaded',
+  full: 'disk-full',
+  idempotencyConflict: 'idempotency-key-reused',
+};
+
+/** Explains the failed preconditions that a request does not state explicitly. */
+export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
+  noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
+  nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
+  nothingToRenew: 'the key has no TTL or claim that can be renewed',
+};
+
+export const lockLostMessage =
+  'An earlier attempt with this Idempotency-Key acquired the lock, but the key has expired or changed since.';
+
+/** Values are untrusted: browsers must not sniff their type, run them in this origin or share them. */
+const valueFields =
+  'X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n' +
+  'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
+
+/** Returns the error code for a request that the store did not apply. */
+export function toErrorCode(reason: NotAppliedReason): ErrorCode {
+  return errorCodes[reason];
+}
+
+/** Decodes a key. */
+export function decodeKey(bytes: Uint8Array): string {
+  return (bytes instanceof Buffer ? bytes : Buffer.from(bytes)).toString();
+}
+
+function notApplied(outcome: NotApplied, what: string): HttpResponse {
+  return problemResponse(toErrorCode(outcome.reason), `${what}: ${outcome.detail}`);
+}
+
+function tagHeaders(version: Version | null): string[] {
+  return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
+}
+
+/** Adds the `Kvorum-Waited-Seconds` header to the response to a request that could wait. */
+export function withWaitedHeader(reply: HttpResponse, waitedMs: number | undefined): HttpResponse {
+  if (waitedMs !== undefined)
+    reply.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
+  return reply;
+}
+
+/** Formats the result of a put, delete or renewal. */
+export function writeResponse(command: WriteCommand, result: PutResult): HttpResponse {
+  if (result.type !== 'applied') return withWaitedHeader(writeFailure(result), result.waitedMs);
+  return command.type === 'delete'
+    ? deleted(result)
+    : withWaitedHeader(appliedWriteResponse(command.key, result, command.encodedKey), result.waitedMs);
+}
+
+function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResponse {
+  switch (result.type) {
+    case 'preconditionFailed': {
+      const { current, cause } = result;
+      const state = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
+      const reason =
+        cause === undefined
+          ? `the key does not meet the condition; ${state}`
+          : preconditionFailureMessages[cause];
+      return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
+    }
+    case 'absent':
+      return problemResponse('key-not-found', 'Nothing was applied: there was nothing to delete.');
+    case 'lockLost':
+      return problemResponse('ttl-expired', lockLostMessage);
+    case 'notApplied':
+      return notApplied(result, 'Nothing was applied');
+    case 'unknown':
+      return problemResponse(
+        'outcome-unknown',
+        `The write may or may not have been applied: ${result.reason}. ` +
+          'Read the key, or repeat the request with a precondition or, if it had one, ' +
+          'with the same Idempotency-Key.',
+      );
+  }
+}
+
+/** Returns the response to an applied write of one key. The JSON is assembled by hand for speed. */
+export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, encodedKey = ''): HttpResponse {
+  const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : toAsciiJson(decodeKey(key));
+  const { version, partition, acks, expiresInMs, heldForMs } = result;
+  const text = formatVersion(version);
+  const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
+  const claimExpiresIn = heldForMs === undefined ? '' : `,"claimExpiresIn":${heldForMs / 1_000}`;
+  const body =
+    `{"key":${keyJson},"version":"${text}","partition":${partition},` +
+    `"epoch":${version.epoch},"acks":${acks}${expiresIn}${claimExpiresIn}}\n`;
+  return {
+    status: result.created ? 201 : 200,
+    headers: result.replayed ? ['Idempotency-Replayed', 'true'] : [],
+    fields: `Content-Type: application/json\r\nETag: "${text}"\r\n`,
+    body,
+  };
+}
+
+/** The response contains the version of the deletion, which a later read can pass as `minVersion`. */
+function deleted(result: AppliedWrite): HttpResponse {
+  const headers = ['Kvorum-Version', formatVersion(result.version)];
+  if (result.replayed) headers.push('Idempotency-Replayed', 'true');
+  return { status: 204, headers, body: '' };
+}
+
+/** Formats the result of a read. */
+export function getResponse(_command: unknown, result: GetResult): HttpResponse {
+  return withWaitedHeader(readReply(result), result.waitedMs);
+}
+
+/** Formats the result of a read of an earlier version. */
+export function getVersionResponse({ version }: GetVersionCommand, result: GetVersionResult): HttpResponse {
+  if (result.type !== 'noValue') return readReply(result);
+  const text = formatVersion(version);
+  if (result.cause === 'compacted')
+    return problemResponse('history-compacted', `The history does not reach back to ${text}.`);
+  const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
+  return problemResponse('key-not-found', `There is no value: ${text} ${reason}.`);
+}
+
+function readReply(result: ReadResult): HttpResponse {
+  if (result.type === 'notApplied') return notApplied(result, 'The key could not be read');
+  const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
+  if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));
+  if (result.type === 'found') {
+    const { version, contentType, value } = result.row;
+    const type = contentType === '' ? 'application/octet-stream' : contentType;
+    const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(version)}"\r\n${valueFields}`;
+    return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
+  }
+  if (result.type === 'missing')
+    return problemResponse('key-not-found', 'There is no value under this key.', headers);
+  headers.unshift(...tagHeaders(result.current));
+  if (result.type === 'notModified') return { status: 304, headers, body: '' };
+  return problemResponse(
+    'precondition-failed',
+    'The key is not in the version that If-Match asks for.',
+    headers,
+  );
+}

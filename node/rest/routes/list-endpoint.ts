@@ -1,0 +1,57 @@
+/** `/v1/keys`: lists, counts or deletes the keys in a range. */
+import { KvorumError } from '../../../core/errors.js';
+import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { Caller } from '../../service/operation.js';
+import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
+import type { Endpoint } from '../endpoint.js';
+import type { RequestHead } from '../server/request-head.js';
+import { parseQuery, type SplitTarget } from '../key-path.js';
+import { toErrorCode } from './kv-response.js';
+import { rejectConditions } from '../request-fields.js';
+import {
+  parseRangeDelete,
+  deletionParameters,
+  parseListCommand,
+  listParameters,
+  type RangeCommand,
+} from './range-request.js';
+import { rangeJsonResponse, listResponse } from './range-response.js';
+
+export class ListEndpoint implements Endpoint<RangeCommand> {
+  readonly executesCommands = true;
+  readonly bodyBytesMax = 0;
+
+  constructor(private readonly service: KvService) {}
+
+  bodyTooLarge(): KvorumError {
+    return new KvorumError('unexpected-body', 'This takes no body.');
+  }
+
+  accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
+    if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
+    rejectConditions(head);
+    return parseRangeDelete(parseQuery(query, deletionParameters));
+  }
+
+  perform(
+    _method: string,
+    command: RangeCommand,
+    _body: Uint8Array,
+    respond: (reply: HttpResponse) => void,
+    caller: Caller,
+  ): void {
+    if (command.type === 'list') this.service.execute(caller, command, listResponse, respond);
+    else this.service.execute(caller, command, deleteRangeReply, respond);
+  }
+}
+
+function deleteRangeReply(_command: unknown, result: DeleteRangeResult): HttpResponse {
+  if (result.type === 'deleted')
+    return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
+  const { failure } = result;
+  if (failure.type === 'notApplied')
+    return problemResponse(toErrorCode(failure.reason), `Nothing was deleted: ${failure.detail}.`);
+  const detail = `Some keys may or may not be deleted: ${failure.reason}. Repeat the request.`;
+  return problemResponse('outcome-unknown', detail);
+}

@@ -1,0 +1,134 @@
+/** Parses the range and listing options of a multi-key request. Invalid input throws `malformed-query`. */
+import { Buffer } from 'node:buffer';
+import { KvorumError } from '../../../core/errors.js';
+import {
+  commonPrefix,
+  endOfPrefix,
+  minDataKey,
+  positionAfterKey,
+  keyspaceEnd,
+  remainingRange,
+  rangeOfPrefix,
+  type KeyRange,
+} from '../../../core/protocol/model/key-range.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
+import { delimiterBytesMax } from '../../../core/protocol/messages/range-read.js';
+import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
+import { pageBytesMax, rangeQuery, type ListCommand } from '../../service/operations/list.js';
+
+type Parameters = ReadonlyMap<string, string>;
+
+export const rowsMax = 1_000;
+export const rangeParameters = ['prefix', 'start', 'end'];
+export const listParameters = [
+  ...rangeParameters,
+  ...['after', 'limit', 'reverse', 'delimiter', 'values', 'count', 'consistency', 'includeTtl'],
+];
+
+export const deletionParameters = [...rangeParameters, 'all', 'dryRun'];
+
+export type RangeCommand = ListCommand | DeleteRangeCommand;
+
+const noBytes = new Uint8Array(0);
+
+/** Returns the key range selected by `prefix`, or by `start` and `end`, and the prefix common to its keys. */
+function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
+  const prefix = bytesIn(parameters, 'prefix');
+  const start = bytesIn(parameters, 'start');
+  const end = bytesIn(parameters, 'end');
+  if (prefix !== null) {
+    if (start !== null || end !== null) throw malformed('prefix stands alone, or start and end do');
+    return { range: rangeOfPrefix(prefix), prefix };
+  }
+  const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
+  if (end !== null && Buffer.compare(range.start, end) >= 0) throw malformed('start comes before end');
+  return { range, prefix: commonPrefix(range) };
+}
+
+export function parseListCommand(parameters: Parameters): ListCommand {
+  return {
+    type: 'list',
+    query: parseListQuery(parameters),
+    withExpiry: parseBooleanParameter(parameters, 'includeTtl'),
+  };
+}
+
+export function parseListQuery(parameters: Parameters): RangeQuery {
+  const { range, prefix } = rangeIn(parameters);
+  const isReverse = parseBooleanParameter(parameters, 'reverse');
+  const delimiter = bytesIn(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
+  if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter is not empty');
+  const isCount = parseBooleanParameter(parameters, 'count');
+  if (isCount && [...parameters.keys()].some((name) => notOfCounts.has(name)))
+    throw malformed(`a count takes none of ${[...notOfCounts].join(', ')}`);
+  const consistency = parameters.get('consistency') ?? 'linearizable';
+  if (consistency !== 'linearizable' && consistency !== 'eventual')
+    throw malformed('consistency is linearizable or eventual');
+  // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
+  // key.
+  const levels = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
+  const query = { range, isReverse, consistency, ...levels, limit: limitIn(parameters) } as const;
+  const wanted = isCount ? 'count' : parseBooleanParameter(parameters, 'values') ? 'values' : 'keys';
+  return { ...afterRow(query, bytesIn(parameters, 'after')), wanted, bytesMax: pageBytesMax };
+}
+
+/**
+ * Parses a range delete. Deleting all keys requires `all=true`, because `prefix=$NAME` with an unset variable
+ * is an empty prefix. A dry run becomes a count.
+ */
+export function parseRangeDelete(parameters: Parameters): RangeCommand {
+  const { range } = rangeIn(parameters);
+  const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
+  if (isAll !== parseBooleanParameter(parameters, 'all'))
+    throw malformed(isAll ? 'this would delete every key: say all=true if it should' : 'all takes no range');
+  if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
+  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), withExpiry: false };
+}
+
+const notOfCounts = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
+
+type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
+
+/** Narrows the range to continue after the previous page's last row, which may be a common prefix. */
+function afterRow(query: Page, after: Uint8Array | null): Page {
+  if (after === null) return query;
+  const { range, prefix, delimiter, isReverse } = query;
+  const isLevel =
+    delimiter.length > 0 &&
+    after.length > prefix.length &&
+    Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
+  const behind = isLevel ? (endOfPrefix(after) ?? keyspaceEnd) : positionAfterKey(after);
+  // A common prefix can sort before `start` and still contain keys of the range.
+  const inRange =
+    Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
+  if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
+  return { ...query, range: remainingRange(range, isReverse ? after : behind, isReverse) };
+}
+
+function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesUpperBound): Buffer | null {
+  const text = parameters.get(name);
+  if (text === undefined) return null;
+  const bytes = Buffer.from(text);
+  if (bytes.length > bytesMax) throw malformed(`${name} is at most ${bytesMax} bytes long`);
+  if (bytes.includes(0)) throw malformed(`${name} contains a zero byte`);
+  return bytes;
+}
+
+/** Parses a boolean parameter, which defaults to false. */
+export function parseBooleanParameter(parameters: Parameters, name: string): boolean {
+  const text = parameters.get(name);
+  if (text !== undefined && text !== 'true' && text !== 'false') throw malformed(`${name} is true or false`);
+  return text === 'true';
+}
+
+function limitIn(parameters: Parameters): number {
+  const text = parameters.get('limit') ?? String(rowsMax);
+  const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
+  if (limit < 1 || limit > rowsMax) throw malformed(`limit is a number from 1 to ${rowsMax}`);
+  return limit;
+}
+
+function malformed(why: string): KvorumError {
+  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
+}

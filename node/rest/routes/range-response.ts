@@ -1,0 +1,44 @@
+/** Formats the results and errors of range reads as JSON responses. */
+import { Buffer } from 'node:buffer';
+import type { RangeResult } from '../../../core/protocol/model/range-query.js';
+import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
+import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import { formatVersion } from '../../service/versions.js';
+import { toErrorCode, decodeKey } from './kv-response.js';
+import { remainingTtlSeconds } from '../../service/json-fields.js';
+import { valueFields } from '../../../platform/value-fields.js';
+import type { ListCommand, ListResult } from '../../service/operations/list.js';
+
+export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
+
+export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
+  if (version === null) return { prefix: decodeKey(key) };
+  const type = contentType === '' ? {} : { contentType };
+  return {
+    key: decodeKey(key),
+    ...(hasValue ? valueFields(value) : {}),
+    ...type,
+    version: formatVersion(version),
+  };
+}
+
+/** Formats a page of a listing, or a count. */
+export function listResponse({ query: { wanted } }: ListCommand, result: ListResult): HttpResponse {
+  if (result.type !== 'found') return failureResponse(result);
+  const { rows, count, after } = result;
+  if (wanted === 'count') return rangeJsonResponse({ count });
+  const keys = rows.map((row) => ({
+    ...jsonRow(row, wanted === 'values'),
+    ...remainingTtlSeconds(row.leftMs),
+  }));
+  return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
+}
+
+export function failureResponse(failure: RangeFailure): HttpResponse {
+  return problemResponse(toErrorCode(failure.reason), `The keys could not be read: ${failure.detail}`);
+}
+
+export function rangeJsonResponse(body: object): HttpResponse {
+  const headers = ['Content-Type', 'application/json', 'Cache-Control', 'no-cache'];
+  return { status: 200, headers, body: Buffer.from(`${JSON.stringify(body)}\n`) };
+}

@@ -1,0 +1,181 @@
+/**
+ * Express application for all routes outside the data fast path: cluster status, probes, metrics, the OpenAPI
+ * specification, imports and the data browser.
+ */
+import express from 'express';
+import type { Express, Request, Response } from 'express';
+import { KvorumError } from '../../../core/errors.js';
+import type { OriginGuard } from '../../../platform/http/origin-guard.js';
+import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
+import type { Metrics } from '../../../platform/metrics/metrics.js';
+import {
+  anonymousIdentity,
+  loopbackIdentity,
+  type RequestAuthorizer,
+  type ClientIdentity,
+} from '../auth/authorizer.js';
+import {
+  getAuthorizationHeader,
+  usesLoopbackBypass,
+  installLoopbackDetection,
+  authorizeRequest,
+} from '../auth/auth-middleware.js';
+import { parseRequestKey, parseQuery, splitTarget } from '../key-path.js';
+import { openApi30Document } from '../openapi/openapi30.js';
+import { openApiDocument } from '../openapi/openapi.js';
+import {
+  addProbeRoutes,
+  installOriginGuard,
+  installFallbackHandlers,
+  addGetRoute,
+  jsonResponse,
+  type Probes,
+} from '../../../platform/http/probe-routes.js';
+import { formatReadableJson } from '../../../platform/http/readable-json.js';
+import { requestIdHeader } from '../../../platform/http/response.js';
+import type { KvService } from '../../service/kv-service.js';
+import { addDataBrowser, dataBrowserPath } from './data-browser.js';
+import { addImportRoute, importParameters, importPath } from './import-route.js';
+import { sanitizeRequestId } from '../request-id.js';
+import { StatusThrottle } from '../status-throttle.js';
+import { localViewHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
+
+export interface StatusAppOptions {
+  workerId: string;
+  views: StatusProviders;
+  probes: Probes;
+  metrics: Metrics;
+  maxKeyBytes: number;
+  faults: RequestErrorBoundary;
+  guard: OriginGuard;
+  service: KvService;
+  gate: RequestAuthorizer | null;
+  /** URL of the controller's status page, or null if it is not configured. */
+  livePage?: string | null;
+  door: LoopbackBypass;
+}
+
+const explainPrefix = '/v1/explain/';
+/** Has no route parameter, because Express would decode it, and keys must be decoded in only one place. */
+const explainPath = /^\/v1\/explain(?:\/|$)/;
+const activityPath = '/v1/activity';
+const paths = [
+  '/v1/keys',
+  '/v1/export',
+  '/v1/ring',
+  '/v1/status',
+  '/v1/whoami',
+  activityPath,
+  '/livez',
+  '/readyz',
+  '/startupz',
+  '/metrics',
+  '/openapi.json',
+  '/openapi-3.0.json',
+];
+
+export function createStatusApp(options: StatusAppOptions): Express {
+  const app = express();
+  app.disable('x-powered-by');
+  app.disable('etag');
+  app.enable('case sensitive routing');
+  app.enable('strict routing');
+  installOriginGuard(app, options.guard);
+  installLoopbackDetection(app, options.door);
+  app.use((request, response, next) => {
+    const requestId = sanitizeRequestId(request.get(requestIdHeader) ?? null);
+    if (requestId !== '') response.setHeader(requestIdHeader, requestId);
+    const { path, query } = splitTarget(request.url);
+    if (query !== '') parseQuery(query, parametersOf(path));
+    next();
+  });
+  const turns = new StatusThrottle(() => performance.now());
+  app.use((request, _response, next) => {
+    if (unhurriedPaths.has(request.path)) next();
+    else if (!turns.take(next)) throw new KvorumError('overloaded', 'Too many look at this worker at once.');
+  });
+  app.use(async (request, _response, next) => {
+    await options.gate?.proved(request.headers.authorization ?? null, request.socket.remoteAddress ?? '');
+    next();
+  });
+  addImportRoute(app, options);
+  addRoutes(app, options);
+  addDataBrowser(app, options.livePage ?? null);
+  installFallbackHandlers(app, options.faults, Object.keys(openApiDocument.paths));
+  return app;
+}
+
+function parametersOf(path: string): string[] {
+  if (path === activityPath) return ['since'];
+  if (path === importPath) return importParameters;
+  return explainPath.test(path) ? ['key'] : [];
+}
+
+/** Paths exempt from the status rate limiter. Probes must not be delayed, and an import is a data request. */
+const unhurriedPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
+
+function addRoutes(app: Express, options: StatusAppOptions): void {
+  const { views, gate } = options;
+  addGetRoute(app, '/', (_request, response) => jsonResponse(response, index(options.workerId)));
+  addGetRoute(app, '/v1/ring', (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
+    jsonResponse(response, known(views.ring()));
+  });
+  addGetRoute(app, '/v1/status', (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
+    tell(response, views.status());
+  });
+  addGetRoute(app, explainPath, async (request, response) => {
+    const { path, query } = splitTarget(request.originalUrl);
+    const key = parseRequestKey(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
+    const isOwn = request.get(localViewHeader) !== undefined;
+    authorizeRequest(gate, request, { type: 'explain', key, isOwn });
+    tell(response, known(await views.explain(key, isOwn ? 'own' : 'best')));
+  });
+  addGetRoute(app, activityPath, async (request, response) => {
+    authorizeRequest(gate, request, { type: 'view' });
+    const { query } = splitTarget(request.originalUrl);
+    tell(response, await views.activity(parseSlot(parseQuery(query, ['since']).get('since'))));
+  });
+  addGetRoute(app, '/v1/whoami', (request, response) => {
+    const { subject, access, rules } = gate === null ? anonymousIdentity : identify(gate, request);
+    jsonResponse(response, { subject, access, rules });
+  });
+  addGetRoute(app, '/openapi.json', (_request, response) => jsonResponse(response, openApiDocument));
+  addGetRoute(app, '/openapi-3.0.json', (_request, response) => jsonResponse(response, openApi30Document));
+  addProbeRoutes(app, options);
+}
+
+function identify(gate: RequestAuthorizer, request: Request): ClientIdentity {
+  const authorization = getAuthorizationHeader(request);
+  if (usesLoopbackBypass(request) && authorization === null) return loopbackIdentity;
+  return gate.identify(authorization, request.socket.remoteAddress ?? '');
+}
+
+/** Sends JSON with null fields omitted, because some generated clients cannot parse null. */
+function tell(response: Response, view: object): void {
+  response.type('json').send(formatReadableJson(view, (_name, value) => value ?? undefined));
+}
+
+function index(workerId: string): object {
+  return {
+    name: 'kvorum',
+    worker: workerId,
+    keys: '/v1/kv/{key}',
+    explain: '/v1/explain/{key}',
+    browse: dataBrowserPath,
+    links: paths,
+  };
+}
+
+function parseSlot(text = '0'): number {
+  if (!/^\d{1,15}$/.test(text))
+    throw new KvorumError('malformed-query', 'since is the number of a slot of time');
+  return Number(text);
+}
+
+function known<T>(value: T | null): T {
+  if (value === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
+  return value;
+}

@@ -1,0 +1,112 @@
+/** Formats the results of transactions, and of the single-key commands that use one, as HTTP responses. */
+import { Buffer } from 'node:buffer';
+import type { ErrorCode } from '../../../core/errors.js';
+import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
+import { problemDetails, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import type { AppendResult } from '../../service/operations/append.js';
+import type { IncrementCommand, IncrementResult } from '../../service/operations/increment.js';
+import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
+import type { TransactionResult } from '../../service/operations/transaction.js';
+import { valueFields } from '../../../platform/value-fields.js';
+import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
+import { formatVersion } from '../../service/versions.js';
+import { preconditionFailureMessages, toErrorCode, appliedWriteResponse, decodeKey } from './kv-response.js';
+
+const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
+  condition: [
+    'precondition-failed',
+    'a condition is not met, or a key written with ttl "keep" does not exist',
+  ],
+  notNumber: ['not-an-integer', 'the value is not an integer'],
+  noOwner: ['precondition-failed', preconditionFailureMessages.noOwner],
+  observesDependent: [
+    'malformed-body',
+    'a transaction that deletes an owner cannot check, read or update its dependent keys; delete the owner separately',
+  ],
+  tooLarge: ['body-too-large', 'the values that it reads are over 8 MiB'],
+  outOfBounds: ['out-of-bounds', 'the number would leave its bounds'],
+};
+
+/** Returns the JSON form of a row that a transaction has read. */
+export function rowJson({ key, version, contentType, value }: TransactionRow): object {
+  if (version === null) return { key: decodeKey(key), absent: true };
+  const type = contentType === '' ? {} : { contentType };
+  return { key: decodeKey(key), ...valueFields(value), ...type, version: formatVersion(version) };
+}
+
+/** Returns a response with a JSON body. */
+export function jsonResponse(status: number, body: object, headers: readonly string[] = []): HttpResponse {
+  const all = ['Content-Type', 'application/json', ...headers];
+  return { status, headers: all, body: Buffer.from(`${JSON.stringify(body)}\n`) };
+}
+
+/** Returns the error response for a failed transaction. */
+export function rejectionResponse(failure: TransactionFailure): HttpResponse {
+  if (failure.type === 'notApplied')
+    return problemResponse(toErrorCode(failure.reason), `Nothing was applied: ${failure.detail}.`);
+  if (failure.type === 'unknown')
+    return problemResponse(
+      'outcome-unknown',
+      `It may or may not have been applied: ${failure.reason}. Repeat it with the same Idempotency-Key.`,
+    );
+  const [code, reason] = rejections[failure.cause];
+  const detail = `Nothing was applied: ${reason}.`;
+  const reply = problemResponse(code, detail);
+  if (failure.rows === null) return reply;
+  const body = { ...problemDetails(code, detail), rows: failure.rows.map(rowJson) };
+  return { ...reply, body: Buffer.from(`${JSON.stringify(body)}\n`) };
+}
+
+/** Returns the error response for a failed request to one key. A 412 has the current version as its ETag. */
+function keyRejectionReply(failure: TransactionFailure): HttpResponse {
+  if (failure.type !== 'rejected' || failure.cause !== 'condition') return rejectionResponse(failure);
+  // A list of versions yields one row for each.
+  const rows = failure.rows?.slice(0, 1) ?? null;
+  const reply = rejectionResponse({ ...failure, rows });
+  const version = rows?.[0]?.version ?? null;
+  if (version === null) return reply;
+  return { ...reply, headers: [...reply.headers, 'ETag', `"${formatVersion(version)}"`] };
+}
+
+/** Returns the header that marks the response to a retry, or no header. */
+export function replayedHeaders(result: { type: string; replayed?: boolean }): readonly string[] {
+  return result.replayed === true ? ['Idempotency-Replayed', 'true'] : [];
+}
+
+export function transactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
+  if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionResponse(result);
+  const { numbers, appended, rows, isTruncated } = result;
+  const body = {
+    ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
+    ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
+    ...(appended.length > 0 ? { enqueued: appended.map(decodeKey) } : {}),
+    rows: rows.map(rowJson),
+    ...(isTruncated ? { truncated: true } : {}),
+  };
+  return jsonResponse(200, body, replayedHeaders(result));
+}
+
+export function incrementResponse({ key }: IncrementCommand, result: IncrementResult): HttpResponse {
+  if (result.type !== 'applied') return keyRejectionReply(result);
+  const version = formatVersion(result.version);
+  const body = { key: decodeKey(key), value: result.value, version };
+  return jsonResponse(200, body, ['ETag', `"${version}"`, ...replayedHeaders(result)]);
+}
+
+export function enqueueResponse(_command: unknown, result: AppendResult): HttpResponse {
+  return result.type === 'applied'
+    ? appliedWriteResponse(result.job, { ...result, created: true })
+    : rejectionResponse(result);
+}
+
+export function releaseResponse({ key, version }: ReleaseCommand, result: ReleaseResult): HttpResponse {
+  if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionReply(result);
+  const text = formatVersion(result.type === 'applied' ? result.version : version);
+  const deadLetter = result.type === 'applied' ? result.deadLetter : null;
+  const body = {
+    key: decodeKey(deadLetter ?? key),
+    version: text,
+    ...(deadLetter === null ? {} : { deadLettered: true }),
+  };
+  return jsonResponse(200, body, ['ETag', `"${text}"`, ...replayedHeaders(result)]);
+}

@@ -1,0 +1,66 @@
+/** Parses the query of `/v1/watch`. */
+import { Buffer } from 'node:buffer';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { invalidWatchError, type WatchCommand } from '../../service/watch/watch-command.js';
+import { parseQueryLists } from '../key-path.js';
+
+const parameters = ['key', 'prefix', 'values', 'initial', 'since', 'wait'];
+/** Maximum keys and prefixes per stream. Multiplexing matters because browsers open only six connections. */
+const watchedMax = 64;
+const waitSecondsMax = 60;
+
+/**
+ * @param lastEventId - Takes precedence over `since`, because an `EventSource` reconnects with its original URL.
+ * @throws KvorumError if the query is malformed.
+ */
+export function parseWatch(query: string, lastEventId: string | null): WatchCommand {
+  const given = parseQueryLists(query, parameters);
+  const watched = [
+    ...(given.get('key') ?? []).map((text) => watchedOf(text, false)),
+    ...(given.get('prefix') ?? []).map((text) => watchedOf(text, true)),
+  ];
+  if (watched.length === 0)
+    throw invalidWatchError('it names what to watch: key or prefix (an empty one is all)');
+  if (watched.length > watchedMax)
+    throw invalidWatchError(`it names at most ${watchedMax} keys and prefixes`);
+  const hasLastId = lastEventId !== null && lastEventId !== '';
+  const since = hasLastId ? lastEventId : one(given, 'since');
+  return {
+    type: 'watch',
+    watched,
+    hasValues: flag(given, 'values'),
+    isInitial: flag(given, 'initial'),
+    since,
+    waitMs: given.has('wait') ? parseWaitMs(one(given, 'wait')) : null,
+  };
+}
+
+function watchedOf(text: string, isPrefix: boolean): WatchCommand['watched'][number] {
+  const bytes = Buffer.from(text);
+  const isMalformed =
+    bytes.length > keyBytesUpperBound || bytes.includes(0) || (bytes.length === 0 && !isPrefix);
+  if (isMalformed)
+    throw invalidWatchError(`a key has 1 to ${keyBytesUpperBound} bytes, and none that is zero`);
+  return { text: toKeyString(bytes), isPrefix, bytes };
+}
+
+function one(given: ReadonlyMap<string, readonly string[]>, name: string): string {
+  const [value = '', ...others] = given.get(name) ?? [];
+  if (others.length > 0) throw invalidWatchError(`${name} is given more than once`);
+  return value;
+}
+
+function flag(given: ReadonlyMap<string, readonly string[]>, name: string): boolean {
+  const text = one(given, name);
+  if (text !== '' && text !== 'true' && text !== 'false') throw invalidWatchError(`${name} is true or false`);
+  return text === 'true';
+}
+
+/** Parses the `wait` parameter, given in seconds, and returns milliseconds. */
+export function parseWaitMs(text: string): number {
+  const seconds = /^\d{1,2}$/.test(text) ? Number(text) : Infinity;
+  if (seconds > waitSecondsMax)
+    throw invalidWatchError(`wait is a number of seconds up to ${waitSecondsMax}`);
+  return seconds * 1_000;
+}

@@ -1,0 +1,146 @@
+/**
+ * Formats a watch as server-sent events. The response begins with the first event, so that an earlier failure
+ * is still reported with an error status.
+ */
+import { Buffer } from 'node:buffer';
+import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
+import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
+import { continuesTransaction, type Change } from '../../cluster/watch/change.js';
+import { jsonRow } from './range-response.js';
+import { changeEvent, formatServerSentEvent, watchFailureResponse } from './event-format.js';
+
+export interface WatchStreamOptions {
+  hasValues: boolean;
+  /** Creates the watch whose events go to `sink`. */
+  watch: (sink: ChangeSink) => ChangeStream;
+  respond: (reply: HttpResponse) => void;
+  /** Called once. */
+  closed: (stream: WatchStream) => void;
+}
+
+/** The reconnection delay is randomized, so that the clients of a lost worker do not return all at once. */
+const reconnectMs = { min: 500, spread: 2_500 };
+const keepalive = Buffer.from(':\n\n');
+const headers = [
+  ...['Content-Type', 'text/event-stream', 'Cache-Control', 'no-store'],
+  // Disables response buffering in nginx.
+  ...['X-Accel-Buffering', 'no'],
+];
+
+export class WatchStream implements ChangeSink, ResponseBodySource {
+  readonly isEndless = true;
+  /** False while the socket's buffer is full. */
+  isWritable = true;
+  private readonly watch: ChangeStream;
+  private output: ResponseBodySink | null = null;
+  private hasResponded = false;
+  private isClosed = false;
+  private hasChangesSinceCursor = false;
+
+  constructor(private readonly options: WatchStreamOptions) {
+    this.watch = options.watch(this);
+  }
+
+  start(): void {
+    this.watch.start();
+  }
+
+  rows(rows: readonly RangeRow[], cursor: string): boolean {
+    const { hasValues } = this.options;
+    // As in the event for a change, the content type accompanies the value.
+    const data = (row: RangeRow) => jsonRow(hasValues ? row : { ...row, contentType: '' }, hasValues);
+    const events = rows.map((row) => Buffer.from(formatServerSentEvent('put', data(row))));
+    return this.write([idLine(cursor), ...events]);
+  }
+
+  changes(changes: readonly Change[]): boolean {
+    const { hasValues } = this.options;
+    this.hasChangesSinceCursor = true;
+    return this.write(
+      changes.map((change, at) => changeEvent(change, hasValues, continuesTransaction(changes, at))),
+    );
+  }
+
+  live(cursor: string): boolean {
+    return this.write([Buffer.from(formatServerSentEvent('synced', {}, cursor))]);
+  }
+
+  reset(cursor: string): void {
+    this.write([Buffer.from(formatServerSentEvent('reset', {}, cursor))]);
+  }
+
+  failed(reason: 'historyGone' | 'unavailable', cursor: string | null): void {
+    const { output } = this;
+    this.close();
+    if (!this.hasResponded) {
+      this.hasResponded = true;
+      return this.options.respond(watchFailureResponse(reason));
+    }
+    if (reason === 'historyGone') output?.write(Buffer.from(formatServerSentEvent('gap', {})));
+    if (cursor !== null) output?.write(idLine(cursor));
+    output?.end();
+  }
+
+  begin(output: ResponseBodySink): void {
+    this.output = output;
+    const retryMs = reconnectMs.min + Math.floor(Math.random() * reconnectMs.spread);
+    output.write(Buffer.from(`retry: ${retryMs}\n\n`));
+  }
+
+  drained(): void {
+    this.isWritable = true;
+    this.watch.resume();
+  }
+
+  /** The client has disconnected, or the worker is shutting down. */
+  stopped(): void {
+    this.sendCursor(true);
+    this.close();
+  }
+
+  /** Fails the request unless its response has begun. */
+  timeOutStart(): void {
+    if (!this.hasResponded) this.failed('unavailable', null);
+  }
+
+  sendKeepalive(): void {
+    this.output?.write(keepalive);
+  }
+
+  /** Updates the client's last event ID, if changes were sent since the last update or if `isForced`. */
+  sendCursor(isForced: boolean): void {
+    const cursor = isForced || this.hasChangesSinceCursor ? this.watch.cursor() : null;
+    if (cursor === null) return;
+    this.hasChangesSinceCursor = false;
+    this.output?.write(idLine(cursor));
+  }
+
+  private write(events: readonly Buffer[]): boolean {
+    if (!this.hasResponded) this.beginResponse();
+    const [first] = events;
+    const bytes = events.length === 1 && first !== undefined ? first : Buffer.concat(events);
+    this.isWritable = this.output?.write(bytes) ?? false;
+    return this.isWritable;
+  }
+
+  private beginResponse(): void {
+    this.hasResponded = true;
+    this.options.respond({ status: 200, headers: [...headers], body: '', source: this });
+    // The client disconnected before the first event.
+    if (this.output === null) this.close();
+  }
+
+  private close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.output = null;
+    this.watch.stop();
+    this.options.closed(this);
+  }
+}
+
+/** An event that has only an ID updates `Last-Event-ID` and is not dispatched to the application. */
+function idLine(cursor: string): Buffer {
+  return Buffer.from(`id: ${cursor}\n\n`);
+}

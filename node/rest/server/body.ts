@@ -1,0 +1,170 @@
+/**
+ * Incremental readers for fixed-length and chunked request bodies (RFC 9112 section 7.1). The buffer grows
+ * with the bytes received, not the declared length, so a false length cannot exhaust memory.
+ */
+import { KvorumError } from '../../../core/errors.js';
+import { allocateCopy } from '../../../core/protocol/wire/byte-arena.js';
+
+/** Memory budget against which buffer growth is charged. */
+export interface BodyBudget {
+  /** Reserves memory. Throws `overloaded` if all bodies together would exceed the limit. */
+  take(bytes: number): void;
+}
+
+export interface Body {
+  /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
+  push(bytes: Buffer): number;
+  readonly isWhole: boolean;
+  /** Returns the body. Call only when `isWhole` is true. */
+  value(): Uint8Array;
+}
+
+const capacityFirst = 16 * 1024;
+
+class GatheredBytes {
+  private bytes = new Uint8Array(0);
+  length = 0;
+
+  constructor(private readonly budget: BodyBudget) {}
+
+  /** Appends bytes. `lengthMax` is an upper bound on the total length and caps the buffer's capacity. */
+  push(part: Buffer, lengthMax: number): void {
+    const needed = this.length + part.length;
+    if (needed > this.bytes.length) this.grow(needed, lengthMax);
+    this.bytes.set(part, this.length);
+    this.length = needed;
+  }
+
+  take(): Uint8Array {
+    return this.length === this.bytes.length ? this.bytes : this.bytes.slice(0, this.length);
+  }
+
+  private grow(needed: number, lengthMax: number): void {
+    const doubled = Math.max(needed, capacityFirst, 2 * this.bytes.length);
+    const capacity = Math.max(needed, Math.min(doubled, lengthMax));
+    this.budget.take(capacity - this.bytes.length);
+    const grown = new Uint8Array(capacity);
+    grown.set(this.bytes.subarray(0, this.length));
+    this.bytes = grown;
+  }
+}
+
+/** Returns a copy of the body if `unread` already contains all of it, and null otherwise. */
+export function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | null {
+  return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
+}
+
+export class SizedBody implements Body {
+  private readonly gathered: GatheredBytes;
+
+  constructor(
+    private readonly contentLength: number,
+    budget: BodyBudget,
+  ) {
+    this.gathered = new GatheredBytes(budget);
+  }
+
+  get isWhole(): boolean {
+    return this.gathered.length === this.contentLength;
+  }
+
+  push(bytes: Buffer): number {
+    const taken = Math.min(bytes.length, this.contentLength - this.gathered.length);
+    this.gathered.push(bytes.subarray(0, taken), this.contentLength);
+    return taken;
+  }
+
+  value(): Uint8Array {
+    return this.gathered.take();
+  }
+}
+
+/** Limits for chunk size lines and trailer fields. Chunk extensions and trailers are ignored. */
+const lineBytesMax = 256;
+const trailerLinesMax = 32;
+const chunkSize = /^([0-9A-Fa-f]{1,8})[ \t]*(?:;[\t\x20-\x7e\x80-\xff]*)?$/;
+const trailerField = /^[!#$%&'*+.^_`|~\w-]+:[\t\x20-\x7e\x80-\xff]*$/;
+
+/**
+ * Decoder for chunked transfer coding.
+ *
+ *   size --> data --> endOfData --> size ... --> trailer --> whole
+ */
+export class ChunkedBody implements Body {
+  private readonly gathered: GatheredBytes;
+  private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'whole' = 'size';
+  /** The incomplete line received so far. */
+  private line = '';
+  private chunkBytesLeft = 0;
+  private trailerLines = 0;
+
+  constructor(
+    private readonly lengthMax: number,
+    budget: BodyBudget,
+    private readonly tooLarge: () => KvorumError,
+  ) {
+    this.gathered = new GatheredBytes(budget);
+  }
+
+  get isWhole(): boolean {
+    return this.stage === 'whole';
+  }
+
+  push(bytes: Buffer): number {
+    let at = 0;
+    while (at < bytes.length && this.stage !== 'whole') {
+      if (this.stage === 'data') at += this.pushData(bytes.subarray(at));
+      else at += this.pushLine(bytes, at);
+    }
+    return at;
+  }
+
+  value(): Uint8Array {
+    return this.gathered.take();
+  }
+
+  private pushData(bytes: Buffer): number {
+    const taken = Math.min(bytes.length, this.chunkBytesLeft);
+    this.gathered.push(bytes.subarray(0, taken), this.lengthMax);
+    this.chunkBytesLeft -= taken;
+    if (this.chunkBytesLeft === 0) this.stage = 'endOfData';
+    return taken;
+  }
+
+  private pushLine(bytes: Buffer, from: number): number {
+    const newline = bytes.indexOf(0x0a, from);
+    const end = newline < 0 ? bytes.length : newline + 1;
+    if (this.line.length + end - from > lineBytesMax) throw malformed('a line in it is too long');
+    this.line += bytes.toString('latin1', from, end);
+    if (newline >= 0) {
+      if (!this.line.endsWith('\r\n')) throw malformed('a line in it does not end in CRLF');
+      const line = this.line.slice(0, -2);
+      this.line = '';
+      this.endLine(line);
+    }
+    return end - from;
+  }
+
+  private endLine(line: string): void {
+    if (this.stage === 'endOfData') {
+      if (line !== '') throw malformed('a chunk is longer than it says');
+      this.stage = 'size';
+    } else if (this.stage === 'size') {
+      const match = chunkSize.exec(line);
+      if (match === null) throw malformed('a chunk has no proper size');
+      this.chunkBytesLeft = Number.parseInt(match[1] ?? '', 16);
+      if (this.gathered.length + this.chunkBytesLeft > this.lengthMax) throw this.tooLarge();
+      this.stage = this.chunkBytesLeft === 0 ? 'trailer' : 'data';
+    } else if (line === '') {
+      this.stage = 'whole';
+    } else {
+      this.trailerLines += 1;
+      if (this.trailerLines > trailerLinesMax || !trailerField.test(line))
+        throw malformed('its trailer is malformed or too long');
+    }
+  }
+}
+
+function malformed(why: string): KvorumError {
+  return new KvorumError('malformed-request', `The chunked body is malformed: ${why}.`);
+}

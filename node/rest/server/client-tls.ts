@@ -1,0 +1,82 @@
+/**
+ * TLS policy of the client port. TLS and plaintext share the port and are distinguished by the first byte, so
+ * a live cluster can migrate through the modes `none`, `optional` and `required`.
+ *
+ * In every mode, cluster processes can connect with TLS based on the cluster key, without a certificate.
+ */
+import type { Socket } from 'node:net';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { KvorumError } from '../../../core/errors.js';
+import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
+import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
+import type { ServerCertificate } from '../../../platform/tls/server-certificate.js';
+
+/** First byte of a TLS handshake record. No HTTP request starts with it. */
+export const tlsHandshakeByte = 0x16;
+
+const underKey = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
+const addressesMax = 20;
+
+/** Counts of plaintext requests received while TLS is enabled. */
+export interface PlaintextRequestCounts {
+  served: number;
+  refused: number;
+}
+
+export class ClientTls {
+  readonly plain: PlaintextRequestCounts = { served: 0, refused: 0 };
+  private readonly addresses = new Set<string>();
+  private readonly keyContext: SecureContext | null;
+
+  constructor(
+    /** May be changed at any time. */
+    public mode: TlsMode,
+    private readonly certificate: Pick<ServerCertificate, 'context' | 'endsAt'> | null,
+    private readonly keys: Pick<ClusterKeys, 'secretOf'> | null,
+  ) {
+    this.keyContext = keys === null ? null : createSecureContext(underKey);
+  }
+
+  /** TLS context for the next handshake, or null if neither a certificate nor a cluster key is in use. */
+  get context(): SecureContext | null {
+    const own = this.mode === 'none' ? undefined : this.certificate?.context;
+    return own ?? this.keyContext;
+  }
+
+  /** Expiry time of the certificate in Unix milliseconds, or 0 if there is no certificate. */
+  get certificateEndsAt(): number {
+    return this.certificate?.endsAt ?? 0;
+  }
+
+  /** Whether TLS is required but no certificate is loaded yet. */
+  get isClosed(): boolean {
+    return this.mode === 'required' && (this.certificate?.context ?? null) === null;
+  }
+
+  secretOf(identity: string): Buffer | null {
+    return this.keys?.secretOf(identity) ?? null;
+  }
+
+  /** The error with which plaintext requests are rejected, or null if they are allowed. */
+  get plainRefusal(): KvorumError | null {
+    if (this.mode !== 'required') return null;
+    return new KvorumError('tls-required', 'Nothing was applied: this store answers https:// alone.');
+  }
+
+  /** Records a plaintext request. Throws `tls-required` if plaintext is not allowed. */
+  admitPlain({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): void {
+    if (this.addresses.size < addressesMax) this.addresses.add(remoteAddress);
+    const refusal = this.plainRefusal;
+    this.plain[refusal === null ? 'served' : 'refused'] += 1;
+    if (refusal !== null) throw refusal;
+  }
+
+  /**
+   * Returns and clears the addresses of plaintext clients, which administrators need before requiring TLS.
+   */
+  takePlainAddresses(): string[] {
+    const taken = [...this.addresses];
+    this.addresses.clear();
+    return taken;
+  }
+}

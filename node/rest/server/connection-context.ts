@@ -1,0 +1,39 @@
+/** Shared state and callbacks that the HTTP server provides to its connections. */
+import type { Socket } from 'node:net';
+import type { OriginGuard } from '../../../platform/http/origin-guard.js';
+import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { ServedRoutes } from '../data-routes.js';
+import type { FailedRequest } from '../request-id.js';
+import type { BodyMemoryBudget } from './body-reader.js';
+import type { ClientTls } from './client-tls.js';
+import type { HttpLimits } from './limits.js';
+import type { ResponseWriter } from './response-writer.js';
+import type { StreamLimiter } from './stream-limiter.js';
+import type { ResponseBacklog } from './response-backlog.js';
+
+export interface ConnectionContext<Connection> {
+  routes: ServedRoutes;
+  bounds: HttpLimits;
+  memory: BodyMemoryBudget;
+  writer: ResponseWriter;
+  guard: OriginGuard;
+  service: KvService;
+  tls: ClientTls;
+  door: LoopbackBypass;
+  faults: RequestErrorBoundary;
+  waiting: ResponseBacklog;
+  streams: StreamLimiter;
+  now(): number;
+  isLeaving(): boolean;
+  /** Reports a response with a 5xx status. */
+  failed(request: FailedRequest): void;
+  /** Reports a request that was rejected without being executed. */
+  refused(method: string, status: number): void;
+  /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
+  handOver(socket: Socket, unread: Buffer): void;
+  /** Starts a TLS handshake. `unread` holds the handshake bytes received so far. */
+  secure(socket: Socket, unread: Buffer): void;
+  closed(connection: Connection): void;
+}

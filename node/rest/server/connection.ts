@@ -1,0 +1,398 @@
+/**
+ * HTTP/1.1 connection for data routes. Reads requests sequentially and responds in order. On the first
+ * request for any other route, hands the socket and its unread bytes to the Node.js HTTP server. On a TLS
+ * handshake, hands the socket to the TLS layer, which creates a new `Connection` for the decrypted stream.
+ *
+ *   head --> body --> performing --> writing --> head ...
+ *     \________\___________\______________\____> closing --> closed
+ *
+ * A streamed response uses the state `streaming` between `performing` and the next `head`.
+ *
+ * A request is executed only after it has been fully received, and only one at a time. Pipelined requests
+ * wait in a bounded buffer. When it is full, backpressure is applied to the client.
+ */
+import { Buffer } from 'node:buffer';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { KvorumError } from '../../../core/errors.js';
+import { receiveBytes, type SocketSubscription } from '../../../platform/shared-read-buffer.js';
+import { preflightHeaders } from '../../../platform/http/origin-guard.js';
+import type { ServedRoute } from '../data-routes.js';
+import { splitTarget } from '../key-path.js';
+import {
+  errorResponse,
+  type HttpResponse,
+  type ResponseBodySource,
+} from '../../../platform/http/response.js';
+import { BodyReader } from './body-reader.js';
+import { tlsHandshakeByte } from './client-tls.js';
+import type { ConnectionContext } from './connection-context.js';
+import { CurrentRequest } from './current-request.js';
+import { headTooLargeError, looksMalformed, notHttpError, parseHead } from './parse-head.js';
+import { ResponseStream } from './response-stream.js';
+import type { RequestHead } from './request-head.js';
+
+type State = 'head' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
+
+const nothing = Buffer.alloc(0);
+const emptyValue = new Uint8Array(0);
+const headEnd = Buffer.from('\r\n\r\n');
+const continueLine = 'HTTP/1.1 100 Continue\r\n\r\n';
+/** Amount of buffered pipelined data above which the socket is paused. */
+const aheadBytesMax = 64 * 1024;
+const discardedBytesMax = 8 * 1024 * 1024;
+
+export class Connection {
+  private state: State = 'head';
+  private unread: Buffer = nothing;
+  private deadline: number;
+  private readonly request: CurrentRequest;
+  private isKept = true;
+  private isVersion11 = true;
+  private stream: ResponseStream | null = null;
+  private readonly body: BodyReader;
+  private discarded = 0;
+  /** Whether the client has closed its sending side. */
+  private isEnded = false;
+  private isAdvancing = false;
+  private readonly bytes: SocketSubscription;
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly context: ConnectionContext<Connection>,
+    /** Whether this connection exceeds the connection limit. If so, data requests are rejected. */
+    private readonly isSpare: boolean,
+  ) {
+    this.deadline = context.now() + context.bounds.idleMs;
+    this.body = new BodyReader(context.memory);
+    this.request = new CurrentRequest(context, socket, this);
+    this.bytes = receiveBytes(socket, this.onData);
+    socket.on('end', this.onEnd);
+    socket.on('close', this.onClose);
+    socket.on('drain', this.onDrain);
+    socket.on('error', ignoreError);
+    socket.on('timeout', this.onStandstill);
+  }
+
+  /** Whether no request bytes are buffered and no response is outstanding. */
+  get isIdle(): boolean {
+    return this.state === 'head' && this.unread.length === 0;
+  }
+
+  /** Whether the client has half-closed the connection or the connection is closed. */
+  get isGone(): boolean {
+    return this.isEnded || this.state === 'closed';
+  }
+
+  /** Time at which the idle timeout expires. Meaningful only while `isIdle`. */
+  get idleUntil(): number {
+    return this.deadline;
+  }
+
+  /** Closes the connection after the current response; with `closeIdle`, immediately if there is none. */
+  finish({ closeIdle }: { closeIdle: boolean }): void {
+    this.isKept = false;
+    if (this.isIdle && closeIdle) this.close();
+    else if (this.stream?.isEndless === true) this.stream.stop();
+  }
+
+  destroy(): void {
+    if (this.stream === null) this.socket.destroy();
+    else this.stream.abort();
+  }
+
+  /**
+   * Reauthorizes the current request after a permission change, and terminates it if it is no longer allowed.
+   */
+  recheck(): void {
+    const goesOn = this.state === 'body' || this.state === 'performing' || this.state === 'streaming';
+    const refusal = goesOn ? this.request.lostRight() : null;
+    if (refusal === null) return;
+    if (this.state === 'body') return this.refuse(refusal);
+    this.isKept = false;
+    this.request.endWaiting?.();
+    this.stream?.stop();
+  }
+
+  /** Enforces the current deadline. Timeouts are only as precise as the interval between calls. */
+  sweep(now: number): void {
+    if (now < this.deadline) return;
+    if (this.isIdle) this.close();
+    else if (this.state === 'head' || this.state === 'body')
+      this.refuse(
+        new KvorumError('request-timeout', 'Nothing was applied: the request did not arrive in time.'),
+      );
+    else this.socket.destroy();
+  }
+
+  private readonly onData = (chunk: Buffer): void => {
+    if (this.state === 'closing') {
+      this.discarded += chunk.length;
+      if (this.discarded > discardedBytesMax) this.socket.destroy();
+      return;
+    }
+    this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
+    if (this.state === 'head' || this.state === 'body') this.advance();
+    else if (this.unread.length > aheadBytesMax) this.socket.pause();
+    // Copy the remainder, because the receive buffer is reused across all connections.
+    if (this.unread.length > 0 && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
+  };
+
+  private readonly onEnd = (): void => {
+    this.isEnded = true;
+    this.isKept = false;
+    if (this.isIdle) this.close();
+    else if (this.state === 'head' || this.state === 'body')
+      this.refuse(
+        new KvorumError('malformed-request', 'Nothing was applied: the request ended before it was whole.'),
+      );
+  };
+
+  private readonly onClose = (): void => {
+    this.state = 'closed';
+    this.stream?.abandon();
+    this.body.release();
+    this.unread = nothing;
+    this.context.closed(this);
+  };
+
+  /** Handles a write timeout. A reset also frees the unsent data that the kernel holds. */
+  private readonly onStandstill = (): void => {
+    this.socket.resetAndDestroy();
+  };
+
+  private readonly onDrain = (): void => {
+    if (this.state === 'streaming') this.stream?.drained();
+    if (this.state !== 'writing') return;
+    this.socket.setTimeout(0);
+    this.nextRequest();
+    this.advance();
+  };
+
+  /** Runs the parser until it needs more input or must wait for a response. */
+  private advance(): void {
+    if (this.isAdvancing) return;
+    this.isAdvancing = true;
+    try {
+      let progressed = true;
+      while (progressed) {
+        if (this.state === 'head') progressed = this.readHead();
+        else if (this.state === 'body') progressed = this.readBody();
+        else progressed = false;
+      }
+    } catch (error) {
+      this.request.abort(error);
+    } finally {
+      this.isAdvancing = false;
+    }
+  }
+
+  private readHead(): boolean {
+    while (this.unread.length >= 2 && this.unread[0] === 0x0d && this.unread[1] === 0x0a)
+      this.unread = this.unread.subarray(2);
+    if (this.unread.length === 0) return false;
+    const { bounds, tls } = this.context;
+    if (this.unread[0] === tlsHandshakeByte && tls.context !== null && !(this.socket instanceof TLSSocket)) {
+      this.leaveTo((socket, unread) => this.context.secure(socket, unread));
+      return false;
+    }
+    const end = this.unread.indexOf(headEnd);
+    if (end > bounds.headBytesMax || (end < 0 && this.unread.length > bounds.headBytesMax)) {
+      this.refuse(headTooLargeError(this.unread, bounds.headBytesMax));
+      return false;
+    }
+    if (end < 0) {
+      if (looksMalformed(this.unread)) this.refuse(notHttpError());
+      else this.deadline = Math.min(this.deadline, this.context.now() + bounds.headMs);
+      return false;
+    }
+    try {
+      const parsed = parseHead(this.unread.toString('latin1', 0, end), bounds.fieldsMax);
+      this.isVersion11 = parsed.isVersion11;
+      return this.route(parsed.head, parsed.isKept, end + headEnd.length);
+    } catch (error) {
+      this.refuse(this.request.errorOf(error));
+      return false;
+    }
+  }
+
+  private route(head: RequestHead, isKept: boolean, headLength: number): boolean {
+    if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'This is no proxy.');
+    this.request.enter(head);
+    const target = splitTarget(head.target);
+    const served = this.context.routes.find(target.path);
+    if (served === null) {
+      this.leaveTo((socket, unread) => this.context.handOver(socket, unread));
+      return false;
+    }
+    this.request.begin(head, served);
+    if (this.isSpare) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
+    const refusal = this.context.guard.refusal(head, this.request.isLoopback);
+    if (refusal !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${refusal}`);
+    this.unread = this.unread.subarray(headLength);
+    this.isKept = isKept && !this.isEnded;
+    const hasBody = head.isChunked || (head.contentLength ?? 0) > 0;
+    if (!hasBody && this.context.guard.isPreflight(head)) {
+      this.reply({ status: 204, headers: preflightHeaders(served.allow), body: '' });
+      return true;
+    }
+    let value: Uint8Array | null = emptyValue;
+    try {
+      this.request.accept(served, head, target);
+      if (hasBody) {
+        value = this.body.takeAtOnce(head, this.unread);
+        if (value === null) this.beginBody(head, served);
+        else this.unread = value.length === this.unread.length ? nothing : this.unread.subarray(value.length);
+      }
+    } catch (error) {
+      // The body is left unread, so the connection cannot be reused.
+      if (hasBody) this.refuse(this.request.errorOf(error));
+      else this.reply(this.request.refusal(this.request.errorOf(error)));
+      return true;
+    }
+    if (value !== null) this.perform(served, value);
+    return true;
+  }
+
+  private beginBody(head: RequestHead, { endpoint }: ServedRoute): void {
+    if (head.expect !== null) {
+      if (head.expect.toLowerCase() !== '100-continue')
+        throw new KvorumError('expectation-failed', 'The only expectation known is 100-continue.');
+      if (this.unread.length === 0) this.socket.write(continueLine);
+    }
+    this.body.begin(head, endpoint);
+    this.state = 'body';
+    this.deadline = this.context.now() + this.context.bounds.bodyMs;
+  }
+
+  private readBody(): boolean {
+    const { body } = this;
+    const { served } = this.request;
+    if (served === null || this.unread.length === 0) return false;
+    try {
+      const taken = body.push(this.unread);
+      this.unread = taken === this.unread.length ? nothing : this.unread.subarray(taken);
+      const { bodyMs, bodyBytesPerSecondMin } = this.context.bounds;
+      const gainedMs = (taken * 1_000) / bodyBytesPerSecondMin;
+      this.deadline = Math.min(this.context.now() + bodyMs, this.deadline + gainedMs);
+    } catch (error) {
+      this.refuse(this.request.errorOf(error));
+      return false;
+    }
+    const value = body.take();
+    if (value === null) return false;
+    this.perform(served, value);
+    return true;
+  }
+
+  private perform(served: ServedRoute, body: Uint8Array): void {
+    this.state = 'performing';
+    // The service enforces its own deadline and always responds.
+    this.deadline = Infinity;
+    this.request.perform(served, body, (reply) => this.reply(reply));
+  }
+
+  /** Sends an error and closes the connection, for when further input cannot be parsed or waited for. */
+  private refuse(error: KvorumError): void {
+    this.isKept = false;
+    this.reply(this.request.refusal(error));
+  }
+
+  private reply(reply: HttpResponse): void {
+    this.request.record(reply);
+    if (this.state === 'closed' || this.state === 'closing') return;
+    reply = this.context.waiting.admit(reply, this.request);
+    this.body.release();
+    const refusal = reply.source === undefined ? null : this.streamRefusal();
+    if (refusal !== null) reply = errorResponse(refusal);
+    this.request.addFields(reply);
+    if (reply.source !== undefined) return this.beginStream(reply, reply.source);
+    const close = !this.isKept || this.context.isLeaving();
+    const [first = '', second] = this.context.writer.parts(reply, this.request.method !== 'HEAD', close);
+    if (second !== undefined) this.socket.cork();
+    let isTaken = this.socket.write(first, 'latin1');
+    if (second !== undefined) {
+      isTaken = this.socket.write(second, 'latin1');
+      this.socket.uncork();
+    }
+    if (!isTaken) this.context.waiting.hold(this.socket);
+    this.goOn(close, isTaken);
+  }
+
+  private streamRefusal(): KvorumError | null {
+    const lost = this.request.lostRight();
+    if (lost !== null || !this.context.streams.isFull) return lost;
+    return new KvorumError('overloaded', 'Too many clients watch this worker already.');
+  }
+
+  /** Continues after a response. `isTaken` is false if the socket signaled backpressure. */
+  private goOn(close: boolean, isTaken: boolean): void {
+    if (close) {
+      this.close();
+    } else if (isTaken) {
+      this.nextRequest();
+      this.advance();
+    } else {
+      this.state = 'writing';
+      this.awaitProgress();
+    }
+  }
+
+  private beginStream(reply: HttpResponse, source: ResponseBodySource): void {
+    const { socket, isVersion11: isChunked } = this;
+    this.isKept &&= isChunked && !this.context.isLeaving();
+    this.state = 'streaming';
+    socket.write(this.context.writer.streamHead(reply, isChunked, !this.isKept), 'latin1');
+    this.stream = new ResponseStream(socket, source, isChunked, this.context, () => {
+      this.stream = null;
+      this.goOn(!this.isKept, !socket.writableNeedDrain);
+    });
+    source.begin(this.stream);
+  }
+
+  private awaitProgress(): void {
+    this.deadline = Infinity;
+    this.socket.setTimeout(this.context.bounds.writeMs);
+  }
+
+  private nextRequest(): void {
+    this.state = 'head';
+    this.request.end();
+    this.deadline = this.context.now() + this.context.bounds.idleMs;
+    if (this.socket.isPaused()) this.socket.resume();
+  }
+
+  /**
+   * Performs a lingering close: flushes the last response, and discards input for `lingerMs` afterwards.
+   * Closing with unread input would reset the connection, and the client might lose the response.
+   */
+  private close(): void {
+    this.state = 'closing';
+    this.unread = nothing;
+    this.body.release();
+    this.awaitProgress();
+    this.socket.end(() => {
+      this.socket.setTimeout(0);
+      this.deadline = this.context.now() + this.context.bounds.lingerMs;
+    });
+    if (this.socket.isPaused()) this.socket.resume();
+  }
+
+  /** Detaches from the socket and passes it to `reader` with the unread bytes. */
+  private leaveTo(reader: (socket: Socket, unread: Buffer) => void): void {
+    const { socket, unread } = this;
+    this.bytes.release();
+    socket.off('end', this.onEnd);
+    socket.off('close', this.onClose);
+    socket.off('drain', this.onDrain);
+    socket.off('error', ignoreError);
+    socket.off('timeout', this.onStandstill);
+    this.state = 'closed';
+    this.unread = nothing;
+    this.context.closed(this);
+    reader(socket, Buffer.from(unread));
+  }
+}
+
+/** Socket errors need no handling, because a `close` event follows. */
+const ignoreError = (): void => undefined;

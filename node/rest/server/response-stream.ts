@@ -1,0 +1,102 @@
+/**
+ * Writes a streamed response. With chunked encoding, the final chunk marks the response as complete. For
+ * HTTP/1.0 clients, the body ends when the connection closes.
+ */
+import { Buffer } from 'node:buffer';
+import type { Socket } from 'node:net';
+import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import type { StreamLimiter } from './stream-limiter.js';
+
+const lastChunk = '0\r\n\r\n';
+const lineEnd = Buffer.from('\r\n');
+/** Maximum chunk size that is copied into one buffer. Above it, writing three pieces is cheaper. */
+const copiedBytesMax = 16 * 1024;
+
+/**
+ * The last encoded chunk, reused when the same bytes are sent to many watchers in a row. Callers must not
+ * modify a buffer after writing it.
+ */
+let newest: { bytes: Uint8Array; chunk: Buffer } = { bytes: new Uint8Array(0), chunk: Buffer.alloc(0) };
+
+function chunkOf(bytes: Uint8Array): Buffer {
+  if (newest.bytes !== bytes) {
+    const head = Buffer.from(`${bytes.length.toString(16)}\r\n`, 'latin1');
+    newest = { bytes, chunk: Buffer.concat([head, bytes, lineEnd]) };
+  }
+  return newest.chunk;
+}
+
+export class ResponseStream implements ResponseBodySink {
+  private isOpen = true;
+
+  /** @param ended - Called when the stream ends normally. */
+  constructor(
+    private readonly socket: Socket,
+    private readonly source: ResponseBodySource,
+    private readonly isChunked: boolean,
+    private readonly context: { bounds: { writeMs: number }; streams: StreamLimiter },
+    private readonly ended: () => void,
+  ) {
+    context.streams.began(this);
+  }
+
+  write(bytes: Uint8Array): boolean {
+    if (!this.isOpen) return false;
+    if (bytes.length === 0) return true;
+    const isTaken = this.send(bytes);
+    if (!isTaken) this.socket.setTimeout(this.context.bounds.writeMs);
+    return isTaken;
+  }
+
+  private send(bytes: Uint8Array): boolean {
+    const { socket } = this;
+    if (!this.isChunked) return socket.write(bytes);
+    if (bytes.length <= copiedBytesMax) return socket.write(chunkOf(bytes));
+    socket.cork();
+    socket.write(`${bytes.length.toString(16)}\r\n`, 'latin1');
+    socket.write(bytes);
+    const isTaken = socket.write(lineEnd);
+    socket.uncork();
+    return isTaken;
+  }
+
+  end(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.context.streams.ended(this);
+    if (this.isChunked) this.socket.write(lastChunk, 'latin1');
+    this.ended();
+  }
+
+  /** Resets the connection. An HTTP/1.0 client would mistake an orderly close for the end of the body. */
+  abort(): void {
+    this.abandon();
+    this.socket.resetAndDestroy();
+  }
+
+  get isEndless(): boolean {
+    return this.source.isEndless;
+  }
+
+  /** Called when the socket's write buffer has drained. */
+  drained(): void {
+    this.socket.setTimeout(0);
+    if (this.isOpen) this.source.drained();
+  }
+
+  /** Stops the response early. An endless stream ends normally; a finite one fails as a transfer error. */
+  stop(): void {
+    if (!this.isOpen) return;
+    if (!this.isEndless) return this.abort();
+    this.source.stopped();
+    this.end();
+  }
+
+  /** Stops the source after the client has disconnected. */
+  abandon(): void {
+    this.context.streams.ended(this);
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.source.stopped();
+  }
+}

@@ -1,0 +1,69 @@
+/** Serializes HTTP responses. Small responses become a single buffer, so that they need one system call. */
+import { Buffer } from 'node:buffer';
+import { STATUS_CODES } from 'node:http';
+import type { Clock } from '../../../platform/time/clock.js';
+import type { HttpResponse } from '../../../platform/http/response.js';
+
+/**
+ * Maximum body size that is copied into one buffer with the headers. Above it, a vectored write is cheaper.
+ */
+const joinedBytesMax = 16 * 1024;
+const dateEveryMs = 500;
+const announcedShare = 0.8;
+const statusLines = new Map(
+  Object.entries(STATUS_CODES).map(([status, text]) => [Number(status), `HTTP/1.1 ${status} ${text}\r\n`]),
+);
+
+/** Part of a serialized response. Strings must be written as latin1. */
+export type ResponseChunk = string | Buffer;
+
+export class ResponseWriter {
+  private date = '';
+  private dateAt = -Infinity;
+  private readonly keptField: string;
+
+  /** Advertises a keep-alive timeout below `idleMs`, so that clients do not send on a closing connection. */
+  constructor(
+    private readonly clock: Clock,
+    idleMs: number,
+  ) {
+    const seconds = Math.floor((idleMs * announcedShare) / 1_000);
+    this.keptField = seconds > 0 ? `Keep-Alive: timeout=${seconds}\r\n` : '';
+  }
+
+  /** Serializes a response. Pass `withBody` as false for HEAD, which has the same headers as GET. */
+  parts(reply: HttpResponse, withBody: boolean, close: boolean): ResponseChunk[] {
+    const { status, body } = reply;
+    let head = this.head(reply, close);
+    if (status === 204 || status === 304) return [`${head}\r\n`];
+    head += `Content-Length: ${reply.bodyBytes ?? body.length}\r\n\r\n`;
+    if (!withBody) return [head];
+    if (typeof body === 'string') return [head + body];
+    if (body.length > joinedBytesMax) return [head, Buffer.from(body.buffer, body.byteOffset, body.length)];
+    const joined = Buffer.allocUnsafe(head.length + body.length);
+    joined.write(head, 0, 'latin1');
+    joined.set(body, head.length);
+    return [joined];
+  }
+
+  /** Serializes the headers of a streamed response. */
+  streamHead(reply: HttpResponse, isChunked: boolean, close: boolean): string {
+    return `${this.head(reply, close)}${isChunked ? 'Transfer-Encoding: chunked\r\n' : ''}\r\n`;
+  }
+
+  private head({ status, headers, fields }: HttpResponse, close: boolean): string {
+    let head = (statusLines.get(status) ?? `HTTP/1.1 ${status} \r\n`) + this.dateField();
+    for (let at = 0; at + 1 < headers.length; at += 2) head += `${headers[at]}: ${headers[at + 1]}\r\n`;
+    if (fields !== undefined) head += fields;
+    return head + (close ? 'Connection: close\r\n' : this.keptField);
+  }
+
+  private dateField(): string {
+    const now = this.clock.now();
+    if (now - this.dateAt >= dateEveryMs) {
+      this.date = `Date: ${new Date(this.clock.wall()).toUTCString()}\r\n`;
+      this.dateAt = now;
+    }
+    return this.date;
+  }
+}

@@ -1,0 +1,270 @@
+/**
+ * Listener of the client port. Serves data routes with a lightweight HTTP implementation, and hands
+ * connections for all other routes to the Node.js HTTP server.
+ */
+import { createServer as createHttpServer, type RequestListener } from 'node:http';
+import { createServer, type Server, type Socket } from 'node:net';
+import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
+import { KvorumError } from '../../../core/errors.js';
+import type { OriginGuard } from '../../../platform/http/origin-guard.js';
+import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
+import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
+import type { Clock } from '../../../platform/time/clock.js';
+import type { KvService } from '../../service/kv-service.js';
+import type { RequestAuthorizer } from '../auth/authorizer.js';
+import type { ServedRoutes } from '../data-routes.js';
+import { errorResponse } from '../../../platform/http/response.js';
+import type { FailedRequest } from '../request-id.js';
+import type { HttpLimits } from './limits.js';
+import type { BodyMemoryBudget } from './body-reader.js';
+import { Connection } from './connection.js';
+import type { ConnectionContext } from './connection-context.js';
+import type { ClientTls } from './client-tls.js';
+import { HandshakeQueue } from './pending-handshakes.js';
+import { ResponseWriter } from './response-writer.js';
+import { StreamLimiter } from './stream-limiter.js';
+import { ResponseBacklog } from './response-backlog.js';
+
+export interface HttpServerOptions {
+  routes: ServedRoutes;
+  /** Handler for all requests that match none of `routes`. */
+  others: RequestListener;
+  clock: Clock;
+  bounds: HttpLimits;
+  guard: OriginGuard;
+  service: KvService;
+  gate: RequestAuthorizer | null;
+  tls: ClientTls;
+  door: LoopbackBypass;
+  faults: RequestErrorBoundary;
+  /** Reports a 5xx response on a data route. */
+  failed(request: FailedRequest): void;
+  /** Reports a request that was rejected without being executed. */
+  refused(method: string, status: number): void;
+  /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
+  crowded(action: 'evicted' | 'rejected'): void;
+}
+
+const sweepMs = 250;
+/** Connections accepted beyond the limit, to return an `overloaded` error or to serve non-data routes. */
+const spareConnections = 256;
+/** At shutdown, the listener closes once no client has connected for this long. */
+const quietMs = 50;
+/** At shutdown, the maximum time to wait for such a pause, and then for requests on idle connections. */
+const graceMsMax = 500;
+
+export class HttpServer {
+  readonly server: Server;
+  private readonly connections = new Set<Connection>();
+  private readonly handedOver = new Set<Socket>();
+  private readonly handshakes: HandshakeQueue;
+  private readonly fallback;
+  private readonly writer: ResponseWriter;
+  private readonly context: ConnectionContext<Connection>;
+  private buffered = 0;
+  private leaving = false;
+  private stopSweeping: (() => void) | null = null;
+  /** The number of connections accepted so far. */
+  private accepted = 0;
+  private isStoppingListener = false;
+  private isPastGrace = false;
+  /** Called when the last connection has closed. */
+  private readonly onEmpty = new Set<() => void>();
+
+  constructor(private readonly options: HttpServerOptions) {
+    this.writer = new ResponseWriter(options.clock, options.bounds.idleMs);
+    this.context = this.createContext();
+    this.handshakes = new HandshakeQueue({
+      tls: options.tls,
+      faults: options.faults,
+      withinMs: options.bounds.headMs,
+      begun: (socket) => this.accept(socket),
+    });
+    this.fallback = createHttpServer({ maxHeaderSize: options.bounds.headBytesMax }, (request, response) => {
+      // Close after one response, so that the client's next request is routed by the data server again.
+      response.setHeader('Connection', 'close');
+      options.others(request, response);
+    });
+    this.fallback.on('clientError', (_error, socket) => {
+      const reply = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
+      if (!socket.writable) return;
+      for (const part of this.writer.parts(reply, true, true)) socket.write(part, 'latin1');
+      socket.end();
+    });
+    this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
+    this.server.maxConnections = options.bounds.connectionsMax + spareConnections;
+    this.server.on('connection', () => (this.accepted += 1));
+    this.server.on('drop', () => options.crowded('rejected'));
+    options.gate?.onChange(() => this.recheck());
+  }
+
+  /** Reauthorizes all requests in progress after the access policy or TLS settings have changed. */
+  recheck(): void {
+    for (const connection of [...this.connections]) connection.recheck();
+  }
+
+  /** Number of data connections, excluding those handed to the fallback server. */
+  get connectionCount(): number {
+    return this.connections.size;
+  }
+
+  leave(): void {
+    this.leaving = true;
+  }
+
+  /**
+   * Shuts down gracefully: stops listening, then drains the accepted connections. Each client gets a response
+   * or a refused connection. Connections that are still open after `timeoutMs` are aborted.
+   */
+  async close(timeoutMs: number): Promise<void> {
+    const graceMs = Math.min(graceMsMax, timeoutMs / 10);
+    await this.stopListening(graceMs);
+    this.leaving = true;
+    // A request may already be in transit on a connection that looks idle.
+    for (const connection of [...this.connections]) connection.finish({ closeIdle: false });
+    await this.untilEmpty(graceMs);
+    this.isPastGrace = true;
+    this.handshakes.end();
+    for (const connection of [...this.connections]) connection.finish({ closeIdle: true });
+    await this.untilEmpty(timeoutMs - 2 * graceMs);
+    for (const connection of [...this.connections]) connection.destroy();
+    for (const socket of [...this.handedOver]) socket.destroy();
+    await this.untilEmpty(graceMsMax);
+    this.stopSweeping?.();
+  }
+
+  /**
+   * Closes the listener when its accept queue is empty, because the kernel resets the connections in that
+   * queue. Responses omit `Connection: close` meanwhile, so that keep-alive clients stop reconnecting.
+   */
+  private async stopListening(limitMs: number): Promise<void> {
+    const giveUpAt = this.options.clock.now() + limitMs;
+    this.isStoppingListener = true;
+    let before: number;
+    do {
+      before = this.accepted;
+      await sleep(Math.min(quietMs, limitMs));
+      await nextPoll();
+    } while (this.accepted > before && this.options.clock.now() < giveUpAt);
+    // Node.js accepts one queued connection per event loop iteration.
+    for (let polls = 0; polls < spareConnections && this.accepted > before; polls += 1) {
+      before = this.accepted;
+      await nextPoll();
+    }
+    this.server.close();
+    this.isStoppingListener = false;
+  }
+
+  /** Resolves when no connection is left, or after `limitMs`. */
+  private untilEmpty(limitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const done = () => {
+        clearTimeout(timer);
+        this.onEmpty.delete(done);
+        resolve();
+      };
+      const timer = setTimeout(done, limitMs);
+      this.onEmpty.add(done);
+      this.checkEmptied();
+    });
+  }
+
+  /** Number of connections that count toward `connectionsMax`. Streams have their own limit. */
+  private get servedCount(): number {
+    return this.connections.size - this.context.streams.count + this.handshakes.count;
+  }
+
+  private accept(socket: Socket): void {
+    const { connectionsMax } = this.options.bounds;
+    if (this.servedCount >= connectionsMax) this.endLongestIdle();
+    this.connections.add(new Connection(socket, this.context, this.servedCount >= connectionsMax));
+    this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
+  }
+
+  /** Evicts the connection that has been idle the longest. Its client can reconnect. */
+  private endLongestIdle(): void {
+    let longest: Connection | null = null;
+    for (const connection of this.connections) {
+      if (connection.isIdle && connection.idleUntil < (longest?.idleUntil ?? Infinity)) longest = connection;
+    }
+    if (longest === null) return;
+    longest.destroy();
+    this.connections.delete(longest);
+    this.options.crowded('evicted');
+  }
+
+  private createContext(): ConnectionContext<Connection> {
+    const { routes, bounds, clock, guard, service, tls, door, faults } = this.options;
+    return {
+      routes,
+      guard,
+      service,
+      tls,
+      door,
+      faults,
+      waiting: new ResponseBacklog(bounds.waitingBytesMax),
+      streams: new StreamLimiter(bounds.streamsMax, (count) => {
+        this.server.maxConnections = bounds.connectionsMax + count + spareConnections;
+      }),
+      bounds,
+      writer: this.writer,
+      now: () => clock.now(),
+      isLeaving: () => this.leaving && !this.isStoppingListener,
+      failed: (request) => this.options.failed(request),
+      refused: (method, status) => this.options.refused(method, status),
+      memory: this.bodyMemory(),
+      handOver: (socket, unread) => this.handOver(socket, unread),
+      secure: (socket, unread) => {
+        if (this.isPastGrace) socket.destroy();
+        else this.handshakes.begin(socket, unread);
+      },
+      closed: (connection) => {
+        this.connections.delete(connection);
+        // Deferred, because the socket may be about to be handed over.
+        if (this.onEmpty.size > 0) queueMicrotask(() => this.checkEmptied());
+      },
+    };
+  }
+
+  private bodyMemory(): BodyMemoryBudget {
+    return {
+      reserve: (bytes) => {
+        if (this.buffered + bytes > this.options.bounds.bufferedBytesMax)
+          throw new KvorumError('overloaded', 'Nothing was applied: too many bodies are arriving at once.');
+        this.buffered += bytes;
+      },
+      release: (bytes) => {
+        this.buffered -= bytes;
+      },
+    };
+  }
+
+  private handOver(socket: Socket, unread: Buffer): void {
+    this.handedOver.add(socket);
+    socket.setTimeout(this.options.bounds.bodyMs, () => socket.destroy());
+    socket.on('close', () => {
+      this.handedOver.delete(socket);
+      this.checkEmptied();
+    });
+    // Pause before unshifting, so that only the fallback server receives these bytes.
+    socket.pause();
+    socket.unshift(unread);
+    this.fallback.emit('connection', socket);
+    socket.resume();
+  }
+
+  /** Checks the deadlines of all connections from a single timer, which stops when there are none. */
+  private sweep(): void {
+    const now = this.options.clock.now();
+    for (const connection of [...this.connections]) connection.sweep(now);
+    if (this.connections.size > 0) return;
+    this.stopSweeping?.();
+    this.stopSweeping = null;
+  }
+
+  private checkEmptied(): void {
+    if (this.connections.size + this.handedOver.size + this.handshakes.count > 0) return;
+    for (const done of [...this.onEmpty]) done();
+  }
+}

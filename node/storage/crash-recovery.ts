@@ -1,0 +1,117 @@
+/**
+ * Crash recovery of a local store. It first syncs both files, then installs any snapshot that the log has
+ * already switched to, replays the log into the table up to the commit position, and rejects inconsistent
+ * state. It uses no threads, clocks or randomness, so the simulator runs it too.
+ */
+import { isRuleEnabled } from '../../core/safety-rules.js';
+import type { LogCommand, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { LogFile, LogSummary } from './log/log-file.js';
+import { DataLossError, StorageError } from './storage-error.js';
+import type { TableFile } from './table/table-file.js';
+
+/** The boot that is starting, and the worker that owns the store. */
+export interface StartingBoot {
+  worker: string;
+  runId: string;
+}
+
+const unnamedRun: StartingBoot = { worker: '', runId: '' };
+/** Maximum number of log bytes applied per transaction. */
+const applyBytes = 4 * 1024 * 1024;
+
+/**
+ * Recovers the store, records the new boot, and returns the recovered state.
+ *
+ * @throws DataLossError if the files have lost data.
+ * @throws StorageError if they cannot be read or synced.
+ */
+export function recoverLocalStore(log: LogFile, table: TableFile, run = unnamedRun): RecoveredLocalStore {
+  if (log.store.storeId !== table.storeId) {
+    throw new DataLossError(`the log is of store ${log.store.storeId}, the table of ${table.storeId}`);
+  }
+  if (!log.store.endedCleanly) {
+    log.makeDurable();
+    table.makeDurable();
+  }
+  const known = new Set<number>();
+  for (const replica of log.summaries()) {
+    known.add(replica.partition);
+    recoverReplica(log, table, replica);
+  }
+  for (const partition of table.partitions()) {
+    if (known.has(partition)) continue;
+    if (isRuleEnabled('promise-survives-delete')) {
+      throw new DataLossError(`the table holds partition ${partition}, which the log has never seen`);
+    }
+    table.drop(partition);
+  }
+  table.checkpoint();
+  log.startRun(run);
+  return log.recovered(
+    (partition) => table.replica(partition)?.appliedSeq ?? 0,
+    (partition) => table.replica(partition)?.appliedLogTime ?? 0,
+  );
+}
+
+function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): void {
+  const { partition } = replica;
+  if (replica.syncedEpoch === 0) {
+    // Keep the rows until a snapshot transfer replaces them.
+    if (replica.lostLog) return table.dropStage(partition);
+    // The replica was deleted or never synced, so only its promise is kept.
+    if (table.partitions().includes(partition)) orFull(table.drop(partition));
+    return;
+  }
+  finishCopy(table, replica);
+  const appliedSeq = table.replica(partition)?.appliedSeq ?? 0;
+  if (appliedSeq > replica.lastSeq) {
+    throw lost(partition, `the table is at ${appliedSeq}, the log ends at ${replica.lastSeq}`);
+  }
+  if (appliedSeq < replica.baseSeq) {
+    throw lost(partition, `the table is at ${appliedSeq}, the log begins after ${replica.baseSeq}`);
+  }
+  const corruptSeq = log.corruptSeqs.get(partition) ?? 0;
+  if (corruptSeq > appliedSeq) {
+    // The replica may have acknowledged the corrupt entry, and a truncated log would look as if it never had
+    // it, so mark the log as lost. Keep the rows: after a power loss, the other replicas may be corrupt too.
+    return commit(log, { type: 'loseLog', partition });
+  }
+  // The corrupt entries are already durable in the table, so they can be compacted away.
+  if (corruptSeq > 0) commit(log, { type: 'trim', partition, throughSeq: corruptSeq });
+  bringForward(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
+}
+
+function finishCopy(table: TableFile, { partition, copyNumber, baseSeq }: LogSummary): void {
+  if ((table.replica(partition)?.copyNumber ?? 0) !== copyNumber) {
+    const stage = table.stageOf(partition);
+    if (stage?.number !== copyNumber || !stage.complete) {
+      if (isRuleEnabled('snapshot-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
+      const empty = { number: copyNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
+      if (stage?.number !== copyNumber) table.stage(partition, empty);
+    }
+    orFull(table.installCopy(partition, copyNumber));
+  }
+  table.dropStage(partition);
+}
+
+function bringForward(log: LogFile, table: TableFile, partition: number, throughSeq: number): void {
+  for (;;) {
+    const appliedSeq = table.replica(partition)?.appliedSeq ?? 0;
+    if (appliedSeq >= throughSeq) return;
+    const entries = log.read(partition, appliedSeq + 1, applyBytes).filter(({ seq }) => seq <= throughSeq);
+    if (entries.length === 0) return;
+    orFull(table.apply([{ partition, entries }]));
+  }
+}
+
+function commit(log: LogFile, command: LogCommand): void {
+  for (const { status } of log.commit([command])) orFull(status);
+}
+
+function orFull(outcome: string): void {
+  if (outcome === 'full') throw new StorageError('no room on the disk to start');
+}
+
+function lost(partition: number, what: string): DataLossError {
+  return new DataLossError(`partition ${partition}: ${what}`);
+}

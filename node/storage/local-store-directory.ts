@@ -1,0 +1,132 @@
+/**
+ * A worker's data directory: its lock, and the creation and quarantine of the log and table files. Both files
+ * are renamed into place only when complete, the table first, so a log without a table always indicates data
+ * loss and never an interrupted creation.
+ */
+import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import path from 'node:path';
+import Database from 'better-sqlite3';
+import type { Limits } from '../../core/limits.js';
+import { LogFile } from './log/log-file.js';
+import type { StorePaths } from './log/log-messages.js';
+import { rejectObsoleteLogFile } from './log/obsolete-log.js';
+import {
+  findInterruptedQuarantine,
+  quarantineFiles,
+  syncDirectory,
+  type QuarantineKind,
+} from './quarantine.js';
+import {
+  DataLossError,
+  FileLockedError,
+  ForeignStoreError,
+  DataDirectoryLockedError,
+  toOpenError,
+  sqliteCode,
+} from './storage-error.js';
+import { TableFile } from './table/table-file.js';
+
+const sidecars = ['', '-wal', '-shm'];
+const lockWaitMs = 250;
+
+export interface LocalStoreIdentity {
+  clusterId: string;
+  /** Random hexadecimal ID, used only if a new store is created. */
+  newStoreId: string;
+  limits: Limits;
+}
+
+export class LocalStoreDirectory {
+  readonly paths: StorePaths;
+  private readonly lock: Database.Database;
+
+  /**
+   * Locks the directory, and creates it if necessary. The lock is an exclusive SQLite transaction on an empty
+   * file, so the operating system releases it however the process exits.
+   *
+   * @throws DataDirectoryLockedError, or ForeignStoreError if the store predates the oldest supported data format.
+   */
+  constructor(private readonly folder: string) {
+    mkdirSync(folder, { recursive: true });
+    this.paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
+    rejectObsoleteLogFile(this.paths.log);
+    this.lock = new Database(path.join(folder, 'lock.db'), { timeout: lockWaitMs });
+    try {
+      this.lock.exec('BEGIN EXCLUSIVE');
+    } catch (error) {
+      this.lock.close();
+      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock of the folder', error);
+      throw new DataDirectoryLockedError(`${folder} is in use by another process`);
+    }
+  }
+
+  release(): void {
+    this.lock.close();
+  }
+
+  /** Creates the files if neither exists. @throws DataLossError if only one of them is missing. */
+  ensureFiles(identity: LocalStoreIdentity): void {
+    const { log, table } = this.paths;
+    if (findInterruptedQuarantine(this.folder) !== undefined) this.putAside('disowned');
+    if (existsSync(log)) {
+      if (!existsSync(table)) throw new DataLossError(`${table} is gone`);
+      return;
+    }
+    for (const file of [log, table]) {
+      if (!existsSync(file) && hasContent(`${file}-wal`)) {
+        throw new DataLossError(`${file} is gone, and its write-ahead log is there`);
+      }
+    }
+    if (existsSync(table) && !this.isEmptyTable(identity)) throw new DataLossError(`${log} is gone`);
+    this.create(identity);
+  }
+
+  /** Returns whether the table has no partitions, as after a crash during the store's creation. */
+  private isEmptyTable({ limits, newStoreId }: LocalStoreIdentity): boolean {
+    const table = new TableFile(this.paths.table, { limits, newStoreId });
+    const empty = table.partitions().length === 0;
+    table.close();
+    return empty;
+  }
+
+  private create({ clusterId, newStoreId, limits }: LocalStoreIdentity): void {
+    const { log, table } = this.paths;
+    for (const file of [log, table]) {
+      for (const sidecar of sidecars) rmSync(`${file}.new${sidecar}`, { force: true });
+    }
+    for (const file of [
+      new TableFile(`${table}.new`, { newStoreId, limits }),
+      new LogFile(`${log}.new`, { newStoreId, clusterId }),
+    ]) {
+      file.makeDurable();
+      file.close();
+    }
+    for (const sidecar of sidecars.slice(1)) rmSync(`${table}${sidecar}`, { force: true });
+    renameSync(`${table}.new`, table);
+    syncDirectory(this.folder);
+    renameSync(`${log}.new`, log);
+    syncDirectory(this.folder);
+  }
+
+  /**
+   * Checks the store's owner. @throws ForeignStoreError if the log is readable and has another cluster or worker.
+   */
+  refuseOthers(clusterId: string, worker: string): void {
+    if (!existsSync(this.paths.log)) return;
+    try {
+      new LogFile(this.paths.log, { clusterId, worker, newStoreId: '' }).close();
+    } catch (error) {
+      // The owner of a locked file is unknown, so that is an error too.
+      if (error instanceof ForeignStoreError || error instanceof FileLockedError) throw error;
+    }
+  }
+
+  /** Quarantines the files, and returns their new paths. */
+  putAside(word: QuarantineKind): string[] {
+    return quarantineFiles(this.folder, word);
+  }
+}
+
+function hasContent(file: string): boolean {
+  return (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0;
+}

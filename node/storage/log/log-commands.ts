@@ -1,0 +1,218 @@
+/**
+ * Executes log commands. The checks of promise, epoch and contiguity run inside the transaction, on the log's
+ * single writer. A rejected command changes nothing, and does not affect the other commands of the
+ * transaction.
+ */
+import { unreachable } from '../../../core/assert.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type {
+  AcknowledgedPosition,
+  LogCommand,
+  LogResult,
+  PeerBoot,
+} from '../../../core/protocol/messages/log-command.js';
+import { localStoreKey } from '../../../core/ring/ring-record.js';
+import type { ReplicaRow } from './log-columns.js';
+import type { EntryIndex } from './entry-index.js';
+
+export interface LogReplica extends ReplicaRow {
+  places: EntryIndex;
+}
+
+/** The changes that a transaction can make. All are rolled back if it does not commit. */
+export interface LogTransaction {
+  replica(partition: number): LogReplica | undefined;
+  create(partition: number): LogReplica;
+  change(replica: LogReplica, fields: Partial<ReplicaRow>): void;
+  append(replica: LogReplica, entries: readonly Entry[]): void;
+  cutAfter(replica: LogReplica, seq: number): void;
+  trimThrough(replica: LogReplica, seq: number): void;
+  /** Removes all entries. The next entry will be `afterSeq + 1`. */
+  empty(replica: LogReplica, afterSeq: number): void;
+  erase(replica: LogReplica): void;
+  keepRing(version: number, bytes: Uint8Array): void;
+  keepLease(leaseMs: number): void;
+  keepPeerRun(run: PeerBoot): void;
+  keepHome(home: string): void;
+}
+
+type CommandOf<T extends LogCommand['type']> = Extract<LogCommand, { type: T }>;
+
+const done: LogResult = { status: 'done' };
+/**
+ * Maximum number of acknowledgements recorded per partition, for past and present voters. The latest are
+ * kept.
+ */
+const acksMax = 32;
+
+function refused(reason: string): LogResult {
+  return { status: 'refused', reason };
+}
+
+export function executeLogCommand(command: LogCommand, log: LogTransaction): LogResult {
+  switch (command.type) {
+    case 'append':
+      return append(command, log);
+    case 'promise':
+      return promise(command, log);
+    case 'sync':
+      return sync(command, log);
+    case 'note':
+      return note(command, log);
+    case 'trim':
+      return trim(command, log);
+    case 'delete':
+      return remove(command, log);
+    case 'loseLog':
+      return loseLog(command, log);
+    case 'ring':
+      log.keepRing(command.version, command.bytes);
+      return done;
+    case 'peerRun':
+      log.keepPeerRun(command.run);
+      return done;
+    case 'lease':
+      log.keepLease(command.leaseMs);
+      return done;
+    case 'home':
+      log.keepHome(command.home);
+      return done;
+    default:
+      return unreachable(command);
+  }
+}
+
+function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
+  return replica !== undefined && epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise');
+}
+
+/**
+ * Returns whether the entries continue contiguously from `lastSeq`. With `contiguous-prefix` disabled for
+ * mutation testing, gaps are accepted but overlaps are not.
+ */
+function follows(lastSeq: number, entries: readonly Entry[]): boolean {
+  let previous = lastSeq;
+  for (const { seq } of entries) {
+    if (seq <= previous || (seq > previous + 1 && isRuleEnabled('contiguous-prefix'))) return false;
+    previous = seq;
+  }
+  return true;
+}
+
+function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction): LogResult {
+  const found = log.replica(partition);
+  if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
+  const replica = found ?? log.create(partition);
+  if (epoch > replica.promisedEpoch) log.change(replica, { promisedEpoch: epoch });
+  return done;
+}
+
+function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTransaction): LogResult {
+  const replica = log.replica(partition);
+  if (replica === undefined) return refused('no such replica');
+  if (belowPromise(replica, epoch)) return refused(`promised ${replica.promisedEpoch}`);
+  if (epoch !== replica.syncedEpoch && isRuleEnabled('append-needs-synced-epoch')) {
+    return refused(`synced in ${replica.syncedEpoch}`);
+  }
+  if (!follows(replica.places.lastSeq, entries)) return refused(`log ends at ${replica.places.lastSeq}`);
+  log.append(replica, entries);
+  return done;
+}
+
+function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
+  const { partition, epoch, cutTo, copy, entries } = command;
+  const found = log.replica(partition);
+  if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
+  const start = copy === null ? cutTo : copy.atSeq;
+  if (found !== undefined && epoch <= found.syncedEpoch && isRuleEnabled('no-truncation-in-synced-epoch')) {
+    // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
+    const cutsNothing = copy !== null && start + entries.length >= found.places.lastSeq;
+    if (epoch < found.syncedEpoch || !cutsNothing) return refused(`synced in ${found.syncedEpoch}`);
+  }
+  if (!follows(start, entries)) return refused('entries do not follow');
+  if (copy === null) {
+    const lastSeq = found?.places.lastSeq ?? 0;
+    if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return refused(`log ends at ${lastSeq}`);
+    if (cutTo < (found?.baseSeq ?? 0)) return refused(`log begins after ${found?.baseSeq ?? 0}`);
+  }
+  const replica = found ?? log.create(partition);
+  if (copy === null) {
+    log.cutAfter(replica, cutTo);
+  } else {
+    log.empty(replica, copy.atSeq);
+    const commitSeq = Math.max(replica.commitSeq, copy.atSeq);
+    log.change(replica, { copyNumber: copy.number, commitSeq });
+  }
+  log.append(replica, entries);
+  log.change(replica, {
+    syncedEpoch: Math.max(epoch, replica.syncedEpoch),
+    promisedEpoch: Math.max(epoch, replica.promisedEpoch),
+    epochStarts: command.epochStarts,
+    lostLog: false,
+  });
+  return done;
+}
+
+function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogResult {
+  for (const { partition, seq, acks } of commits) {
+    const replica = log.replica(partition);
+    if (replica === undefined) continue;
+    log.change(replica, {
+      commitSeq: Math.max(replica.commitSeq, seq),
+      acks: acks.length === 0 ? replica.acks : mergeAcks(replica.acks, acks),
+    });
+  }
+  return done;
+}
+
+function mergeAcks(
+  held: readonly AcknowledgedPosition[],
+  added: readonly AcknowledgedPosition[],
+): AcknowledgedPosition[] {
+  const byStore = new Map(held.map((ack) => [localStoreKey(ack), ack]));
+  for (const ack of added) byStore.set(localStoreKey(ack), ack);
+  const all = [...byStore.values()];
+  if (all.length <= acksMax) return all;
+  return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
+}
+
+function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction): LogResult {
+  const replica = log.replica(partition);
+  if (replica === undefined) return done;
+  const through = Math.min(throughSeq, replica.places.lastSeq);
+  if (through > replica.baseSeq) log.trimThrough(replica, through);
+  return done;
+}
+
+function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransaction): LogResult {
+  const replica = log.replica(partition);
+  if (replica === undefined) return done;
+  if (replica.promisedEpoch > recordEpoch && isRuleEnabled('delete-at-promise')) {
+    return refused(`promised ${replica.promisedEpoch}`);
+  }
+  clear(replica, log);
+  if (!isRuleEnabled('promise-survives-delete')) log.erase(replica);
+  return done;
+}
+
+function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogResult {
+  const replica = log.replica(partition);
+  if (replica === undefined) return done;
+  clear(replica, log);
+  log.change(replica, { lostLog: true });
+  return done;
+}
+
+/** Removes a replica's entries and resets its state, except for its promise. */
+function clear(replica: LogReplica, log: LogTransaction): void {
+  log.empty(replica, 0);
+  log.change(replica, {
+    syncedEpoch: 0,
+    epochStarts: [],
+    commitSeq: 0,
+    copyNumber: 0,
+    lostLog: false,
+    acks: [],
+  });
+}

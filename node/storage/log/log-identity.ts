@@ -1,0 +1,80 @@
+/** The log's `owner` and `runs` tables: the worker that owns the store, and its latest boots. */
+import type Database from 'better-sqlite3';
+import type { BootRecord } from '../../../core/protocol/messages/log-command.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import { fieldsChecksum } from '../../../platform/checksum.js';
+import { DataLossError, ForeignStoreError } from '../storage-error.js';
+
+export interface OwnerRow {
+  /** '' until a worker has claimed the store. */
+  worker: string;
+  /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
+  home: string;
+  /** Number of transactions that changed a promise or a synced epoch. It is part of the store's position. */
+  changes: number;
+}
+
+export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
+export type BootColumns = [bootCount: number, runId: string, begunAt: number, checksum: number];
+
+/** Number of latest boots that a store retains. */
+export const maxRecordedBoots = 64;
+
+export function encodeOwnerRow({ worker, home, changes }: OwnerRow): OwnerColumns {
+  return [worker, home, changes, fieldsChecksum([worker, home, changes])];
+}
+
+export function encodeBootRow({ bootCount, runId, begunAt }: BootRecord): BootColumns {
+  return [bootCount, runId, begunAt, fieldsChecksum([bootCount, runId, begunAt])];
+}
+
+export class LogIdentity {
+  private readonly ownerStatement;
+  private readonly runStatement;
+  private readonly forgetRunStatement;
+
+  constructor(private readonly database: Database.Database) {
+    this.ownerStatement = database.prepare<OwnerColumns>(
+      'INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)',
+    );
+    this.runStatement = database.prepare<BootColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)');
+    this.forgetRunStatement = database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?');
+  }
+
+  /** Writes the rows that are not null. Must be called inside a transaction. */
+  write(owner: OwnerColumns | null, run: BootColumns | null): void {
+    if (owner !== null) this.ownerStatement.run(...owner);
+    if (run === null) return;
+    this.runStatement.run(...run);
+    this.forgetRunStatement.run(run[0] - maxRecordedBoots);
+  }
+
+  /** Returns the owner row. @throws DataLossError if it is corrupt. */
+  owner(): OwnerRow {
+    const sql = 'SELECT worker, home, changes, checksum FROM owner';
+    const found = this.database.prepare<[], OwnerColumns>(sql).raw().get();
+    if (found === undefined) return { worker: '', home: '', changes: 0 };
+    const [worker, home, changes, checksum] = found;
+    if (checksum !== fieldsChecksum([worker, home, changes])) {
+      throw new DataLossError(`${this.database.name}: the row of the owner is damaged`);
+    }
+    return { worker, home, changes };
+  }
+
+  /** Returns the recorded boots, oldest first. Corrupt rows are omitted. */
+  runs(): BootRecord[] {
+    const rows = this.database.prepare<[], BootColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
+    return rows
+      .filter(([bootCount, runId, begunAt, sum]) => sum === fieldsChecksum([bootCount, runId, begunAt]))
+      .map(([bootCount, runId, begunAt]) => ({ bootCount, runId, begunAt }));
+  }
+}
+
+/** @throws ForeignStoreError if another worker owns the store */
+export function assertOwnedByWorker(worker: string, owner: OwnerRow, folder: string): void {
+  if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
+  throw new ForeignStoreError(
+    `${folder} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
+      'give each worker its own folder or volume back, then start it again',
+  );
+}

@@ -1,0 +1,102 @@
+/**
+ * Persists the access policy in `access.json`, in the data directory. The file is replaced atomically, and a
+ * corrupt one is treated as missing, so that a partial policy never grants access.
+ */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { open, rename } from 'node:fs/promises';
+import path from 'node:path';
+import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
+import { AccessDocumentError } from '../../platform/access/policy-parser.js';
+import { parsePolicy } from '../../platform/access/compiled-policy.js';
+import type { Logger } from '../../platform/logger.js';
+import type { PolicyStore } from '../ports.js';
+
+const fileName = 'access.json';
+
+export class PolicyFile implements PolicyStore {
+  readonly found: SerializedPolicy | null;
+  /** Number of policies rejected as invalid, including the one found on disk. */
+  refused = 0;
+  /** Why the most recent document was rejected; '' if it was accepted. */
+  problem = '';
+  /** Called with each policy that takes effect. */
+  adopt: (copy: SerializedPolicy) => void = () => undefined;
+  private written: Promise<void> = Promise.resolve();
+
+  constructor(
+    private readonly folder: string,
+    private readonly logger: Pick<Logger, 'error' | 'warn'>,
+  ) {
+    this.found = this.read();
+  }
+
+  /**
+   * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
+   * faulty disk cannot block a revocation.
+   */
+  keep(copy: SerializedPolicy, done: (isGood: boolean) => void): void {
+    const fault = faultOf(copy);
+    this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
+    if (fault !== '') {
+      this.refused += 1;
+      this.logger.error('who may do what is not changed', { version: copy.version, reason: fault });
+    }
+    this.written = this.written
+      .then(() => (fault === '' ? this.write(copy) : undefined))
+      .catch((error: unknown) => {
+        const reason = error instanceof Error ? error.message : String(error);
+        this.logger.warn('who may do what is not kept on the disk', { version: copy.version, reason });
+      })
+      // Call `done` outside the promise chain, so that its errors are not mistaken for disk errors.
+      .then(() => queueMicrotask(() => done(fault === '')));
+  }
+
+  private async write({ version, hash, body }: SerializedPolicy): Promise<void> {
+    const file = path.join(this.folder, fileName);
+    const fresh = await open(`${file}.new`, 'w', 0o600);
+    try {
+      await fresh.writeFile(`${JSON.stringify({ version, hash, body: policyText(body) })}\n`);
+      await fresh.sync();
+    } finally {
+      await fresh.close();
+    }
+    await rename(`${file}.new`, file);
+    const folder = await open(this.folder, 'r');
+    await folder.sync().finally(() => folder.close());
+  }
+
+  private read(): SerializedPolicy | null {
+    const file = path.join(this.folder, fileName);
+    let reason: string;
+    try {
+      const { version, hash, body } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
+      const copy = { version: Number(version), hash: String(hash), body: Buffer.from(String(body)) };
+      reason = Number.isSafeInteger(copy.version) ? faultOf(copy) : 'it has no version';
+      if (reason === '') return copy;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+      reason = error instanceof Error ? error.message : String(error);
+    }
+    this.refused += 1;
+    this.problem = `${file}: ${reason}`;
+    this.logger.error('nobody is let in until it is known anew who may do what', { file, reason });
+    return null;
+  }
+}
+
+/** Returns why the policy is invalid, or '' if it is valid. */
+function faultOf({ hash, body }: SerializedPolicy): string {
+  if (createHash('sha256').update(body).digest('hex') !== hash) return 'it is damaged';
+  try {
+    parsePolicy(policyText(body));
+    return '';
+  } catch (error) {
+    if (error instanceof AccessDocumentError) return error.message;
+    throw error;
+  }
+}
+
+export function policyText(body: Uint8Array): string {
+  return Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8');
+}

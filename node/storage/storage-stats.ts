@@ -1,0 +1,47 @@
+/**
+ * Storage stats for metrics. They are in memory shared between the storage threads and the main thread, so
+ * recording a value needs no message. Each value is written by only one thread.
+ */
+import { batchBuckets, BucketHistogram, latencyBuckets } from '../../core/histogram.js';
+
+const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorruption', 'locked'] as const;
+type TotalName = (typeof totalNames)[number];
+
+export class StorageStats {
+  /** Number of entries per log transaction. */
+  readonly commitEntries: BucketHistogram;
+  readonly commitSeconds: BucketHistogram;
+  readonly applySeconds: BucketHistogram;
+  private readonly totals: Float64Array;
+
+  constructor(readonly memory = new SharedArrayBuffer(bytesInAll())) {
+    let offset = 0;
+    const place = (bounds: readonly number[]) => {
+      const placed = new BucketHistogram(bounds, memory, offset);
+      offset += BucketHistogram.bytesFor(bounds);
+      return placed;
+    };
+    this.commitEntries = place(batchBuckets);
+    this.commitSeconds = place(latencyBuckets);
+    this.applySeconds = place(latencyBuckets);
+    this.totals = new Float64Array(memory, offset, totalNames.length);
+  }
+
+  get(name: TotalName): number {
+    return this.totals[totalNames.indexOf(name)] ?? 0;
+  }
+
+  set(name: TotalName, value: number): void {
+    this.totals[totalNames.indexOf(name)] = value;
+  }
+}
+
+function bytesInAll(): number {
+  const distributions = [batchBuckets, latencyBuckets, latencyBuckets].map((bounds) =>
+    BucketHistogram.bytesFor(bounds),
+  );
+  return distributions.reduce(
+    (sum, bytes) => sum + bytes,
+    totalNames.length * Float64Array.BYTES_PER_ELEMENT,
+  );
+}

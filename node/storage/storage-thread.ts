@@ -1,0 +1,75 @@
+/**
+ * Wraps a storage thread: starts it, exchanges messages with it, and reports any failure or unexpected exit
+ * as fatal. Errors cross the thread boundary by name and message.
+ */
+import { Worker, type Transferable } from 'node:worker_threads';
+import {
+  DataLossError,
+  FileLockedError,
+  ForeignStoreError,
+  StorageError,
+  describeError,
+} from './storage-error.js';
+
+/** The message with which any storage thread reports a fatal error. */
+export interface ThreadFailure {
+  type: 'failure';
+  name: string;
+  message: string;
+}
+
+export function failureMessage(error: unknown): ThreadFailure {
+  const name = error instanceof Error ? error.name : 'Error';
+  const detail =
+    error instanceof Error && name === 'AssertionError' ? (error.stack ?? '') : describeError(error);
+  return { type: 'failure', name, message: detail };
+}
+
+function failureError({ name, message }: ThreadFailure): Error {
+  if (name === 'DataLossError') return new DataLossError(message);
+  if (name === 'ForeignStoreError') return new ForeignStoreError(message);
+  if (name === 'FileLockedError') return new FileLockedError(message);
+  return new StorageError(name === 'StorageError' ? message : `${name}: ${message}`);
+}
+
+export class StorageThread<Request, Reply extends { type: string }> {
+  private readonly thread: Worker;
+  private ended = false;
+
+  /**
+   * @param file - The thread's entry point, relative to this module.
+   * @param onFailure - Called at most once. No replies follow it.
+   */
+  constructor(
+    file: string,
+    data: { workerData: unknown; transferList?: Transferable[] },
+    onReply: (reply: Reply) => void,
+    onFailure: (error: Error) => void,
+  ) {
+    this.thread = new Worker(new URL(file, import.meta.url), data);
+    const fail = (error: Error) => {
+      if (this.ended) return;
+      this.ended = true;
+      onFailure(error);
+    };
+    this.thread.on('message', (message: Reply | ThreadFailure) => {
+      if (this.ended) return;
+      if (message.type === 'failure') fail(failureError(message as ThreadFailure));
+      else onReply(message as Reply);
+    });
+    this.thread.on('error', (error) =>
+      fail(new StorageError(`a storage thread ended: ${describeError(error)}`)),
+    );
+    this.thread.on('exit', (code) => fail(new StorageError(`a storage thread ended with code ${code}`)));
+  }
+
+  post(request: Request, transferList: readonly Transferable[] = []): void {
+    if (!this.ended) this.thread.postMessage(request, transferList);
+  }
+
+  /** Terminates the thread. Call it after the last response has arrived. */
+  async end(): Promise<void> {
+    this.ended = true;
+    await this.thread.terminate();
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * Stores idempotency records in blocks. All records that one transaction adds to a partition normally share
+ * one row, so a request with an idempotency key costs the table little more than one without.
+ *
+ * A block is JSON, for manual inspection and for the `remembered_replies` view. It is stored with the hashes
+ * of its idempotency keys, the only part that a primary keeps in memory (`idempotency-index.ts`).
+ */
+import { crc32 } from 'node:zlib';
+import type Database from 'better-sqlite3';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import { StorageError } from '../storage-error.js';
+import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
+
+export type IdempotencyRow = Omit<StoredIdempotencyRecord, 'checksum'>;
+
+type BlockFields = [
+  idempotencyKey: string,
+  epoch: number,
+  seq: number,
+  kind: 'put' | 'delete',
+  created: 0 | 1,
+  digest: number,
+  logTime: number,
+  /** Present only for a transaction. */
+  result?: string,
+];
+
+/** Limits of a block. A snapshot transfer sends complete blocks, so each must fit into a peer message. */
+const repliesPerBlock = 1_000;
+const resultBytesPerBlock = 1024 * 1024;
+
+/** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
+export function hashRecordId(recordId: string): number {
+  return crc32(recordIdScope(recordId)) | 0;
+}
+
+/** The checksum includes the partition and position, so that a misplaced block is detected. */
+function checksumOf(partition: number, lastSeq: number, replies: string): number {
+  return crc32(replies, crc32(`${partition} ${lastSeq}`));
+}
+
+/**
+ * Verifies and decodes a block.
+ *
+ * @throws StorageError if it is corrupt, because its records must not be treated as evicted.
+ */
+export function parseBlock(
+  partition: number,
+  lastSeq: number,
+  replies: string,
+  checksum: number,
+): IdempotencyRow[] {
+  if (!isValidBlock(partition, lastSeq, replies, checksum))
+    throw new StorageError(`remembered replies of partition ${partition} are damaged in the table`);
+  return (JSON.parse(replies) as BlockFields[]).map(
+    ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
+      const reply = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
+      return result === undefined ? reply : { ...reply, result };
+    },
+  );
+}
+
+export function isValidBlock(partition: number, lastSeq: number, replies: string, checksum: number): boolean {
+  return checksumOf(partition, lastSeq, replies) === checksum;
+}
+
+/** Adds and deletes blocks of idempotency records. */
+export class IdempotencyBlocks {
+  private readonly insert;
+  private readonly oldest;
+  private readonly remove;
+  private readonly removeSome;
+
+  constructor(database: Database.Database) {
+    this.insert = database.prepare<[number, number, number, number, Uint8Array, string, number]>(
+      `INSERT OR REPLACE INTO reply_blocks (slot, last_seq, log_time, reply_count, hashes, replies, checksum)
+       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+    );
+    this.oldest = database
+      .prepare<[number], [id: number, logTime: number, count: number]>(
+        'SELECT id, log_time, reply_count FROM reply_blocks WHERE slot = ? ORDER BY last_seq LIMIT 1',
+      )
+      .raw();
+    this.remove = database.prepare<[number]>('DELETE FROM reply_blocks WHERE id = ?');
+    this.removeSome = database.prepare<[number, number]>(
+      'DELETE FROM reply_blocks WHERE id IN (SELECT id FROM reply_blocks WHERE slot = ? LIMIT ?)',
+    );
+  }
+
+  /** Adds records, which must be in log order and newer than all existing ones. */
+  add(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
+    let block: IdempotencyRow[] = [];
+    let resultBytes = 0;
+    for (const reply of replies) {
+      block.push(reply);
+      resultBytes += reply.result?.length ?? 0;
+      if (block.length < repliesPerBlock && resultBytes < resultBytesPerBlock) continue;
+      this.addBlock(partition, slot, block);
+      block = [];
+      resultBytes = 0;
+    }
+    this.addBlock(partition, slot, block);
+  }
+
+  private addBlock(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
+    const last = replies.at(-1);
+    if (last === undefined) return;
+    const hashes = new Int32Array(replies.length);
+    const fields = replies.map((reply, at): BlockFields => {
+      hashes[at] = hashRecordId(reply.idempotencyKey);
+      const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = reply;
+      const fixed = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime] as const;
+      return result === undefined ? [...fixed] : [...fixed, result];
+    });
+    const text = JSON.stringify(fields);
+    const checksum = checksumOf(partition, last.seq, text);
+    const hashBytes = new Uint8Array(hashes.buffer);
+    this.insert.run(slot, last.seq, last.logTime, replies.length, hashBytes, text, checksum);
+  }
+
+  /**
+   * Evicts entire blocks, oldest first, as long as the latest record of the block is due.
+   *
+   * @param count - The current number of records.
+   * @param isDue - Receives that record's log time, and the number of records from it onwards.
+   * @returns The remaining number of records, and the log time of the oldest remaining block.
+   */
+  prune(
+    slot: number,
+    count: number,
+    isDue: (logTime: number, left: number) => boolean,
+  ): { count: number; oldest: number } {
+    let left = count;
+    for (;;) {
+      const block = this.oldest.get(slot);
+      if (block === undefined) return { count: left, oldest: Number.POSITIVE_INFINITY };
+      const [id, logTime, replies] = block;
+      if (!isDue(logTime, left - replies + 1)) return { count: left, oldest: logTime };
+      this.remove.run(id);
+      left -= replies;
+    }
+  }
+
+  /** Deletes up to `blocksMax` blocks of a discarded slot, and returns how many. */
+  reclaim(slot: number, blocksMax: number): number {
+    return this.removeSome.run(slot, blocksMax).changes;
+  }
+}

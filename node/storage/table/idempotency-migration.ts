@@ -1,0 +1,37 @@
+/**
+ * Moves idempotency records from the table `replies` into blocks when a file is opened.
+ *
+ * Release 0.2.0 writes such rows even at data format 2: when it recovers, copies or restores a partition into a
+ * table to which it has not applied any entry yet. It reads blocks as well, so a rollback remains possible.
+ */
+import type Database from 'better-sqlite3';
+import { IdempotencyBlocks } from './idempotency-blocks.js';
+import { idempotencyRecordChecksum, type StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
+
+type ReplyRow = Omit<StoredIdempotencyRecord, 'created'> & { created: number };
+
+const rowsSql = `SELECT idempotency_key AS idempotencyKey, epoch, seq, kind, created, digest,
+  log_time AS logTime, checksum FROM replies WHERE slot = ? ORDER BY seq`;
+const partitionSql = `SELECT partition FROM replicas WHERE slot = :slot
+  UNION ALL SELECT partition FROM stages WHERE slot = :slot`;
+const invalidateSql = `UPDATE reply_blocks SET checksum = -1
+  WHERE id = (SELECT id FROM reply_blocks WHERE slot = ? AND last_seq >= ? ORDER BY last_seq LIMIT 1)`;
+
+/** Converts all rows, with one transaction per slot so that it needs little memory and disk space. */
+export function migrateIdempotencyRows(database: Database.Database): void {
+  const slots = database.prepare<[], number>('SELECT DISTINCT slot FROM replies').pluck().all();
+  for (const slot of slots) database.transaction(() => convertSlot(database, slot)).immediate();
+}
+
+function convertSlot(database: Database.Database, slot: number): void {
+  const rows = database.prepare<[number], ReplyRow>(rowsSql).all(slot);
+  database.prepare('DELETE FROM replies WHERE slot = ?').run(slot);
+  const partition = database.prepare<{ slot: number }, number>(partitionSql).pluck().get({ slot });
+  // The slot is waiting to be reclaimed.
+  if (partition === undefined) return;
+  const replies = rows.map((row) => ({ ...row, created: row.created === 1 }));
+  new IdempotencyBlocks(database).add(partition, slot, replies);
+  // A corrupt row must stay detectable, or a retry could be applied twice.
+  const corrupt = replies.filter((reply) => idempotencyRecordChecksum(partition, reply) !== reply.checksum);
+  for (const { seq } of corrupt) database.prepare(invalidateSql).run(slot, seq);
+}

@@ -1,0 +1,60 @@
+/**
+ * A worker's recent write statistics and disk usage, for the status page and for administrators. They are
+ * read on demand.
+ */
+import { readdir, stat, statfs } from 'node:fs/promises';
+import path from 'node:path';
+import {
+  slotMs,
+  type LatencyHistory,
+  type SlotCounts,
+} from '../../../core/status-snapshot/latency-history.js';
+
+export interface DiskUsage {
+  /** Total size of the files in the data directory. */
+  usedBytes: number;
+  /** Disk space available to unprivileged users. */
+  freeBytes: number;
+}
+
+export interface Activity {
+  worker: string;
+  /** Identifies this start of the worker. The counts restart with each boot. */
+  bootId: string;
+  slotMs: number;
+  /**
+   * Statistics of the writes that this worker received from clients, regardless of which primary served them.
+   */
+  slots: SlotCounts[];
+  /** Null if the disk usage could not be read. */
+  disk: DiskUsage | null;
+}
+
+export interface ActivitySource {
+  worker: string;
+  run: string;
+  folder: string;
+  latency: LatencyHistory;
+  wall: () => number;
+}
+
+/** Returns the worker's activity, with the time slots from number `since` onward. */
+export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
+  const { worker, run, folder, latency, wall } = source;
+  const slots = latency.from(since, wall());
+  return { worker, bootId: run, slotMs, slots, disk: await readDiskUsage(folder) };
+}
+
+async function readDiskUsage(folder: string): Promise<DiskUsage | null> {
+  try {
+    const { bavail, bsize } = await statfs(folder);
+    let usedBytes = 0;
+    for (const entry of await readdir(folder, { withFileTypes: true })) {
+      if (entry.isFile()) usedBytes += (await stat(path.join(folder, entry.name))).size;
+    }
+    return { usedBytes, freeBytes: bavail * bsize };
+  } catch {
+    // A file may have been deleted during the scan. The next request tries again.
+    return null;
+  }
+}

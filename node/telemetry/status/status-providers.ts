@@ -1,0 +1,105 @@
+/** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
+import { readActivity, type ActivitySource } from './activity.js';
+import type { PendingReconfigurations } from './pending-reconfigurations.js';
+import type { RejectedConfiguration } from './rejected-configuration.js';
+import {
+  explainKey,
+  buildStatusResponse,
+  type StatusProviders,
+  type LocalWorkerState,
+} from './status-view.js';
+import { fetchExplanationFromPrimary } from './explain-from-primary.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { Worker } from '../../replica/worker.js';
+import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
+import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
+import type { Probes } from '../../../platform/http/probe-routes.js';
+
+export interface StatusSources {
+  id: WorkerId;
+  worker: Worker;
+  /** Returns the process ID of a peer, or null if it is not connected. */
+  pidOf: (peer: WorkerId) => number | null;
+  isLeaving: () => boolean;
+  /** Returns true if access control is enabled but no access policy is loaded. */
+  isClosed: () => boolean;
+  tls: { readonly mode: TlsMode; readonly isClosed: boolean };
+  rejected: RejectedConfiguration;
+  /** The cluster keys that secure communication between processes. */
+  keys: ClusterKeys;
+  /** Updated with each ring that the worker adopts. */
+  attempts: PendingReconfigurations;
+  /** Returns the monotonic time in milliseconds. */
+  now: () => number;
+  activity: ActivitySource;
+}
+
+export function createStatusProviders(shown: StatusSources): StatusProviders {
+  const perspective = perspectiveOf(shown);
+  return {
+    ring: () => shown.worker.ring(),
+    status: () => buildStatusResponse(shown.worker.ring(), perspective),
+    async explain(key, whose) {
+      const ring = shown.worker.ring();
+      const own = ring === null ? null : explainKey(ring, key, perspective);
+      if (own === null || whose === 'own' || !perspective.isConnected(own.primary)) return own;
+      return (await fetchExplanationFromPrimary(own, key, shown.keys)) ?? own;
+    },
+    activity: (since) => readActivity(shown.activity, since),
+  };
+}
+
+function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: StatusSources): LocalWorkerState {
+  return {
+    id,
+    pid: process.pid,
+    pidOf,
+    rejections: () => rejected.current(),
+    isConnected: (peer) => pidOf(peer) !== null,
+    attemptLastsMs: (partition) => attempts.lastsMs(partition, now()),
+    get isSecure() {
+      return tls.mode === 'required';
+    },
+    get putAside() {
+      return worker.putAside;
+    },
+    lag(partition, voter) {
+      const replica = worker.inspect().find((found) => found.partition === partition);
+      if (replica?.leader?.active !== true) return null;
+      if (voter === id) return 0;
+      const progress = replica.leader.peers.get(voter);
+      return progress === undefined ? null : Math.max(0, replica.log.lastSeq - progress.matchSeq);
+    },
+  };
+}
+
+/**
+ * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
+ * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is dead.
+ */
+function isIsolated(shown: StatusSources): boolean {
+  if (shown.worker.controllerCount > 0) return false;
+  const { total, withoutQuorum } = buildStatusResponse(shown.worker.ring(), perspectiveOf(shown)).partitions;
+  return withoutQuorum === total;
+}
+
+/**
+ * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
+ * not get a worker killed.
+ */
+export function createWorkerProbes(shown: StatusSources): Probes {
+  const { worker, isLeaving, isClosed, tls } = shown;
+  return {
+    live: () => null,
+    started: () => null,
+    ready() {
+      if (isLeaving()) return 'this worker is about to stop';
+      if (isClosed()) return 'this worker does not know who may do what: its log says why';
+      if (tls.isClosed) return 'this worker has no certificate to show yet: its log says why';
+      if (worker.ring() === null) return 'this worker has not heard of a ring yet';
+      return isIsolated(shown)
+        ? 'this worker reaches neither a controller nor a quorum of any partition'
+        : null;
+    },
+  };
+}

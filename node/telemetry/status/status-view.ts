@@ -1,0 +1,210 @@
+/**
+ * The responses of `/v1/status` and `/v1/explain` on a worker, derived from the ring and from which peers it
+ * can reach. They reflect only this worker's view; the controller's status is more complete.
+ */
+import { httpUrl } from '../../../core/address.js';
+import {
+  commitQuorum,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../../core/ring/ring-record.js';
+import type { QuarantineTotals } from '../../../core/protocol/model/quarantine.js';
+import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import type { Activity } from './activity.js';
+import type { ConfigurationRejection } from './rejected-configuration.js';
+
+export interface StatusProviders {
+  ring(): RingRecord | null;
+  status(): StatusResponse;
+  /**
+   * Explains where a key is stored, or returns null if there is no ring yet. `best` prefers the primary's
+   * view.
+   */
+  explain(key: Uint8Array, whose: 'own' | 'best'): Promise<KeyExplanation | null>;
+  /** Returns the worker's activity, with the time slots from number `since` onward. */
+  activity(since: number): Promise<Activity>;
+}
+
+export type WorkerState = 'ready' | 'unreachable' | 'draining';
+
+export interface WorkerStatus {
+  id: WorkerId;
+  url: string;
+  /** Process ID. Known only for this worker and its connected peers. */
+  pid: number | null;
+  state: WorkerState;
+  zone: string;
+  primaries: number;
+  replicas: number;
+}
+
+export interface PartitionTotals {
+  total: number;
+  /** Partitions with at least as many reachable voters as the replication factor. */
+  fullyReplicated: number;
+  underReplicated: number;
+  /** Partitions with too few reachable voters, or with a stalled reconfiguration. */
+  withoutQuorum: number;
+  /** Partitions with fewer than three voters, regardless of the configured replication factor. */
+  lowReplicationFactor: number;
+  /** Partitions that are being reconfigured or are rebuilding a replica. */
+  moving: number;
+}
+
+export interface StatusResponse {
+  ringVersion: number;
+  /**
+   * `starting` means that there is no ring yet. `degraded` means that all partitions are writable, but some
+   * are under-replicated or have fewer than three replicas.
+   */
+  phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
+  workers: WorkerStatus[];
+  partitions: PartitionTotals;
+  /** The quarantined local stores of the responding worker. */
+  quarantine: QuarantineTotals;
+  /** The configuration that the responding worker rejects. Omitted if there is none. */
+  rejectedConfiguration?: (ConfigurationRejection & { worker: WorkerId })[];
+  /** The worker that produced this response. */
+  reportedBy: WorkerId;
+}
+
+export interface VoterStatus {
+  id: WorkerId;
+  url: string | null;
+  reachable: boolean;
+  /** Number of entries that the voter lacks, or null if this worker does not know. */
+  lag: number | null;
+}
+
+export interface KeyExplanation {
+  key: string;
+  partition: number;
+  epoch: number;
+  primary: WorkerId;
+  voters: VoterStatus[];
+  learners: WorkerId[];
+  /** Number of voters that must store a write before it is acknowledged. */
+  quorum: number;
+  /** True if the key would remain writable after the loss of one more voter. */
+  toleratesReplicaLoss: boolean;
+  reportedBy: WorkerId;
+}
+
+/** Request header that asks for the receiving worker's own view, without consulting the primary. */
+export const localViewHeader = 'Kvorum-Own-View';
+
+/** A worker's local knowledge, in addition to the ring. */
+export interface LocalWorkerState {
+  id: WorkerId;
+  pid: number;
+  /** True if clients must use TLS. */
+  isSecure?: boolean;
+  /** Returns the process ID of a connected peer, or null if it is unknown. */
+  pidOf?(peer: WorkerId): number | null;
+  isConnected(peer: WorkerId): boolean;
+  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
+  attemptLastsMs(partition: number): number;
+  /**
+   * Returns the number of entries that a voter lacks, or null if this worker is not the partition's primary.
+   */
+  lag(partition: number, voter: WorkerId): number | null;
+  putAside: QuarantineTotals;
+  rejections?(): ConfigurationRejection[];
+}
+
+/** Age at which a pending reconfiguration counts as stalled, in milliseconds. */
+const reconfigurationMs = 10_000;
+
+const noPartitions: Readonly<PartitionTotals> = {
+  total: 0,
+  fullyReplicated: 0,
+  underReplicated: 0,
+  withoutQuorum: 0,
+  lowReplicationFactor: 0,
+  moving: 0,
+};
+
+export function buildStatusResponse(ring: RingRecord | null, perspective: LocalWorkerState): StatusResponse {
+  const rejections = (perspective.rejections?.() ?? []).map((one) => ({ worker: perspective.id, ...one }));
+  const rejected = rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
+  const own = { quarantine: perspective.putAside, ...rejected, reportedBy: perspective.id };
+  const partitions = { ...noPartitions };
+  if (ring === null) return { ringVersion: 0, phase: 'starting', workers: [], partitions, ...own };
+  const workers = new Map<WorkerId, WorkerStatus>();
+  for (const [id, member] of Object.entries(ring.members)) {
+    const url = httpUrl(member.host, member.clientPort, perspective.isSecure);
+    const up = isReachable(perspective, id);
+    const state = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
+    const pid = id === perspective.id ? perspective.pid : (perspective.pidOf?.(id) ?? null);
+    workers.set(id, { id, url, pid, state, zone: member.zone, primaries: 0, replicas: 0 });
+  }
+  for (const [partition, record] of ring.partitions.entries()) {
+    const isStuck = perspective.attemptLastsMs(partition) >= reconfigurationMs;
+    const usable = isStuck ? 0 : reachableVoters(record, perspective);
+    countPartition(record, usable, ring.replicationFactor, partitions);
+    const primary = workers.get(record.primary.id);
+    if (primary !== undefined) primary.primaries += 1;
+    for (const voter of record.voters) {
+      const worker = workers.get(voter.id);
+      if (worker !== undefined) worker.replicas += 1;
+    }
+  }
+  const { total, fullyReplicated, withoutQuorum, lowReplicationFactor } = partitions;
+  const isSafe = fullyReplicated === total && lowReplicationFactor === 0;
+  const phase = withoutQuorum > 0 ? 'unavailable' : isSafe ? 'ready' : 'degraded';
+  return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
+}
+
+/**
+ * Adds a partition to the totals. `usable` is its number of reachable voters, or 0 if its reconfiguration is
+ * stalled.
+ */
+function countPartition(
+  record: PartitionRecord,
+  usable: number,
+  replicationFactor: number,
+  totals: PartitionTotals,
+): void {
+  totals.total += 1;
+  if (usable < commitQuorum(record.voters.length)) totals.withoutQuorum += 1;
+  if (usable >= replicationFactor) totals.fullyReplicated += 1;
+  else totals.underReplicated += 1;
+  if (record.voters.length < safeReplicationFactor) totals.lowReplicationFactor += 1;
+  if (record.attempt !== record.epoch || record.learners.length > 0) totals.moving += 1;
+}
+
+export function explainKey(
+  ring: RingRecord,
+  key: Uint8Array,
+  perspective: LocalWorkerState,
+): KeyExplanation | null {
+  const partition = partitionOf(key, ring.partitionCount);
+  const record = ring.partitions[partition];
+  if (record === undefined) return null;
+  const quorum = commitQuorum(record.voters.length);
+  return {
+    key: Buffer.from(key).toString('utf8'),
+    partition,
+    epoch: record.epoch,
+    primary: record.primary.id,
+    voters: record.voters.map(({ id }) => {
+      const member = ring.members[id];
+      const url = member === undefined ? null : httpUrl(member.host, member.clientPort, perspective.isSecure);
+      return { id, url, reachable: isReachable(perspective, id), lag: perspective.lag(partition, id) };
+    }),
+    learners: record.learners.map((learner) => learner.id),
+    quorum,
+    toleratesReplicaLoss: reachableVoters(record, perspective) > quorum,
+    reportedBy: perspective.id,
+  };
+}
+
+function isReachable(perspective: LocalWorkerState, id: WorkerId): boolean {
+  return id === perspective.id || perspective.isConnected(id);
+}
+
+function reachableVoters(record: PartitionRecord, perspective: LocalWorkerState): number {
+  return record.voters.filter((voter) => isReachable(perspective, voter.id)).length;
+}

@@ -1,0 +1,276 @@
+/**
+ * Reconciles the access policy: compiles the KvorumAccess objects and distributes the result to workers. It
+ * runs in its own loop, separate from the other reconcilers, so that they never delay a revocation.
+ *
+ *   objects, public keys --> policy --> its version, in the KvorumCluster status --> workers
+ *
+ * The version is written by compare-and-swap before the policy is published, so two operators never assign
+ * the same version to different policies. It is higher than any version that the workers have, so that they
+ * accept the policy of a cluster that was recreated on existing volumes.
+ *
+ * While an outdated CRD prevents status writes, the version is chosen without compare-and-swap, so that
+ * revocations still take effect. If two operators then choose the same version, the active one increases it.
+ */
+import { createHash } from 'node:crypto';
+import type { SerializedPolicy } from '../../../core/protocol/messages/access-policy-message.js';
+import { isEpochInRange } from '../../../core/ring/epoch-bounds.js';
+import type { AuthMode } from '../../../platform/access/auth-mode.js';
+import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
+import type { Timers } from '../../ports.js';
+import { isTerminating, nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
+import { describeApiFailure, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
+import type { Resource } from '../api/resource-paths.js';
+import type { ClusterSource, EffectiveCluster } from '../cluster-source.js';
+import type { ClusterWatches } from '../cluster-watches.js';
+import type { ControllerHost } from '../controller-host.js';
+import { errorFields } from '../error-fields.js';
+import { clientSecurityModes, parseKvorumCluster } from '../objects/cluster-spec.js';
+import { patchStatus } from '../patch-status.js';
+import { sameStatus } from '../plans/plan-status.js';
+import {
+  buildAccessStatus,
+  parseAccessStatus,
+  countEnforcingWorkers,
+  ObjectVersions,
+  type ClusterAccessStatus,
+} from './access-status.js';
+import {
+  listOidcClaims,
+  compileAccessPolicy,
+  belongsToCluster,
+  parseAccessObjects,
+  type ParsedAccessObjects,
+} from './compile-policy.js';
+import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
+
+export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, 'readPublic'> {
+  transport: ApiTransport;
+  timers: Timers;
+  namespace: string;
+  cluster: string;
+  source: Pick<ClusterSource, 'current' | 'writeStatus'>;
+  watches: Pick<ClusterWatches, 'accesses'>;
+  /** Returns the `schemaVersion` of the KvorumAccess CRD's `CrdGuard`. */
+  schemaVersion: (listedAt: number) => number | null;
+  host: Pick<ControllerHost, 'publishAccess' | 'heldAccess'>;
+  info: (message: string, fields: Record<string, string>) => void;
+  warn: (message: string, fields: Record<string, string>) => void;
+}
+
+interface Version {
+  uid: string;
+  version: number;
+  hash: string;
+}
+
+const idleMs = 1_000;
+const soonMs = 5;
+const againMs = 100;
+
+export class AccessReconciler {
+  private isActive = false;
+  private isPassing = false;
+  private isChanged = false;
+  private cancelTimer: (() => void) | null = null;
+  private readonly keys: IssuerKeyFetcher;
+  private readonly versions = new ObjectVersions();
+  /** The latest version that this operator wrote. The watch cache may lag behind it. */
+  private written: Version = { uid: '', version: 0, hash: '' };
+
+  constructor(private readonly options: AccessReconcilerOptions) {
+    const { transport, timers, readPublic, warn } = options;
+    this.keys = new IssuerKeyFetcher({ transport, timers, readPublic, warn, changed: () => this.changed() });
+  }
+
+  start(): void {
+    this.isActive = true;
+    // Cached keys and objects can predate a revocation that another operator has published.
+    const { accesses } = this.options.watches;
+    this.keys.reset();
+    accesses.invalidate();
+    accesses.relist();
+    this.wake(0);
+  }
+
+  stop(): void {
+    this.isActive = false;
+    this.cancelTimer?.();
+  }
+
+  changed(): void {
+    this.isChanged = true;
+    if (!this.isPassing) this.wake(soonMs);
+  }
+
+  private wake(delayMs: number): void {
+    this.cancelTimer?.();
+    if (this.isActive) this.cancelTimer = this.options.timers.after(delayMs, () => void this.pass());
+  }
+
+  private async pass(): Promise<void> {
+    if (this.isPassing || !this.isActive) return;
+    this.isPassing = true;
+    this.isChanged = false;
+    let isDone = false;
+    try {
+      isDone = await this.bringOut();
+    } catch (error) {
+      this.options.warn('reconciliation failed', { resources: 'kvorumaccesses', ...errorFields(error) });
+      // Retry at the idle interval.
+      isDone = true;
+    } finally {
+      this.isPassing = false;
+      this.wake(this.hasChanged() ? soonMs : isDone ? idleMs : againMs);
+    }
+  }
+
+  private hasChanged(): boolean {
+    return this.isChanged;
+  }
+
+  /**
+   * Compiles and publishes the policy and updates the statuses. Returns false if it should be retried soon.
+   */
+  private async bringOut(): Promise<boolean> {
+    const { source, watches, cluster: name, host, schemaVersion } = this.options;
+    const cluster = source.current();
+    if (cluster === null || isTerminating(cluster.object)) return true;
+    const parsed = parseKvorumCluster(cluster.object, null);
+    const entry = { ...clientSecurityModes(parsed), audit: parsed.spec.audit ?? undefined };
+    const { auth: mode } = entry;
+    const isListed = watches.accesses.isListedUnder(schemaVersion);
+    const objects = isListed ? watches.accesses.all().filter((object) => belongsToCluster(name, object)) : [];
+    const read = parseAccessObjects(objects);
+    let body = compileAccessPolicy({ ...entry, auth: 'disabled' }, read, []);
+    let problem = '';
+    let known: TokenIssuer[] = [];
+    if (mode !== 'disabled') {
+      const before = statusOf(cluster);
+      const { issuers, problems, isKnown } = this.keys.look(
+        listOidcClaims(read.grants),
+        before.issuers ?? [],
+      );
+      known = issuers;
+      // An incomplete policy locks out authorized clients, so workers keep theirs. The exception is a switch
+      // to `enforce`: it must not depend on a list request that keeps failing.
+      const mustClose = mode === 'enforce' && before.mode !== undefined && before.mode !== mode;
+      if (!isKnown || (!isListed && !(mustClose && watches.accesses.problem !== '')))
+        return this.tellWaiting(cluster);
+      body = compileAccessPolicy(entry, read, issuers);
+      problem = [...problems]
+        .map(([issuer, reason]) => `${issuer || 'ServiceAccounts'}: ${reason}`)
+        .join('; ');
+    }
+    const document = await this.numbered(cluster, mode, Buffer.from(body), known);
+    if (document === null || !this.isStillActive()) return false;
+    host.publishAccess(document);
+    const isTold = await this.tellCluster(cluster, mode, document, problem, known);
+    return (await this.tellObjects(objects, mode, read, document.version)) && isTold;
+  }
+
+  private isStillActive(): boolean {
+    return this.isActive;
+  }
+
+  /**
+   * Assigns a version to the policy, persisting a new one if needed. Returns null if the write fails because
+   * the cached object is stale or the API server does not respond.
+   */
+  private async numbered(
+    cluster: EffectiveCluster,
+    mode: AuthMode,
+    body: Uint8Array,
+    issuers: readonly TokenIssuer[],
+  ): Promise<SerializedPolicy | null> {
+    const hash = createHash('sha256').update(body).digest('hex');
+    const newest = this.newest(cluster);
+    const held = this.options.host.heldAccess().flatMap(({ access }) => access ?? []);
+    const wall = this.options.timers.wall();
+    const possible = held.filter(({ version }) => isEpochInRange(version, newest.version, wall));
+    const highest = Math.max(0, ...possible.map(({ version }) => version));
+    const isOurs = possible.every((one) => one.version < newest.version || one.hash === hash);
+    if (newest.hash === hash && highest <= newest.version && isOurs)
+      return { version: newest.version, hash, body };
+    const version = Math.max(newest.version, highest) + 1;
+    const known = issuers.length === 0 ? {} : { issuers };
+    const access = { mode, version, hash, enforcedBy: '', message: '', ...known };
+    if (!(await this.writeAccess(cluster, access))) return null;
+    this.written = { uid: uidOf(cluster.object), version, hash };
+    this.options.info('who may do what has changed', { version: String(version), mode });
+    return { version, hash, body };
+  }
+
+  private newest(cluster: EffectiveCluster): Version {
+    const uid = uidOf(cluster.object);
+    const { version = 0, hash = '' } = statusOf(cluster);
+    return this.written.uid === uid && this.written.version >= version
+      ? this.written
+      : { uid, version, hash };
+  }
+
+  /**
+   * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
+   * current policy, and new workers reject all clients.
+   */
+  private async tellWaiting(cluster: EffectiveCluster): Promise<boolean> {
+    const { problem } = this.options.watches.accesses;
+    const message = `KvorumAccess objects cannot be listed: ${problem}`;
+    if (problem === '' || statusOf(cluster).message === message) return true;
+    return this.writeAccess(cluster, { message });
+  }
+
+  private async tellCluster(
+    cluster: EffectiveCluster,
+    mode: AuthMode,
+    { version, hash }: SerializedPolicy,
+    message: string,
+    issuers: readonly TokenIssuer[],
+  ): Promise<boolean> {
+    const { text } = countEnforcingWorkers(this.options.host.heldAccess(), version);
+    const access = { mode, version, hash, enforcedBy: text, message };
+    const { issuers: _issuers, ...before } = statusOf(cluster);
+    // Propagation is not reported while authentication is disabled.
+    if (mode === 'disabled' || sameStatus(access, before)) return true;
+    // The issuers are missing if the version was chosen while status writes were suspended.
+    return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
+  }
+
+  private async tellObjects(
+    objects: readonly ApiObject[],
+    mode: AuthMode,
+    { refused }: ParsedAccessObjects,
+    version: number,
+  ): Promise<boolean> {
+    const { host, timers } = this.options;
+    this.versions.keepOnly(objects);
+    let isDone = true;
+    for (const object of objects) {
+      const enforced = countEnforcingWorkers(host.heldAccess(), this.versions.of(object, version));
+      const fault = refused.get(nameOf(object)) ?? '';
+      const status = buildAccessStatus(object, { mode, fault, enforced, wallMs: timers.wall() });
+      if (sameStatus(status, (object as { status?: unknown }).status)) continue;
+      if (!this.isStillActive()) return false;
+      const reply = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
+      isDone = this.isWritten(reply, 'kvorumaccesses', nameOf(object)) && isDone;
+    }
+    return isDone;
+  }
+
+  /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
+  private async writeAccess({ object, isSuspended }: EffectiveCluster, access: object): Promise<boolean> {
+    if (isSuspended) return true;
+    const reply = await this.options.source.writeStatus(object, { access });
+    return this.isWritten(reply, 'kvorumclusters', nameOf(object));
+  }
+
+  private isWritten(reply: ApiResponse, resource: Resource, name: string): boolean {
+    const isOld = reply.type === 'refused' && (reply.status === 409 || reply.status === 404);
+    if (reply.type !== 'done' && !isOld)
+      this.options.warn('a status is not written', { resource, name, reason: describeApiFailure(reply) });
+    return reply.type === 'done';
+  }
+}
+
+function statusOf({ object }: EffectiveCluster): Partial<ClusterAccessStatus> {
+  return parseAccessStatus((object as { status?: unknown }).status) ?? {};
+}

@@ -1,0 +1,236 @@
+/**
+ * Reconciler for KvorumBackup and KvorumBackupSchedule objects. Runs the requested backups one at a time, and
+ * creates KvorumBackup objects according to the schedules. It runs only in the active operator. After an
+ * operator failover, backups that were in progress are marked as failed.
+ */
+import type { TargetSpec } from '../../../core/backup/target-spec.js';
+import type { BackupRunner } from '../../backup/backup-runner.js';
+import { nextScheduledTime } from '../../backup/cron-schedule.js';
+import type { ClusterEventSink } from '../../events/event-batcher.js';
+import type { BackupStats } from '../../metrics/backup-stats.js';
+import { collectionPath, kvorumGroup, kvorumVersion, objectPath } from '../api/resource-paths.js';
+import { fieldManager } from '../field-manager.js';
+import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
+import { restoredByVeleroMessage, veleroExcludeLabels } from '../objects/velero.js';
+import { patchStatus } from '../patch-status.js';
+import type { StatusUpdate } from '../schemas/parse-fields.js';
+import {
+  isBackupFinished,
+  parseBackup,
+  parseSchedule,
+  scheduleLabel,
+  type BackupStatus,
+  type KvorumBackup,
+  type KvorumBackupSchedule,
+} from './backup-objects.js';
+import {
+  nextDueTime,
+  failedBackupStatus,
+  mostFrequentSchedule,
+  nextPendingBackup,
+  retentionPolicy,
+  scheduledBackupName,
+  buildBackupStatus,
+  obsoleteBackupObjects,
+} from './plan-backups.js';
+import type { TestRestoreReconciler } from './test-restore-reconciler.js';
+
+export interface BackupReconcilerOptions extends ReconcileLoopOptions {
+  cluster: string;
+  /** Returns the `BackupRunner` of the running controller, or null if no controller is running. */
+  backups: () => BackupRunner | null;
+  /** Returns the backup target of the KvorumCluster, or null if it has none. */
+  target: () => TargetSpec | null;
+  measured: BackupStats;
+  tell: ClusterEventSink;
+  /** Reconciler for test restores; null disables them. */
+  tests: Pick<TestRestoreReconciler, 'pass'> | null;
+}
+
+const retryMs = 60_000;
+const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
+const forgotten = 'The backup was interrupted by an operator restart or failover.';
+
+export class BackupReconciler {
+  private readonly rounds: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
+  /** The target and the latest successful backup at the last listing; '' if that listing failed. */
+  private surveyed = '';
+  /** The controller whose listing is in progress. A replaced controller never responds. */
+  private surveying: BackupRunner | null = null;
+  private retryAt = -Infinity;
+  /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
+  private readonly told = new Set<string>();
+
+  constructor(private readonly options: BackupReconcilerOptions) {
+    const kinds = ['kvorumbackups', 'kvorumbackupschedules'] as const;
+    this.rounds = new ReconcileLoop(options, kinds, () => this.pass());
+  }
+
+  start(): void {
+    this.surveyed = '';
+    this.rounds.start();
+  }
+
+  stop(): void {
+    this.rounds.stop();
+  }
+
+  private async pass(): Promise<void> {
+    const { backups, cluster } = this.options;
+    const running = backups();
+    if (running === null) return;
+    const found = this.rounds.all('kvorumbackups').map(parseBackup);
+    const own = found.filter((backup) => backup.cluster === cluster);
+    for (const uid of this.told) if (!own.some((backup) => backup.uid === uid)) this.told.delete(uid);
+    for (const backup of own) await this.follow(backup, running);
+    const pending = nextPendingBackup(own);
+    if (pending !== null && running.current === null) await this.begin(pending, running);
+    const all = this.rounds.all('kvorumbackupschedules').map(parseSchedule);
+    const schedules = all.filter((schedule) => schedule.cluster === cluster);
+    for (const schedule of schedules) await this.keep(schedule);
+    const { measured, target, timers } = this.options;
+    const shortest = mostFrequentSchedule(schedules, timers.wall());
+    measured.scheduled(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
+    measured.hasTarget = target() !== null;
+    this.tidy(schedules, own, running);
+    await this.options.tests?.pass(schedules, own);
+  }
+
+  private async follow(backup: KvorumBackup, running: BackupRunner): Promise<void> {
+    const { id = '', phase = 'Pending' } = backup.status;
+    if (isBackupFinished(backup) || phase === 'Pending') return;
+    const { timers, tell } = this.options;
+    const progress = running.progress(id);
+    const wall = timers.wall();
+    const status =
+      progress === null
+        ? failedBackupStatus(backup, forgotten, wall)
+        : buildBackupStatus(progress, backup.status, wall);
+    if (!(await this.write(backup, status)) || status.phase === phase || this.told.has(backup.uid)) return;
+    if (status.phase !== 'Verifying') this.told.add(backup.uid);
+    const message = status.message ?? '';
+    if (status.phase === 'Completed')
+      tell('Normal', 'BackupCompleted', `Completed backup ${backup.name} (${status.size ?? ''})`);
+    else if (status.phase === 'Partial' || status.phase === 'Failed')
+      tell('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
+  }
+
+  private async begin(backup: KvorumBackup, running: BackupRunner): Promise<void> {
+    const { target, timers, tell } = this.options;
+    const spec = target();
+    const wall = timers.wall();
+    if (spec === null || backup.isBroughtBack) {
+      await this.write(
+        backup,
+        failedBackupStatus(backup, backup.isBroughtBack ? restoredByVeleroMessage : noTarget, wall),
+      );
+      return;
+    }
+    const { deadlineMs: withinMs, keepUntilMs } = backup;
+    const begun = running.begin({ target: spec, withinMs, keepUntilMs });
+    if ('refused' in begun) {
+      await this.write(backup, { phase: 'Pending', message: begun.refused });
+      return;
+    }
+    tell('Normal', 'BackupStarted', `Started backup ${backup.name}`);
+    const progress = running.progress(begun.id);
+    // If this write fails, the object stays pending and is started again, which at worst creates an extra
+    // backup.
+    if (progress !== null) await this.write(backup, buildBackupStatus(progress, {}, wall));
+  }
+
+  private async keep(schedule: KvorumBackupSchedule): Promise<void> {
+    const { timers, namespace, cluster, transport } = this.options;
+    const wall = timers.wall();
+    const { name, times, timeZone, deadline } = schedule;
+    try {
+      const due = nextDueTime(schedule, wall);
+      if (due !== null) {
+        const metadata = {
+          name: scheduledBackupName(schedule, due),
+          labels: { [scheduleLabel]: name, ...veleroExcludeLabels },
+        };
+        const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
+        const body = { ...head, metadata, spec: { cluster, timeout: deadline } };
+        const path = collectionPath('kvorumbackups', namespace);
+        const made = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
+        // A 409 means that the object already exists, which counts as success.
+        if (made.type === 'unanswered' || (made.type === 'refused' && made.status !== 409)) return;
+      }
+      const nextMs = nextScheduledTime(times, timeZone, wall);
+      await this.writeSchedule(schedule, { ...(due === null ? {} : { lastMs: due }), nextMs, message: '' });
+    } catch (error) {
+      await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
+    }
+  }
+
+  private async writeSchedule(
+    { name, status }: KvorumBackupSchedule,
+    { lastMs, nextMs, message }: { lastMs?: number; nextMs: number | null; message: string },
+  ): Promise<void> {
+    const lastScheduleTime = lastMs === undefined ? status.lastScheduleTime : new Date(lastMs).toISOString();
+    const nextTimeText = nextMs === null ? undefined : new Date(nextMs).toISOString();
+    if (
+      status.nextScheduleTime === nextTimeText &&
+      status.lastScheduleTime === lastScheduleTime &&
+      status.message === message
+    )
+      return;
+    await this.patch('kvorumbackupschedules', name, {
+      lastScheduleTime,
+      nextScheduleTime: nextTimeText ?? null,
+      message,
+    });
+  }
+
+  /**
+   * Lists the target's backups and applies the retention policies of all schedules together: after each
+   * successful backup, when the target changes, and when this operator becomes the active one.
+   */
+  private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: BackupRunner): void {
+    const { timers, warn } = this.options;
+    const target = this.options.target();
+    const good = own.filter(({ status }) => status.phase === 'Completed');
+    good.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
+    const state = JSON.stringify([target, good[0]?.uid]);
+    if (target === null || this.surveyed === state) return;
+    if (this.surveying === running || timers.now() < this.retryAt) return;
+    this.surveying = running;
+    const policy = good.length === 0 ? null : retentionPolicy(schedules, own, timers.wall());
+    running.survey(target, policy, ({ expired, reason }) => {
+      this.surveying = null;
+      this.surveyed = reason === '' ? state : '';
+      if (reason !== '') {
+        this.retryAt = timers.now() + retryMs;
+        warn('cannot list the backups', { reason });
+      }
+      for (const { name } of obsoleteBackupObjects(own, expired)) void this.remove(name);
+    });
+  }
+
+  private async remove(name: string): Promise<void> {
+    const { transport, namespace } = this.options;
+    await transport.request({ method: 'DELETE', path: objectPath('kvorumbackups', namespace, name) });
+  }
+
+  /** Writes the status if it has changed. Returns false if the write failed. */
+  private async write(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
+    if (JSON.stringify(sorted(status)) === JSON.stringify(sorted(backup.status))) return true;
+    return this.patch('kvorumbackups', backup.name, status);
+  }
+
+  private async patch(
+    resource: 'kvorumbackups' | 'kvorumbackupschedules',
+    name: string,
+    status: object,
+  ): Promise<boolean> {
+    const reply = await patchStatus(this.options, resource, name, { status });
+    return reply.type === 'done';
+  }
+}
+
+/** Returns the entries sorted by name, for comparison. Omits null values, as the API server does. */
+function sorted(status: object): [string, unknown][] {
+  const told = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
+  return told.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
+}

@@ -1,0 +1,160 @@
+/**
+ * Watches one CRD and restores it if it is replaced by an older revision. Every operator does this, active or
+ * not. The permissions to write, watch and read the CRD are each optional.
+ */
+import type { Timers } from '../ports.js';
+import { isTerminating, nameOf, type ApiObject } from './api/api-objects.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  isPermanentFailure,
+  type ApiTransport,
+} from './api/api-transport.js';
+import { ListWatch } from './api/list-watch.js';
+import { crdPath, crdCollectionPath } from './api/resource-paths.js';
+import { applyCrd, prunesSpec, crdRevision } from './custom-resource-definition.js';
+
+export interface CrdGuardOptions {
+  transport: ApiTransport;
+  timers: Timers;
+  /** The CRD that this operator was built for. */
+  definition: ApiObject;
+  /** If false, an outdated CRD is reported but never written. */
+  isManaged: boolean;
+  /** Called after each read of the CRD. It must not query the guard synchronously. */
+  checked: () => void;
+  /** Called once per downgrade, with a message for users. */
+  outdated: (message: string) => void;
+  warn: (message: string, fields: Record<string, string>) => void;
+}
+
+/** The command that messages suggest for upgrading the CRDs manually. */
+export const crdUpgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
+
+/** Interval of checks in addition to the watch. */
+const pollMs = 60_000;
+/** Interval of checks while the CRD is outdated, or is readable but cannot be watched. */
+const retryMs = 2_000;
+/** Time for all API server instances to load a restored schema. */
+const propagationMs = 2_000;
+
+export class CrdGuard {
+  private readonly name: string;
+  private readonly watch: ListWatch<ApiObject>;
+  private isStopped = true;
+  private isChecking = false;
+  private isStale = false;
+  private cancelTimer: () => void = () => undefined;
+  /** The generation of the installed CRD; 0 if it cannot be read, and null before the first response. */
+  private generation: number | null = null;
+  private isOutdated = false;
+  private isPruning = false;
+  private usableAt = -Infinity;
+  /** When the last conclusive read of the CRD was sent. */
+  private checkedAt = -Infinity;
+  private requestedFor = -Infinity;
+  private lastWarning = '';
+
+  constructor(private readonly options: CrdGuardOptions) {
+    const { transport, timers, definition } = options;
+    this.name = nameOf(definition);
+    this.watch = new ListWatch({
+      ...{ transport, timers, path: crdCollectionPath },
+      query: { fieldSelector: `metadata.name=${this.name}` },
+      changed: () => void this.check(),
+      failed: (reason) => this.warnOnce('cannot watch the CRD; polling it instead', reason),
+    });
+  }
+
+  /**
+   * Identifies the installed schema, for {@link ListWatch.isListedUnder}.
+   *
+   * @param listedAt - When the caller received its objects. They can arrive before the watch event for a
+   * downgrade, so the CRD is read again unless it was read after that time.
+   * @returns The generation of the CRD, or null if objects may lack spec fields.
+   */
+  schemaVersion(listedAt: number): number | null {
+    if (this.checkedAt < listedAt) {
+      if (this.requestedFor !== listedAt) void this.check();
+      this.requestedFor = listedAt;
+      return null;
+    }
+    return this.isPruning || this.options.timers.now() < this.usableAt ? null : this.generation;
+  }
+
+  start(): void {
+    this.isStopped = false;
+    void this.check();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelTimer();
+    this.watch.stop();
+  }
+
+  private async check(): Promise<void> {
+    this.isStale = this.isChecking;
+    if (this.isChecking || this.isStopped) return;
+    this.isChecking = true;
+    this.cancelTimer();
+    const delayMs = await this.reconcile();
+    this.isChecking = false;
+    this.schedule(delayMs);
+  }
+
+  private schedule(delayMs: number): void {
+    if (this.isStopped) return;
+    this.cancelTimer = this.options.timers.after(this.isStale ? 0 : delayMs, () => void this.check());
+  }
+
+  /** Returns the delay until the next check, in milliseconds. */
+  private async reconcile(): Promise<number> {
+    const { transport, timers, isManaged } = this.options;
+    const sentAt = timers.now();
+    const reply = await transport.request({ method: 'GET', path: crdPath(this.name) });
+    if (this.isStopped) return pollMs;
+    if (reply.type !== 'done' && !isPermanentFailure(reply)) return retryMs;
+    this.checkedAt = sentAt;
+    this.options.checked();
+    if (reply.type === 'done') return this.compare(reply.body as ApiObject);
+    // Create it only at startup: a CRD that is deleted later is being uninstalled.
+    if (isManaged && this.generation === null && isNotFound(reply, this.name))
+      return (await this.apply()) ? 0 : retryMs;
+    this.warnOnce('cannot read the CRD, so it is not kept up to date', describeApiFailure(reply));
+    this.generation ??= 0;
+    return pollMs;
+  }
+
+  private async compare(installed: ApiObject): Promise<number> {
+    const { definition, isManaged, timers } = this.options;
+    const [actual, required] = [crdRevision(installed), crdRevision(definition)];
+    const isOutdated = actual < required;
+    const isPruning = isOutdated && prunesSpec(installed, definition);
+    if (this.isPruning && !isPruning) this.usableAt = timers.now() + propagationMs;
+    if (isOutdated && !this.isOutdated) {
+      const remedy = isManaged ? 'Reapplying it.' : `Run: ${crdUpgradeCommand}`;
+      this.options.outdated(
+        `CRD ${this.name} has schema revision ${actual}, but this operator requires ${required}. ${remedy}`,
+      );
+    }
+    this.generation = installed.metadata?.generation ?? 0;
+    [this.isOutdated, this.isPruning] = [isOutdated, isPruning];
+    this.watch.start();
+    if (isOutdated && isManaged && !isTerminating(installed))
+      await this.apply(installed.metadata?.resourceVersion);
+    return isOutdated || !this.watch.synced || this.watch.problem !== '' ? retryMs : pollMs;
+  }
+
+  private async apply(resourceVersion?: string): Promise<boolean> {
+    const { transport, definition } = this.options;
+    const problem = await applyCrd(transport, definition, resourceVersion);
+    if (problem !== null) this.warnOnce('cannot apply the CRD', problem);
+    return problem === null;
+  }
+
+  private warnOnce(message: string, reason: string): void {
+    if (this.lastWarning !== message + reason) this.options.warn(message, { name: this.name, reason });
+    this.lastWarning = message + reason;
+  }
+}

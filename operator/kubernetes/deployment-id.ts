@@ -1,0 +1,37 @@
+/**
+ * Determines the deployment ID of a cluster on Kubernetes. It is the UID of the namespace, which a cloned
+ * volume does not carry over. It is read once, before any other reconciliation, because it is part of the
+ * workers' pod template and a different value would restart all of them.
+ */
+import { describeApiFailure, isNotFound, type ApiTransport } from './api/api-transport.js';
+import { uidOf, type ApiObject } from './api/api-objects.js';
+import { namespacePath } from './api/resource-paths.js';
+
+const forbidden = 403;
+
+export class DeploymentIdResolver {
+  /** The deployment ID; '' if the namespace cannot be read, and null until it has been determined. */
+  private home: string | null = null;
+
+  constructor(
+    private readonly transport: ApiTransport,
+    private readonly namespace: string,
+    private readonly warn: (message: string, fields: Record<string, string>) => void,
+  ) {}
+
+  async read(): Promise<string | null> {
+    if (this.home !== null) return this.home;
+    const { transport, namespace } = this;
+    const reply = await transport.request({ method: 'GET', path: namespacePath(namespace) });
+    if (reply.type === 'done') {
+      const uid = uidOf(reply.body as ApiObject);
+      if (uid !== '') this.home = uid;
+    } else if (reply.type === 'refused' && (reply.status === forbidden || isNotFound(reply, namespace))) {
+      this.home = '';
+      const advice =
+        'a copy of this cluster elsewhere could reach it; the chart of this release grants the right';
+      this.warn('the namespace cannot be read', { reason: describeApiFailure(reply), advice });
+    }
+    return this.home;
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Detects that the operator that holds the Lease has exited, so that a standby can take over before the Lease
+ * expires. It uses two signals: the state of the holder's pod, and a connection to the holder's port.
+ */
+import type { Timers, ProcessExitWatcher } from '../../ports.js';
+import type { Pod } from '../api/api-objects.js';
+import { isNotFound, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
+import { hasPodTerminated } from '../objects/pod-failure-reason.js';
+import { objectPath } from '../api/resource-paths.js';
+
+export interface LeaseHolderMonitorOptions {
+  transport: ApiTransport;
+  timers: Timers;
+  namespace: string;
+  watchProcess: ProcessExitWatcher;
+  /** The port on which operators listen. */
+  port: number;
+  /** Request timeout, and the retry interval while the holder's pod has no IP address. */
+  retryMs: number;
+}
+
+export class LeaseHolderMonitor {
+  /** The last holder whose pod was found. A missing pod counts as deleted only if it was found before. */
+  private seen = '';
+
+  constructor(private readonly options: LeaseHolderMonitorOptions) {}
+
+  /**
+   * Returns whether the holder's pod shows that it has exited. After a crash, the kubelet reports within
+   * about a second that no container is running. After a forced deletion, the pod no longer exists.
+   */
+  async hasEnded(holder: string): Promise<boolean> {
+    const reply = await this.pod(holder);
+    if (isNotFound(reply, holder)) return this.seen === holder;
+    return reply.type === 'done' && hasPodTerminated(reply.body as Pod);
+  }
+
+  /**
+   * Calls `ended` when the connection to the holder shows that it has exited, long before the kubelet reports
+   * it. Returns a function that stops watching.
+   */
+  watch(holder: string, ended: () => void): () => void {
+    const { timers, retryMs, watchProcess, port } = this.options;
+    let isOver = false;
+    let end: () => void = () => undefined;
+    const begin = async (): Promise<void> => {
+      const reply = await this.pod(holder);
+      if (isOver) return;
+      const host = reply.type === 'done' ? ((reply.body as Pod).status?.podIP ?? '') : '';
+      if (host === '') end = timers.after(retryMs, () => void begin());
+      else end = watchProcess({ host, port }, ended);
+    };
+    void begin();
+    return () => {
+      isOver = true;
+      end();
+    };
+  }
+
+  private async pod(name: string): Promise<ApiResponse> {
+    const { transport, namespace, retryMs } = this.options;
+    const path = objectPath('pods', namespace, name);
+    const reply = await transport.request({ method: 'GET', path, timeoutMs: retryMs });
+    if (reply.type === 'done') this.seen = name;
+    return reply;
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Builds the StatefulSet and Service that serve a backup PVC to the workers. Only the server pod mounts the
+ * volume, so any access mode works, and configuring a PVC does not restart the workers.
+ */
+import type { V1PodSpec } from '@kubernetes/client-node';
+import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
+import { ownerReference, type KvorumCluster } from './cluster-spec.js';
+import type { DesiredObject } from './desired-objects.js';
+import { commonLabels, volumePort as port } from './object-names.js';
+import { clusterKeyMounts } from './cluster-key-volume.js';
+
+export interface BackupPvcServer {
+  /** Name of the StatefulSet and of the Service. */
+  name: string;
+  claimName: string;
+  /** 0 if the volume is no longer needed. */
+  replicas: 0 | 1;
+}
+
+const userId = 1000;
+const folder = '/backups';
+const volume = 'backups';
+
+/** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
+export function mountedBackupPvc(set: StatefulSet): string | null {
+  const volumes = set.spec?.template?.spec?.volumes ?? [];
+  return volumes.find(({ name }) => name === volume)?.persistentVolumeClaim?.claimName ?? null;
+}
+
+/**
+ * Returns the required volume servers, plus running ones that are no longer required, scaled to zero.
+ *
+ * @param wanted - The PVC name of each required server, by server name.
+ */
+export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
+  const served = [...wanted].map(([name, claimName]): BackupPvcServer => ({ name, claimName, replicas: 1 }));
+  const left = found.flatMap((set): BackupPvcServer[] => {
+    const [name, claimName] = [nameOf(set), mountedBackupPvc(set)];
+    if (wanted.has(name) || claimName === null || (set.spec?.replicas ?? 0) === 0) return [];
+    return [{ name, claimName, replicas: 0 }];
+  });
+  return [...served, ...left];
+}
+
+export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPvcServer): DesiredObject[] {
+  const { name, replicas } = served;
+  const labels = { ...commonLabels(cluster.name, 'backups'), 'kvorum.dev/volume': name };
+  const metadata = {
+    ...{ name, namespace: cluster.namespace, labels },
+    ownerReferences: [ownerReference(cluster)],
+  };
+  const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
+  const template = { metadata: { labels }, spec: podOf(cluster, served) };
+  return [
+    {
+      resource: 'services',
+      name,
+      body: { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: labels, ports } },
+    },
+    {
+      resource: 'statefulsets',
+      name,
+      body: {
+        ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata },
+        spec: { replicas, serviceName: name, selector: { matchLabels: labels }, template },
+      },
+    },
+  ];
+}
+
+function podOf({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): Json<V1PodSpec> {
+  const { pod, image, imagePullPolicy, imagePullSecrets } = spec;
+  const key = clusterKeyMounts(name);
+  const variables = { ...key.variables, KVORUM_FOLDER: folder, KVORUM_LOG_FORMAT: 'json' };
+  return {
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    securityContext: {
+      ...{ runAsNonRoot: true, runAsUser: userId, runAsGroup: userId, fsGroup: userId },
+      fsGroupChangePolicy: 'OnRootMismatch',
+      seccompProfile: { type: 'RuntimeDefault' },
+    },
+    tolerations: pod.tolerations,
+    ...(Object.keys(pod.nodeSelector).length === 0 ? {} : { nodeSelector: pod.nodeSelector }),
+    ...(imagePullSecrets.length === 0 ? {} : { imagePullSecrets }),
+    containers: [
+      {
+        ...{ name: 'volume', image, imagePullPolicy },
+        command: ['node', 'dist/node/backup/claim-program.js'],
+        env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),
+        ports: [{ name: 'volume', containerPort: port, protocol: 'TCP' }],
+        readinessProbe: { tcpSocket: { port: 'volume' }, periodSeconds: 5 },
+        resources: { requests: { cpu: '10m', memory: '64Mi' } },
+        securityContext: {
+          allowPrivilegeEscalation: false,
+          readOnlyRootFilesystem: true,
+          capabilities: { drop: ['ALL'] },
+        },
+        volumeMounts: [{ name: volume, mountPath: folder }, ...key.mounts],
+      },
+    ],
+    volumes: [{ name: volume, persistentVolumeClaim: { claimName } }, ...key.volumes],
+  };
+}

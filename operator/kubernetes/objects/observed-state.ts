@@ -1,0 +1,172 @@
+/**
+ * The planner's input: the cluster's Kubernetes objects from the watch caches, and the controller's state.
+ */
+import type {
+  ClusterStatus,
+  PartitionCounts,
+  WorkerStatus,
+} from '../../../core/control/status/cluster-status.js';
+import type { BackupSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
+import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import {
+  isPodReady,
+  isTerminating,
+  readyCondition,
+  nameOf,
+  uidOf,
+  type Pod,
+  type StatefulSet,
+  type VolumeClaim,
+} from '../api/api-objects.js';
+import type { KvorumCluster } from './cluster-spec.js';
+import { objectNames, ordinalOf, workerName, workersMax, type ObjectNames } from './object-names.js';
+
+export interface ObservedController {
+  status: ClusterStatus;
+  /** Null if the ring does not exist or has not been loaded. */
+  ring: RingRecord | null;
+  /** Whether the ring is known not to exist. */
+  isRingAbsent: boolean;
+  /** Whether the controller has had enough time to receive a heartbeat from every running worker. */
+  settled: boolean;
+  /** Why the controller has halted and needs an administrator; '' if it is running. */
+  stopped: string;
+}
+
+export interface ObservedState {
+  cluster: KvorumCluster;
+  /** An outdated CRD is installed, so the spec is not reconciled. */
+  isSuspended: boolean;
+  /** Paths of spec fields that an outdated CRD removed, and whose previous values stay in effect. */
+  retainedFields: readonly string[];
+  statefulSet: StatefulSet | null;
+  pods: readonly Pod[];
+  claims: readonly VolumeClaim[];
+  /** StatefulSets whose pods serve backup volumes. */
+  claimServers: readonly StatefulSet[];
+  /** Zone label of each node; null if nodes cannot be read. */
+  zones: ReadonlyMap<string, string> | null;
+  /** Null if this operator is not running a controller. */
+  controller: ObservedController | null;
+  /** Why the cluster key cannot be used; '' if it can. */
+  keyProblem: string;
+  backup: BackupSnapshot;
+  /** Why there is no usable serving certificate; '' if there is one or none is needed. */
+  certificateProblem: string;
+  /** Milliseconds since the Unix epoch. */
+  wallMs: number;
+}
+
+/** Identifies the pod selected for a restart. It is stored in an annotation so that all operators see it. */
+export interface RestartTarget {
+  pod: string;
+  uid: string;
+}
+
+/** Annotation on the StatefulSet that stores the `RestartTarget` as `<pod>/<uid>`. */
+export const restartAnnotation = 'kvorum.dev/restarting';
+
+export function parseRestartAnnotation(statefulSet: StatefulSet | null): RestartTarget | null {
+  const [pod, uid] = statefulSet?.metadata?.annotations?.[restartAnnotation]?.split('/') ?? [];
+  return pod === undefined || uid === undefined || uid === '' ? null : { pod, uid };
+}
+
+/** Reason in the `Ready` condition of a pod that the operator has marked as not ready. */
+export const markedNotReadyReason = 'KvorumWorkerLost';
+
+/** The state of one worker, combined from Kubernetes and the controller. */
+export interface ObservedWorker {
+  ordinal: number;
+  id: WorkerId;
+  pod: Pod | null;
+  uid: string;
+  /** Whether the pod exists, is ready and is not terminating. */
+  podReady: boolean;
+  /** Whether the operator, and not the kubelet, marked the pod as not ready. */
+  withdrawn: boolean;
+  terminating: boolean;
+  /** Whether the pod was created from an older template; null if that cannot be determined yet. */
+  outdated: boolean | null;
+  worker: WorkerStatus | null;
+  /** Whether the ring lists the worker as a voter, learner or primary of any partition. */
+  holds: boolean;
+}
+
+export interface ObservedCluster {
+  names: ObjectNames;
+  /** One entry per ordinal, from 0 to the highest that the StatefulSet requests or the ring references. */
+  workers: ObservedWorker[];
+  /** The StatefulSet's current `spec.replicas`; 0 if it does not exist. */
+  currentReplicas: number;
+  /**
+   * Whether the StatefulSet controller has processed the latest spec, so that `updateRevision` is current.
+   */
+  revisionKnown: boolean;
+  /** Whether every partition is confirmed to be fully replicated. Settling partitions do not count. */
+  fullyReplicated: boolean;
+}
+
+/** Combines the observed pods, StatefulSet and controller state into one entry per worker. */
+export function observeCluster(observation: ObservedState): ObservedCluster {
+  const { cluster, statefulSet, pods, controller } = observation;
+  const names = objectNames(cluster.name);
+  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, workersMax);
+  const holders = replicaHostOrdinals(names, controller?.ring ?? null);
+  const status = statefulSet?.status;
+  const generation = statefulSet?.metadata?.generation ?? 0;
+  const revision = status?.updateRevision ?? '';
+  const revisionKnown = revision !== '' && (status?.observedGeneration ?? 0) >= generation;
+  const count = Math.max(currentReplicas, ...[...holders].map((ordinal) => ordinal + 1));
+  const podOf = new Map(pods.map((pod) => [nameOf(pod), pod]));
+  const statusOf = new Map(controller?.status.workers.map((worker) => [worker.id, worker]) ?? []);
+  const workers = Array.from({ length: count }, (_, ordinal): ObservedWorker => {
+    const id = workerName(names, ordinal);
+    const pod = podOf.get(id) ?? null;
+    const terminating = pod !== null && isTerminating(pod);
+    return {
+      ordinal,
+      id,
+      pod,
+      uid: pod === null ? '' : uidOf(pod),
+      podReady: pod !== null && !terminating && isPodReady(pod),
+      withdrawn: pod !== null && readyCondition(pod)?.reason === markedNotReadyReason,
+      terminating,
+      outdated: pod === null || !revisionKnown ? null : revisionOf(pod) !== revision,
+      worker: statusOf.get(id) ?? null,
+      holds: holders.has(ordinal),
+    };
+  });
+  const counts = controller?.status.partitions;
+  const fullyReplicated = counts !== undefined && counts.total > 0 && counts.fullyReplicated === counts.total;
+  return { names, workers, currentReplicas, revisionKnown, fullyReplicated };
+}
+
+/**
+ * Returns the partition counts to report to users. Partitions that are settling after a planned change count
+ * as fully replicated, because they have lost no redundancy.
+ */
+export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts | undefined {
+  if (controller === null) return undefined;
+  const { settling, fullyReplicated, underReplicated, ...counts } = controller.status.partitions;
+  return {
+    ...counts,
+    fullyReplicated: fullyReplicated + settling,
+    underReplicated: underReplicated - settling,
+    settling: 0,
+  };
+}
+
+function revisionOf(pod: Pod): string {
+  return pod.metadata?.labels?.['controller-revision-hash'] ?? '';
+}
+
+/** Returns the ordinals of the workers that the ring references in any partition. */
+export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null): Set<number> {
+  const ids = new Set<WorkerId>();
+  for (const { primary, voters, learners } of ring?.partitions ?? []) {
+    if (primary.id !== '') ids.add(primary.id);
+    for (const { id } of [...voters, ...learners]) ids.add(id);
+  }
+  const ordinals = [...ids].map((id) => ordinalOf(names, id));
+  return new Set(ordinals.filter((ordinal) => ordinal !== null));
+}

@@ -1,0 +1,59 @@
+/** Diagnoses why a pod is not ready, based on its Kubernetes status. */
+import type { ContainerStatus, Pod } from '../api/api-objects.js';
+import type { ObservedWorker } from './observed-state.js';
+
+/** Container waiting reasons that are part of a normal startup. */
+const passing = new Set(['ContainerCreating', 'PodInitializing']);
+/** How long a pod may be unready before it is considered broken. */
+const graceMs = 120_000;
+
+/** Returns why a worker's pod is broken, or '' if it is ready or may still become ready. */
+export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: number): string {
+  if (pod === null || podReady) return '';
+  for (const status of pod.status?.containerStatuses ?? []) {
+    const reason = containerTrouble(status);
+    if (reason !== '') return reason;
+  }
+  const scheduled = pod.status?.conditions?.find(({ type }) => type === 'PodScheduled');
+  if (scheduled?.status === 'False')
+    return `it cannot be scheduled: ${scheduled.message ?? scheduled.reason ?? ''}`;
+  const ms = unreadyMs(pod, wallMs);
+  return ms >= graceMs ? `it has not been ready for ${Math.round(ms / 1_000)} s` : '';
+}
+
+/** Whether the kubelet reports that all of the pod's containers have terminated and none is running again. */
+export function hasPodTerminated({ status }: Pod): boolean {
+  const containers = status?.containerStatuses ?? [];
+  return (
+    containers.length > 0 &&
+    containers.every(({ state, lastState }) => {
+      return state?.running === undefined && (state?.terminated ?? lastState?.terminated) !== undefined;
+    })
+  );
+}
+
+function containerTrouble({ state, lastState, restartCount }: ContainerStatus): string {
+  const { reason = '', message = '' } = state?.waiting ?? {};
+  const ended = state?.terminated ?? lastState?.terminated;
+  const code = ended?.exitCode === undefined ? '' : `, exit code ${ended.exitCode}`;
+  if (reason !== '' && !passing.has(reason)) {
+    const words = message === '' ? '' : `: ${firstLine(message)}`;
+    return `${reason}${words}${code}`;
+  }
+  if ((restartCount ?? 0) >= 3 && state?.running === undefined)
+    return `its container exited ${restartCount ?? 0} times${code}`;
+  return '';
+}
+
+function firstLine(text: string): string {
+  return (text.split('\n')[0] ?? '').slice(0, 200);
+}
+
+/**
+ * Returns the time since the pod became unready. Its age is unsuitable: an old pod may miss a probe briefly.
+ */
+function unreadyMs(pod: Pod, wallMs: number): number {
+  const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
+  const since = Date.parse(ready?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');
+  return Number.isNaN(since) ? 0 : wallMs - since;
+}

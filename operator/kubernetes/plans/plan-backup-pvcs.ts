@@ -1,0 +1,25 @@
+/**
+ * Plans the backup volume servers: one for the backup target, and one for a restore source until the restore
+ * is complete.
+ */
+import { desiredPvcServerObjects, requiredPvcServers } from '../objects/backup-pvc-servers.js';
+import type { DesiredObject } from '../objects/desired-objects.js';
+import { objectNames } from '../objects/object-names.js';
+import type { ObservedState } from '../objects/observed-state.js';
+
+export function planBackupPvcServers({ cluster, controller, claimServers }: ObservedState): DesiredObject[] {
+  const { backup, restore } = cluster.spec;
+  const names = objectNames(cluster.name);
+  const wanted = new Map<string, string>();
+  if (backup.target !== null && 'claim' in backup.target) wanted.set(names.backups, backup.target.claim.name);
+  const isRestored = controller !== null && controller.ring !== null;
+  const isUnknown = controller === null || (controller.ring === null && !controller.isRingAbsent);
+  const claimName = restore?.claimName ?? '';
+  // If both use the same PVC, one pod serves it.
+  const isShared = [...wanted.values()].includes(claimName);
+  if (claimName !== '' && !isShared && !isRestored) wanted.set(names.restored, claimName);
+  const served = requiredPvcServers(wanted, claimServers);
+  // Leave the restore source's server unchanged while it is unknown whether a ring exists.
+  const known = served.filter(({ name }) => name !== names.restored || !isUnknown);
+  return known.flatMap((claim) => desiredPvcServerObjects(cluster, claim));
+}

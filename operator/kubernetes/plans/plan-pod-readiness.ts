@@ -1,0 +1,45 @@
+/**
+ * Plans which pods to mark as not ready, so that Services stop routing clients to them. Kubernetes takes
+ * about 40 seconds to detect a node failure and keeps routing connections to its pods until then; the
+ * controller detects it in 2 to 3 seconds. The operator sets the pod's `Ready` condition to False, as the
+ * node controller would later. If the kubelet is alive and disagrees, it reverts the change within seconds.
+ */
+import { nameOf, type Condition } from '../api/api-objects.js';
+import { markedNotReadyReason, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
+
+export interface NotReadyMark {
+  pod: string;
+  resourceVersion: string;
+  /** The pod's complete list of conditions, with `Ready` updated. */
+  conditions: Condition[];
+}
+
+export function planNotReadyPods(
+  { controller, wallMs }: ObservedState,
+  view: ObservedCluster,
+): NotReadyMark[] {
+  if (controller?.settled !== true || controller.ring === null) return [];
+  const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
+  // If fewer than half of the workers are reachable, the operator itself is probably the one that is
+  // partitioned.
+  if (2 * reached.length < view.workers.length) return [];
+  return view.workers.flatMap(({ pod, podReady, worker }) => {
+    if (pod === null || !podReady || worker?.state !== 'unreachable') return [];
+    const lastTransitionTime = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
+    const lost: Condition = {
+      type: 'Ready',
+      status: 'False',
+      reason: markedNotReadyReason,
+      message: 'The Kvorum operator cannot reach this worker',
+      lastTransitionTime,
+    };
+    const conditions = (pod.status?.conditions ?? []).map((condition) =>
+      condition.type === 'Ready' ? { ...condition, ...lost } : condition,
+    );
+    return [{ pod: nameOf(pod), resourceVersion: pod.metadata?.resourceVersion ?? '', conditions }];
+  });
+}
+
+function isReached(state: string): boolean {
+  return state !== 'unreachable' && state !== 'starting' && state !== 'suspected';
+}

@@ -1,0 +1,92 @@
+/**
+ * A periodic reconciliation loop over custom resources that represent user requests, such as backups. It runs
+ * while this operator is active. Each reconciliation starts `pauseMs` after the previous one finished, and
+ * only once all watched kinds have been listed. It therefore never runs if a CRD or a permission is missing.
+ */
+import type { Timers } from '../ports.js';
+import type { ApiObject } from './api/api-objects.js';
+import type { ApiTransport } from './api/api-transport.js';
+import { ListWatch } from './api/list-watch.js';
+import { collectionPath, type Resource } from './api/resource-paths.js';
+import { errorFields } from './error-fields.js';
+
+export interface ReconcileLoopOptions {
+  transport: ApiTransport;
+  timers: Timers;
+  namespace: string;
+  /**
+   * Returns the `schemaVersion` of the resource's `CrdGuard`. Reconciliation pauses while it is null.
+   */
+  schemaVersion?: (resource: Resource, listedAt: number) => number | null;
+  warn: (message: string, fields: Record<string, string>) => void;
+}
+
+const pauseMs = 2_000;
+
+export class ReconcileLoop<Kind extends Resource> {
+  private readonly watches: ReadonlyMap<Kind, ListWatch<ApiObject>>;
+  private isActive = false;
+  private isLooking = false;
+  private cancel: () => void = () => undefined;
+
+  constructor(
+    private readonly options: ReconcileLoopOptions,
+    kinds: readonly Kind[],
+    private readonly look: () => Promise<void>,
+  ) {
+    this.watches = new Map(kinds.map((kind) => [kind, this.watch(kind)]));
+  }
+
+  private watch(resource: Kind): ListWatch<ApiObject> {
+    const { transport, timers, namespace, warn } = this.options;
+    const failed = (reason: string) => warn('objects are not looked after', { resource, reason });
+    const path = collectionPath(resource, namespace);
+    return new ListWatch({ path, transport, timers, changed: () => undefined, failed });
+  }
+
+  all(kind: Kind): ApiObject[] {
+    return this.watches.get(kind)?.all() ?? [];
+  }
+
+  start(): void {
+    this.isActive = true;
+    for (const watch of this.watches.values()) watch.start();
+    this.later();
+  }
+
+  stop(): void {
+    this.isActive = false;
+    this.cancel();
+    for (const watch of this.watches.values()) {
+      watch.stop();
+      // In a later term, this cache would make retention delete backups and make finished restores run again.
+      watch.invalidate();
+    }
+  }
+
+  private later(): void {
+    this.cancel();
+    this.cancel = this.options.timers.after(pauseMs, () => {
+      void this.round().finally(() => {
+        if (this.isActive) this.later();
+      });
+    });
+  }
+
+  private async round(): Promise<void> {
+    const { schemaVersion = () => 0, warn } = this.options;
+    const isReady = [...this.watches]
+      .map(([kind, watch]) => watch.isListedUnder((listedAt) => schemaVersion(kind, listedAt)))
+      .every(Boolean);
+    // A reconciliation that started before `stop` may still be in progress.
+    if (!isReady || this.isLooking) return;
+    this.isLooking = true;
+    try {
+      await this.look();
+    } catch (error) {
+      warn('reconciliation failed', { resources: [...this.watches.keys()].join(), ...errorFields(error) });
+    } finally {
+      this.isLooking = false;
+    }
+  }
+}

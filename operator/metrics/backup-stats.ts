@@ -1,0 +1,121 @@
+/** Tracks the results of backups and whether the next one is overdue, for metrics and the status. */
+import type { BackupProgress } from '../../core/backup/backup-machine.js';
+import type { BackupSummary } from '../../core/backup/backup-message.js';
+
+/** A backup is overdue after this multiple of the schedule's interval, which allows time for it to run. */
+const lateShare = 1.1;
+const testGraceMs = 86_400_000;
+
+export class BackupStats {
+  /** Whether a backup target is configured. */
+  hasTarget = false;
+  /** Whether the target's backups have been listed. */
+  isKnown = false;
+  /** Why the target's backups cannot be listed; '' if they can. */
+  lookFailure = '';
+  /** Number of finished backups since this process started, by result. */
+  readonly ended = { success: 0, partial: 0, failed: 0 };
+  /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
+  failure = '';
+  /** Whether the target had a successful backup and now has none. */
+  areLost = false;
+  private target = '';
+  private lastGoodEndedAtMs = 0;
+  /** Recovery point of the latest successful backup; 0 if none is known. */
+  lastGoodMs = 0;
+  /** Size of the latest successful backup. */
+  lastGoodBytes = 0;
+  /** Interval between scheduled backups; 0 without a schedule. */
+  private everyMs = 0;
+  private scheduledAtMs = 0;
+  /** Time of the last successful test restore; 0 if none is known. */
+  lastTestMs = 0;
+  /** Interval between test restores; 0 if they are disabled. */
+  private testEveryMs = 0;
+  private testSinceMs = 0;
+
+  /** Records the schedule's interval (0 for no schedule) and the time at which the schedule took effect. */
+  scheduled(everyMs: number, sinceMs: number): void {
+    this.everyMs = Number.isFinite(everyMs) ? everyMs : 0;
+    this.scheduledAtMs = sinceMs;
+  }
+
+  /**
+   * Records the test restore schedule. `sinceMs` is the last success or, if later, the schedule's creation
+   * time.
+   */
+  tested({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
+    this.testEveryMs = everyMs;
+    this.testSinceMs = sinceMs;
+    this.lastTestMs = lastMs;
+  }
+
+  /**
+   * Returns how long a successful test restore is overdue beyond a one-day grace period, or 0 if it is not.
+   */
+  testLateMs(wallMs: number): number {
+    if (this.testEveryMs === 0) return 0;
+    return Math.max(0, wallMs - this.testSinceMs - this.testEveryMs - testGraceMs);
+  }
+
+  /** Discards the state of the previous target if `target` is a different one. */
+  useTarget(target: string): void {
+    if (target === this.target) return;
+    this.target = target;
+    this.isKnown = false;
+    this.areLost = false;
+    this.lookFailure = '';
+    this.failure = '';
+    this.setLastGood(0, 0);
+  }
+
+  /**
+   * Records a completed backup.
+   *
+   * @param affectsHealth - False for a backup to another location than the configured target.
+   */
+  over({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
+    if (phase === 'Completed') this.ended.success += 1;
+    else if (phase === 'Partial') this.ended.partial += 1;
+    else this.ended.failed += 1;
+    if (!affectsHealth) return;
+    const cause = reason || 'No reason was reported.';
+    this.failure =
+      phase === 'Completed' ? '' : phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
+    if (phase !== 'Completed') return;
+    this.lastGoodEndedAtMs = endedAtMs;
+    this.areLost = false;
+    this.setLastGood(markMs ?? 0, bytes);
+  }
+
+  /**
+   * Records the backups found in the target, which replace the previous state.
+   *
+   * @param startedAtMs - When the listing started. It may lack a backup that completed later.
+   */
+  found(backups: readonly BackupSummary[], startedAtMs = Infinity): void {
+    this.isKnown = true;
+    this.lookFailure = '';
+    if (startedAtMs < this.lastGoodEndedAtMs) return;
+    const good = backups.filter(({ outcome }) => outcome === 'good');
+    const [newest] = good.sort((a, b) => (b.markMs ?? 0) - (a.markMs ?? 0));
+    this.areLost = newest === undefined && (this.areLost || this.lastGoodMs > 0);
+    this.setLastGood(newest?.markMs ?? 0, newest?.bytes ?? 0);
+  }
+
+  private setLastGood(markMs: number, bytes: number): void {
+    this.lastGoodMs = markMs;
+    this.lastGoodBytes = bytes;
+  }
+
+  /** Returns the time by which the next successful backup is expected, or null without a schedule. */
+  dueMs(): number | null {
+    if (this.everyMs === 0) return null;
+    return Math.max(this.lastGoodMs, this.scheduledAtMs) + lateShare * this.everyMs;
+  }
+
+  /** Returns how long the next successful backup is overdue, or 0 if it is not. */
+  lateMs(wallMs: number): number {
+    return Math.max(0, wallMs - (this.dueMs() ?? wallMs));
+  }
+}

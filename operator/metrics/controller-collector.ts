@@ -1,0 +1,178 @@
+/** Registers the metrics collectors for the controller and for its view of the cluster. */
+import {
+  buildClusterStatus,
+  type ClusterStatus,
+  type WorkerStatus,
+} from '../../core/control/status/cluster-status.js';
+import { commandKinds } from '../../core/control/workers/controller-stats.js';
+import { countRepairBacklog, type RepairBacklog } from '../../core/control/status/repair-backlog.js';
+import type { ControllerView } from '../../core/control/status/controller-view.js';
+import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
+import type { Metrics } from '../../platform/metrics/metrics.js';
+import { backupMetrics, clusterMetrics, controllerMetrics, taskLabels } from './controller-metrics.js';
+import type { OperatorStats } from './operator-stats.js';
+
+export interface ControllerMetricsSource {
+  /** Returns the controller's state, or null on a standby operator. */
+  controllerView: () => ControllerView | null;
+  isLeader: () => boolean;
+  measurements: OperatorStats;
+  /** Returns the monotonic time in milliseconds. */
+  now: () => number;
+}
+
+interface Seen {
+  at: number;
+  status: ClusterStatus | null;
+  repairs: RepairBacklog;
+  heartbeatAges: (readonly [worker: string, seconds: number])[];
+  halted: boolean;
+}
+
+/** How long a sample of the cluster state is cached, so that all series in one scrape are consistent. */
+const freshForMs = 1_000;
+/** Interval at which the repair rate is sampled, independently of scrapes. */
+const paceEveryMs = 5_000;
+const noRepairs: RepairBacklog = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
+
+export function registerControllerMetrics(metrics: Metrics, shown: ControllerMetricsSource): void {
+  let seen: Seen | null = null;
+  const look = () => {
+    if (seen === null || shown.now() - seen.at > freshForMs) seen = see(shown);
+    return seen;
+  };
+  exposeCluster(metrics, look);
+  exposeRepairs(metrics, shown, look);
+  exposeReconfigurations(metrics, shown.measurements);
+  exposeProgram(metrics, shown, look);
+  exposeBackups(metrics, shown.measurements);
+}
+
+function see({ controllerView, now }: ControllerMetricsSource): Seen {
+  const found = controllerView();
+  if (found === null)
+    return { at: now(), status: null, repairs: noRepairs, heartbeatAges: [], halted: false };
+  const workers = found.workers.all();
+  return {
+    at: now(),
+    status: buildClusterStatus(found),
+    repairs: found.view === null ? noRepairs : countRepairBacklog(found.view),
+    heartbeatAges: workers.map(({ id, heardAt }) => [id, (found.now - heardAt) / 1_000]),
+    halted: found.halted !== '',
+  };
+}
+
+function exposeCluster(metrics: Metrics, look: () => Seen): void {
+  metrics.gauge(clusterMetrics.ringVersion, () => look().status?.ringVersion ?? 0);
+  metrics.gauge(clusterMetrics.epoch, () => look().status?.epochCounter ?? 0);
+  metrics.gauge(clusterMetrics.partitions, () => {
+    const counts = look().status?.partitions;
+    return [
+      [{ state: 'fully_replicated' }, counts?.fullyReplicated ?? 0],
+      [{ state: 'under_replicated' }, counts?.underReplicated ?? 0],
+      [{ state: 'without_quorum' }, counts?.withoutQuorum ?? 0],
+    ];
+  });
+  metrics.gauge(
+    clusterMetrics.lowReplicationFactor,
+    () => look().status?.partitions.lowReplicationFactor ?? 0,
+  );
+  metrics.gauge(clusterMetrics.moving, () => look().status?.partitions.moving ?? 0);
+  metrics.gauge(clusterMetrics.workers, () => {
+    const counts = new Map<string, number>();
+    for (const { state } of look().status?.workers ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
+    return [...counts].map(([state, count]) => [{ state }, count] as const);
+  });
+  metrics.gauge(clusterMetrics.heartbeatAge, () =>
+    look().heartbeatAges.map(([worker, seconds]) => [{ worker }, seconds] as const),
+  );
+  const each = (of: (worker: WorkerStatus) => number) => () =>
+    look().status?.workers.map((worker) => [{ worker: worker.id }, of(worker)] as const) ?? [];
+  metrics.gauge(
+    clusterMetrics.workerPrimaries,
+    each(({ primaries }) => primaries),
+  );
+  metrics.gauge(
+    clusterMetrics.workerReplicas,
+    each(({ replicas }) => replicas),
+  );
+  metrics.gauge(
+    clusterMetrics.workerDiskFull,
+    each(({ diskFull }) => (diskFull ? 1 : 0)),
+  );
+}
+
+function exposeRepairs(
+  metrics: Metrics,
+  { measurements, now }: ControllerMetricsSource,
+  look: () => Seen,
+): void {
+  metrics.gauge(clusterMetrics.corrupt, () => look().repairs.corrupt);
+  metrics.gauge(clusterMetrics.missing, () => look().repairs.missing);
+  metrics.gauge(clusterMetrics.misplaced, () => look().repairs.misplaced);
+  metrics.gauge(clusterMetrics.joining, () => look().repairs.joining);
+  const pace = new ProgressEstimate();
+  const secondsLeft = () => {
+    const { missing, misplaced } = look().repairs;
+    const remainingMs = pace.remainingMs(now(), missing + misplaced);
+    if (missing + misplaced === 0) return 0;
+    return remainingMs === null ? NaN : remainingMs / 1_000;
+  };
+  if (metrics.enabled) setInterval(secondsLeft, paceEveryMs).unref();
+  metrics.gauge(clusterMetrics.repairLeft, secondsLeft);
+  metrics.total(clusterMetrics.placed, () => [
+    [{ kind: 'missing' }, measurements.control.missingPlaced],
+    [{ kind: 'misplaced' }, measurements.control.misplacedPlaced],
+  ]);
+}
+
+function exposeReconfigurations(metrics: Metrics, { control }: OperatorStats): void {
+  metrics.histogram(controllerMetrics.failover, () => control.failover);
+  metrics.histogram(controllerMetrics.reconfiguration, () =>
+    commandKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
+  );
+  metrics.total(controllerMetrics.reconfigurations, () =>
+    commandKinds.flatMap((kind) => [
+      [{ kind: taskLabels[kind], result: 'success' }, control.done[kind]] as const,
+      [{ kind: taskLabels[kind], result: 'failed' }, control.failed[kind]] as const,
+    ]),
+  );
+  metrics.total(controllerMetrics.suspected, () => control.suspected);
+  metrics.total(controllerMetrics.lost, () => control.lost);
+}
+
+function exposeBackups(metrics: Metrics, { backups, log }: OperatorStats): void {
+  metrics.total(backupMetrics.ended, () =>
+    Object.entries(backups.ended).map(([result, count]) => [{ result }, count] as const),
+  );
+  metrics.gauge(backupMetrics.hasFailed, () => (backups.failure !== '' || backups.areLost ? 1 : 0));
+  metrics.gauge(backupMetrics.lastGood, () => backups.lastGoodMs / 1_000);
+  metrics.gauge(backupMetrics.lastGoodBytes, () => backups.lastGoodBytes);
+  metrics.gauge(backupMetrics.late, () => backups.lateMs(Date.now()) / 1_000);
+  metrics.gauge(backupMetrics.lastTest, () => backups.lastTestMs / 1_000);
+  metrics.gauge(backupMetrics.testLate, () => backups.testLateMs(Date.now()) / 1_000);
+  metrics.gauge(backupMetrics.logLag, () => log.lagMs(Date.now()) / 1_000);
+  metrics.gauge(backupMetrics.objective, () => log.objectiveMs / 1_000);
+  metrics.total(backupMetrics.logBytes, () => log.bytes);
+  metrics.total(backupMetrics.logGaps, () => log.gaps);
+}
+
+function exposeProgram(metrics: Metrics, shown: ControllerMetricsSource, look: () => Seen): void {
+  const { measurements } = shown;
+  const byResult = (counts: Record<string, number>) =>
+    Object.entries(counts).map(([result, count]) => [{ result }, count] as const);
+  metrics.total(controllerMetrics.ringWrites, () => byResult(measurements.ringWrites));
+  metrics.histogram(controllerMetrics.ringWrite, () => measurements.ringWrite);
+  metrics.gauge(controllerMetrics.leader, () => (shown.isLeader() ? 1 : 0));
+  metrics.total(controllerMetrics.leaderChanges, () => measurements.leaderChanges);
+  metrics.gauge(controllerMetrics.halted, () => (look().halted ? 1 : 0));
+  metrics.total(controllerMetrics.reconciles, () => byResult(measurements.reconciles));
+  metrics.histogram(controllerMetrics.reconcile, () => measurements.reconcile);
+  metrics.total(controllerMetrics.apiRequests, () =>
+    [...measurements.apiRequests.values()].map(
+      ({ method, result, count }) => [{ method, result }, count] as const,
+    ),
+  );
+  metrics.histogram(controllerMetrics.apiRequest, () => measurements.apiRequest);
+  metrics.total(controllerMetrics.watchEnds, () => measurements.watchEnds);
+}

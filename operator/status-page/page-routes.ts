@@ -1,0 +1,31 @@
+/** Read-only HTTP routes of the status page: its static files and the event stream that updates it. */
+import express from 'express';
+import type { Response, Router } from 'express';
+import { uiSecurityHeaders, serveStaticAssets } from '../../platform/http/static-routes.js';
+import type { SseClients } from './sse-clients.js';
+
+export const streamPath = '/page/stream';
+
+/** Location of the status page's static files. */
+export const statusPageAssets = {
+  path: '/',
+  folder: 'page/',
+  style: 'live.css',
+  firstModule: 'ui/status/main.js',
+};
+/** Matches the URL paths that belong to the status page. */
+export const statusPagePaths = /^\/(page\/.*)?$/;
+const idLengthMax = 100;
+
+/** Returns the router of the status page. `refuse` sends the response when there are too many viewers. */
+export function createStatusPageRouter(viewers: SseClients, refuse: (response: Response) => void): Router {
+  const router = express.Router();
+  router.get(streamPath, (request, response) => {
+    response.set(uiSecurityHeaders);
+    const { after } = request.query;
+    const asked = request.get('Last-Event-ID') ?? (typeof after === 'string' ? after : '');
+    if (!viewers.admit(request, response, asked.slice(0, idLengthMax))) refuse(response);
+  });
+  serveStaticAssets(router, statusPagePaths, statusPageAssets);
+  return router;
+}

@@ -1,0 +1,258 @@
+/**
+ * Produces cluster snapshots for the status page, only while it has viewers. It keeps the latest snapshot and
+ * the recent changes, so that a viewer can resume after reconnecting. Without viewers it does no work.
+ *
+ *   asleep --(first viewer)--> awake --(no viewers for `lingerMs`)--> asleep
+ */
+import { emptyPartitionCounts } from '../../core/control/status/cluster-status.js';
+import {
+  buildStatusSnapshot,
+  type ControlSnapshot,
+} from '../../core/control/status/build-status-snapshot.js';
+import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type {
+  BackupSnapshot,
+  ClusterSnapshot,
+  EventSnapshot,
+} from '../../core/status-snapshot/cluster-snapshot.js';
+import { slotMs, slotsMax } from '../../core/status-snapshot/latency-history.js';
+import { diffSnapshots } from '../../core/status-snapshot/snapshot-delta.js';
+import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
+import type { Timers } from '../ports.js';
+import type { ActivityPoller } from './activity-poller.js';
+
+/** The controller state from which snapshots are built. */
+export interface SnapshotSource {
+  /** ID of this controller or operator. */
+  controller: string;
+  heartbeatTimeoutMs: number;
+  /**
+   * Returns the controller's state, or null if another operator is active or the cluster does not exist yet.
+   */
+  controllerView: () => ControllerView | null;
+  /** Returns the name of the active operator, or '' if it is unknown. */
+  active: () => string;
+  /** Returns the recent events, oldest first. */
+  events: () => EventSnapshot[];
+  backup?: () => BackupSnapshot;
+}
+
+export interface FeedOptions {
+  /** Unique per process, because a viewer cannot resume one process's stream from another process. */
+  streamId: string;
+  source: SnapshotSource;
+  activities: ActivityPoller;
+  timers: Timers;
+}
+
+interface Change {
+  revision: number;
+  text: string;
+}
+
+const snapshotMs = 250;
+/** Maximum fraction of the process's time that is spent on building snapshots. */
+const shareMax = 1 / 20;
+/** Delay before the next snapshot after an event. */
+const promptMs = 40;
+const agesMs = 1_000;
+/** Maximum interval between messages, so that a viewer can distinguish an idle stream from a broken one. */
+const beatMs = 4_000;
+const activitiesMs = 2_000;
+const lingerMs = 15_000;
+const changesMax = 256;
+const changesLengthMax = 1024 * 1024;
+
+export class SnapshotFeed {
+  private readonly watchers = new Set<() => void>();
+  private snapshot: ClusterSnapshot | null = null;
+  private revision = 0;
+  private changes: Change[] = [];
+  private changesLength = 0;
+  private stateText: string | null = null;
+  private readonly estimate = new ProgressEstimate();
+  private cancelTick: (() => void) | null = null;
+  private cancelSleep: (() => void) | null = null;
+  private nextAt = 0;
+  private tookMs = 0;
+  private saidAt = 0;
+  private agesAt = -Infinity;
+  private askedAt = -Infinity;
+
+  constructor(private readonly options: FeedOptions) {}
+
+  /** Subscribes `changed`, which is called after each snapshot. Returns a function that unsubscribes it. */
+  watch(changed: () => void): () => void {
+    this.cancelSleep?.();
+    this.cancelSleep = null;
+    this.watchers.add(changed);
+    if (this.cancelTick === null) this.tick();
+    return () => {
+      this.watchers.delete(changed);
+      if (this.watchers.size === 0) {
+        this.cancelSleep ??= this.options.timers.after(lingerMs, () => this.sleep());
+      }
+    };
+  }
+
+  get isAwake(): boolean {
+    return this.cancelTick !== null;
+  }
+
+  /** Schedules the next snapshot early, unless the feed is asleep or snapshots are slow to build. */
+  sendSoon(): void {
+    const { timers } = this.options;
+    if (this.cancelTick === null || this.nextAt - timers.now() <= promptMs) return;
+    if (this.tookMs > snapshotMs * shareMax) return;
+    this.schedule(promptMs);
+  }
+
+  /** ID of the latest snapshot. */
+  get newest(): string {
+    return this.idOf(this.revision);
+  }
+
+  idOf(revision: number): string {
+    return `${this.options.streamId}-${revision}`;
+  }
+
+  /** Returns the complete latest snapshot as JSON. */
+  state(): string {
+    this.stateText ??= JSON.stringify(this.snapshot);
+    return this.stateText;
+  }
+
+  /**
+   * Returns the changes since the snapshot `id`, or null if the ID is unknown or the changes were evicted.
+   */
+  changesAfter(id: string): Change[] | null {
+    const { streamId } = this.options;
+    if (!id.startsWith(`${streamId}-`)) return null;
+    const revision = Number(id.slice(streamId.length + 1));
+    if (!Number.isSafeInteger(revision) || revision > this.revision) return null;
+    const missing = this.revision - revision;
+    return missing > this.changes.length ? null : this.changes.slice(this.changes.length - missing);
+  }
+
+  private tick(): void {
+    const { timers } = this.options;
+    const startedAt = timers.now();
+    const snapshot = this.make(startedAt);
+    this.take(snapshot, startedAt);
+    this.askWorkers(snapshot, startedAt);
+    this.tookMs = timers.now() - startedAt;
+    this.schedule(Math.max(snapshotMs, this.tookMs / shareMax));
+    for (const changed of this.watchers) changed();
+  }
+
+  private schedule(delayMs: number): void {
+    const { timers } = this.options;
+    this.cancelTick?.();
+    this.nextAt = timers.now() + delayMs;
+    this.cancelTick = timers.after(delayMs, () => this.tick());
+  }
+
+  private sleep(): void {
+    if (this.watchers.size > 0) return;
+    this.cancelSleep = null;
+    this.cancelTick?.();
+    this.cancelTick = null;
+    // Changes are not tracked while asleep, so later viewers must start with a complete snapshot.
+    this.changes = [];
+    this.changesLength = 0;
+    this.revision += 1;
+    this.askedAt = -Infinity;
+  }
+
+  private take(next: ClusterSnapshot, now: number): void {
+    const { snapshot } = this;
+    this.snapshot = next;
+    if (snapshot === null) return;
+    const change = diffSnapshots(snapshot, next) ?? (now - this.saidAt >= beatMs ? { at: next.at } : null);
+    if (change === null) return;
+    this.saidAt = now;
+    this.stateText = null;
+    this.revision += 1;
+    const text = JSON.stringify(change);
+    this.changes.push({ revision: this.revision, text });
+    this.changesLength += text.length;
+    while (this.changes.length > changesMax || this.changesLength > changesLengthMax) {
+      this.changesLength -= this.changes.shift()?.text.length ?? 0;
+    }
+  }
+
+  private make(now: number): ClusterSnapshot {
+    const { source, timers, activities } = this.options;
+    const controllerView = source.controllerView();
+    const seen = controllerView === null ? this.blind() : buildStatusSnapshot(controllerView);
+    const { fullyReplicated, total, moving } = seen.head.counts;
+    const left = Math.max(total - fullyReplicated, moving);
+    const workers = seen.workers.map((worker) => ({
+      ...worker,
+      disk: activities.disk(worker.id),
+      writesPerSecond: activities.writesPerSecond(worker.id),
+    }));
+    return {
+      ...seen,
+      workers,
+      ages: this.agesOf(seen, now),
+      head: {
+        ...seen.head,
+        controller: source.controller,
+        active: source.active(),
+        heartbeatTimeoutMs: source.heartbeatTimeoutMs,
+        remainingMs: roughly(this.estimate.remainingMs(now, left)),
+        ...(controllerView === null || source.backup === undefined ? {} : { backup: source.backup() }),
+      },
+      latency: { slotMs, slotsMax, slots: activities.slots() },
+      events: [...source.events()],
+      at: timers.wall(),
+    };
+  }
+
+  /** Returns the heartbeat ages. They change constantly, so they are refreshed only every `agesMs`. */
+  private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
+    const before = this.snapshot?.ages ?? [];
+    if (now - this.agesAt < agesMs && before.length === ages.length) return before;
+    this.agesAt = now;
+    return ages;
+  }
+
+  /** Returns a placeholder snapshot for a process that is not running a controller. */
+  private blind(): ControlSnapshot {
+    const { source } = this.options;
+    const active = source.active();
+    const leads = active === source.controller;
+    return {
+      head: {
+        condition: leads ? 'starting' : 'standby',
+        clusterId: '',
+        ringVersion: 0,
+        epochCounter: 0,
+        partitionCount: 0,
+        replicationFactor: 0,
+        message: leads ? 'initializing' : 'standing by',
+        waitingFor: leads ? 'the KvorumCluster object' : 'the Lease of the active operator',
+        counts: emptyPartitionCounts,
+      },
+      workers: [],
+      ages: [],
+      partitions: [],
+      works: [],
+    };
+  }
+
+  private askWorkers({ workers }: ClusterSnapshot, now: number): void {
+    if (now - this.askedAt < activitiesMs) return;
+    const isFirst = this.askedAt === -Infinity;
+    this.askedAt = now;
+    void this.options.activities.refresh(workers).then(() => {
+      if (isFirst) this.sendSoon();
+    });
+  }
+}
+
+/** Rounds an estimate to two significant digits, so that the displayed value does not flicker. */
+function roughly(durationMs: number | null): number | null {
+  return durationMs === null ? null : Number(durationMs.toPrecision(2));
+}

@@ -1,0 +1,68 @@
+/** The backend of the status page. Combines the event log, the snapshot feed and the connected viewers. */
+import { buildClusterStatus } from '../../core/control/status/cluster-status.js';
+import { EventLog, type StoredEvent } from '../events/event-log.js';
+import type { ClusterEventSink } from '../events/event-batcher.js';
+import type { Timers } from '../ports.js';
+import { SnapshotFeed, type SnapshotSource } from './snapshot-feed.js';
+import { SseClients } from './sse-clients.js';
+import { ActivityPoller, type ActivityFetcher } from './activity-poller.js';
+
+export interface StatusPageOptions {
+  /** Unique per process. */
+  streamId: string;
+  source: Omit<SnapshotSource, 'events'>;
+  askWorker: ActivityFetcher;
+  timers: Timers;
+  /** Called with all events after each change, to persist them. */
+  keep?: (events: readonly StoredEvent[]) => void;
+}
+
+const askMs = 60_000;
+
+export class StatusPage {
+  readonly viewers: SseClients;
+  private readonly events: EventLog;
+  private readonly feed: SnapshotFeed;
+  private readonly activities: ActivityPoller;
+
+  constructor(private readonly options: StatusPageOptions) {
+    const { streamId, source, askWorker, timers, keep } = options;
+    this.events = new EventLog(
+      () => timers.wall(),
+      () => {
+        keep?.(this.events.all());
+        this.feed.sendSoon();
+      },
+    );
+    this.activities = new ActivityPoller(askWorker, timers);
+    this.feed = new SnapshotFeed({
+      streamId,
+      source: { ...source, events: () => this.events.all() },
+      activities: this.activities,
+      timers,
+    });
+    this.viewers = new SseClients({ feed: this.feed, timers });
+  }
+
+  /** Adds an event to the event log. */
+  readonly tell: ClusterEventSink = (type, reason, text) => this.events.add(type, reason, text);
+
+  /** Merges the events of a previous controller into the event log. */
+  recall(events: readonly StoredEvent[]): void {
+    this.events.recall(events);
+  }
+
+  /**
+   * Polls the workers' activity once a minute even without viewers. A worker loses its recent activity when
+   * it exits, which is when that data is needed most.
+   */
+  rememberWorkers(): this {
+    const { timers, source } = this.options;
+    timers.after(askMs, () => {
+      const view = this.feed.isAwake ? null : source.controllerView();
+      if (view !== null) void this.activities.refresh(buildClusterStatus(view).workers);
+      this.rememberWorkers();
+    });
+    return this;
+  }
+}

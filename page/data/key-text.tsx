@@ -1,8 +1,0 @@
-/** Renders a key with its invisible characters shown as code points. */
-import { keyParts } from './value-text.js';
-
-export function KeyText({ text }: { text: string }) {
-  return (
-    <>{keyParts(text).map(({ text: part, isCode }) => (isCode ? <span class="code">{part}</span> : part))}</>
-  );
-}

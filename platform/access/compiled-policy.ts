@@ -1,0 +1,133 @@
+/**
+ * The compiled access policy, which the operator builds from all documents and the workers store. It contains
+ * everything needed to authenticate and authorize clients without contacting another service. It has only
+ * token hashes and public keys, no secrets. Its serialization is deterministic.
+ *
+ * A worker may be older than the operator. It ignores a grant that it cannot parse and enforces the others.
+ */
+import { z } from 'zod';
+import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';
+import { auditLevels, type AuditLevel } from './audit-level.js';
+import { authModes, type AuthMode } from './auth-mode.js';
+import { tlsModes, type TlsMode } from '../configuration/tls-settings.js';
+import { isFields, parseWith } from './field-validation.js';
+import { parsePublicKeys } from './public-keys.js';
+import type { TokenIssuer } from './jwt-verifier.js';
+
+export interface CompiledPolicy {
+  mode: AuthMode;
+  /** The audit level. If omitted, a worker uses the level that it was started with. */
+  audit?: AuditLevel | undefined;
+  grants: readonly AccessGrant[];
+  issuers: readonly TokenIssuer[];
+  /** The TLS mode of the client port. Omitted if it is configured elsewhere. */
+  tls?: TlsMode | undefined;
+  /** Lists the resources that the operator rejected and omitted, so that workers can report them. */
+  rejected?: string | undefined;
+}
+
+/**
+ * The serialized names that differ from the names in code. Workers store the policy, and those of release
+ * 0.2.0 know only these names.
+ */
+const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
+  disabled: 'open',
+  permissive: 'observe',
+  none: 'off',
+};
+
+function storedName(name: AuthMode | AuditLevel): string {
+  return storedNames[name] ?? name;
+}
+
+/** Returns the policy of a cluster that is configured with an access file. */
+export function compileFilePolicy(grants: readonly AccessGrant[]): CompiledPolicy {
+  return { mode: 'enforce', grants, issuers: [] };
+}
+
+/** Serializes a policy as JSON. Grants and issuers are sorted, so equal policies yield identical bytes. */
+export function serializePolicy({ mode, audit, grants, issuers, tls, rejected }: CompiledPolicy): string {
+  const byName = <T>(items: readonly T[], name: (item: T) => string) =>
+    [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
+  return JSON.stringify({
+    mode: storedName(mode),
+    audit: audit === undefined ? undefined : storedName(audit),
+    tls,
+    rejected,
+    grants: byName(grants, ({ name }) => name).map(formatted),
+    issuers: byName(issuers, ({ issuer }) => issuer).map(({ issuer, audiences, isKubernetes, keys }) => ({
+      issuer,
+      audiences: [...audiences].sort(),
+      isKubernetes,
+      keys: byName(keys, (key) => JSON.stringify(key)),
+    })),
+  });
+}
+
+function formatted({ name, subjects, rules, limits }: AccessGrant): object {
+  // JSON cannot represent Infinity, so unlimited values are omitted.
+  const given = Object.entries(limits ?? {}).filter(([, amount]) => Number.isFinite(amount));
+  const limited = given.length === 0 ? {} : { limits: Object.fromEntries(given) };
+  return { name, spec: { subjects, rules: rules.map(({ keys, verbs }) => ({ keys, verbs })), ...limited } };
+}
+
+const serializedGrant = z.object({ name: z.string(), spec: z.unknown() });
+
+export interface ParsedPolicy {
+  rules: CompiledPolicy;
+  /** An error message for each grant that could not be parsed. */
+  leftOut: string[];
+}
+
+/**
+ * Parses a serialized policy, skipping invalid grants.
+ *
+ * @throws {@link AccessDocumentError} if `text` is not a JSON object.
+ */
+export function parsePolicy(text: string): ParsedPolicy {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    throw new AccessDocumentError('the document is no JSON', { cause: error });
+  }
+  const document = parseWith(z.looseObject({}), value);
+  const leftOut: string[] = [];
+  const grants = listOf(document.grants).flatMap((item) => {
+    try {
+      const { name, spec } = parseWith(serializedGrant, item, '', ['grants']);
+      return parseGrantSpec(name, spec, `${name}: `);
+    } catch (error) {
+      if (!(error instanceof AccessDocumentError)) throw error;
+      leftOut.push(error.message);
+      return [];
+    }
+  });
+  // Fail closed on an unknown mode, which a later release may have introduced.
+  const mode = authModes.find((known) => storedName(known) === document.mode) ?? 'enforce';
+  const audit = auditLevels.find((known) => storedName(known) === document.audit);
+  const tls =
+    document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
+  const issuers = parseIssuers(document.issuers);
+  const rejected = typeof document.rejected === 'string' ? document.rejected : undefined;
+  return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
+}
+
+/** Returns the well-formed issuers of a list. Tokens of the others are rejected. */
+export function parseIssuers(value: unknown): TokenIssuer[] {
+  return listOf(value)
+    .filter(isFields)
+    .flatMap(({ issuer, audiences, isKubernetes, keys }) => {
+      if (typeof issuer !== 'string') return [];
+      return {
+        issuer,
+        audiences: listOf(audiences).filter((audience) => typeof audience === 'string'),
+        isKubernetes: isKubernetes === true,
+        keys: parsePublicKeys(keys),
+      };
+    });
+}
+
+function listOf(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -1,0 +1,184 @@
+/**
+ * Verifies JSON Web Tokens (RFC 7519) issued by the Kubernetes API server for ServiceAccounts, or by an
+ * OpenID Connect provider. Verification is offline: the public keys are part of the access policy.
+ */
+import {
+  createLocalJWKSet,
+  decodeJwt,
+  decodeProtectedHeader,
+  errors,
+  jwtVerify,
+  type JWTPayload,
+  type LocalJWKSet,
+} from 'jose';
+import type { ServiceAccount } from './subject.js';
+
+/** A JSON Web Key (RFC 7517) without private key material. */
+export type PublicKey = Readonly<Record<string, unknown>>;
+
+export interface TokenIssuer {
+  issuer: string;
+  /** Accepted audiences. A token must list at least one of them. */
+  audiences: readonly string[];
+  /** Whether the issuer is a Kubernetes API server, whose tokens identify ServiceAccounts. */
+  isKubernetes: boolean;
+  keys: readonly PublicKey[];
+}
+
+/** The contents of a verified token. */
+export interface VerifiedClaims {
+  issuer: string;
+  /** The issuer's accepted audiences that the token lists. */
+  audiences: readonly string[];
+  /** The ServiceAccount that the token identifies; null for an OIDC token. */
+  serviceAccount: ServiceAccount | null;
+  claims: Readonly<Record<string, unknown>>;
+  /** Expiry time, including the clock skew tolerance, in milliseconds since the Unix epoch. */
+  endsAt: number;
+  /** Identifies the signing key. */
+  key: string;
+}
+
+/** Only asymmetric algorithms are accepted, so that a verifier cannot forge tokens. */
+const algorithms = [
+  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
+  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
+];
+/** Allowed clock skew between the issuer and this process. */
+const toleranceSeconds = 10;
+const accountSubject = /^system:serviceaccount:([-a-z\d]{1,63}):([-.a-z\d]{1,253})$/;
+
+const isString = (value: unknown) => typeof value === 'string';
+const isAudience = (value: unknown) => isString(value) || (Array.isArray(value) && value.every(isString));
+/** The types of the registered claims (RFC 7519, section 4.1). */
+const claimTypes: readonly [name: string, isValid: (value: unknown) => boolean, expected: string][] = [
+  ['iss', isString, 'a string'],
+  ['sub', isString, 'a string'],
+  ['aud', isAudience, 'a string or an array of strings'],
+  ['exp', Number.isFinite, 'a number'],
+  ['nbf', Number.isFinite, 'a number'],
+  ['iat', Number.isFinite, 'a number'],
+];
+
+interface KnownIssuer extends TokenIssuer {
+  keySet: LocalJWKSet;
+}
+
+/** A token was rejected. The message is meant for the client. */
+export class TokenRejectedError extends Error {
+  override readonly name = 'TokenRejectedError';
+}
+
+export class JwtVerifier {
+  private readonly issuers = new Map<string, KnownIssuer>();
+  private readonly keys = new Set<string>();
+
+  constructor(issuers: readonly TokenIssuer[]) {
+    for (const issuer of issuers) {
+      const keySet = createLocalJWKSet({ keys: [...issuer.keys] });
+      this.issuers.set(issuer.issuer, { ...issuer, keySet });
+      for (const key of issuer.keys) this.keys.add(nameOf(issuer, key));
+    }
+  }
+
+  /** Whether the key that signed a previously verified token is still one of its issuer's keys. */
+  isValid({ key }: VerifiedClaims): boolean {
+    return this.keys.has(key);
+  }
+
+  /**
+   * Rejects a token whose header or claims rule it out. This is cheap, and does not check the signature.
+   *
+   * @throws {@link TokenRejectedError}
+   */
+  expect(token: string, wallMs: number): void {
+    const { header, payload } = read(token);
+    const issuer = this.issuers.get(payload.iss ?? '');
+    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
+    if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('Its algorithm is not taken.');
+    if (audiencesOf(payload, issuer).length === 0)
+      throw new TokenRejectedError(
+        `The token is not made for the audience '${issuer.audiences.join("' or '")}'.`,
+      );
+    const isOver = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
+    if (isOver) throw new TokenRejectedError('The token has expired.');
+    // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
+    if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
+      throw new TokenRejectedError('The token counts from later on (nbf), by the clock of this worker.');
+    if (keyOf(issuer, header.kid) === undefined)
+      throw new TokenRejectedError('The token is signed with a key that its issuer does not name.');
+  }
+
+  /**
+   * Verifies a token's signature and claims.
+   *
+   * @throws {@link TokenRejectedError} if the token is invalid.
+   */
+  async verify(token: string, wallMs: number): Promise<VerifiedClaims> {
+    this.expect(token, wallMs);
+    const issuer = this.issuers.get(read(token).payload.iss ?? '');
+    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
+    try {
+      const { payload, protectedHeader } = await jwtVerify(token, issuer.keySet, {
+        issuer: issuer.issuer,
+        audience: [...issuer.audiences],
+        algorithms,
+        clockTolerance: toleranceSeconds,
+        currentDate: new Date(wallMs),
+        requiredClaims: ['exp', 'sub'],
+      });
+      return {
+        issuer: issuer.issuer,
+        audiences: audiencesOf(payload, issuer),
+        serviceAccount: issuer.isKubernetes ? accountOf(payload) : null,
+        claims: payload,
+        endsAt: ((payload.exp ?? 0) + toleranceSeconds) * 1_000,
+        key: nameOf(issuer, keyOf(issuer, protectedHeader.kid) ?? {}),
+      };
+    } catch (error) {
+      if (error instanceof TokenRejectedError) throw error;
+      // jose reports a malformed or too short public key with a TypeError or a DOMException.
+      const reason = error instanceof errors.JOSEError ? error.message : 'its signing key is unusable';
+      throw new TokenRejectedError(`The token is invalid: ${reason}.`, { cause: error });
+    }
+  }
+}
+
+/** Decodes a token and checks the types of its registered claims, which jose's decoder only declares. */
+function read(token: string) {
+  const { header, payload } = decode(token);
+  for (const [name, isValid, expected] of claimTypes)
+    if (payload[name] !== undefined && !isValid(payload[name]))
+      throw new TokenRejectedError(`The '${name}' claim of the token must be ${expected}.`);
+  return { header, payload };
+}
+
+function decode(token: string) {
+  try {
+    return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
+  } catch (error) {
+    throw new TokenRejectedError('That is no token of a kind that is known here.', { cause: error });
+  }
+}
+
+function audiencesOf({ aud = [] }: JWTPayload, { audiences }: TokenIssuer): string[] {
+  const given = Array.isArray(aud) ? aud : [aud];
+  return audiences.filter((audience) => given.includes(audience));
+}
+
+/**
+ * Returns the key with the ID `kid`. Tokens must specify an ID, because several keys could match otherwise.
+ */
+function keyOf({ keys }: TokenIssuer, kid: string | undefined): PublicKey | undefined {
+  return kid === undefined ? undefined : keys.find((key) => key.kid === kid);
+}
+
+function nameOf({ issuer }: TokenIssuer, key: PublicKey): string {
+  return `${issuer} ${JSON.stringify(key)}`;
+}
+
+function accountOf({ sub = '' }: JWTPayload): ServiceAccount {
+  const [, namespace, name] = accountSubject.exec(sub) ?? [];
+  if (namespace !== undefined && name !== undefined) return { namespace, name };
+  throw new TokenRejectedError('The token stands for no ServiceAccount.');
+}

@@ -1,0 +1,107 @@
+/**
+ * Loads the access policy file and reloads it when it changes.
+ *
+ * A mistake in one document must neither block a revocation in another nor lock out working clients:
+ *
+ *   valid document                      takes effect
+ *   invalid document                    its last valid version stays in effect
+ *   document removed                    revoked
+ *   file empty or deleted               everything is revoked
+ *   file unreadable or too large        nothing changes
+ */
+import { readFileSync, statSync } from 'node:fs';
+import {
+  AccessDocumentError,
+  parseAccessPolicy,
+  parseDocuments,
+  type AccessGrant,
+  type ParsedDocuments,
+} from './policy-parser.js';
+
+const pollMs = 500;
+
+export interface PolicyFileState {
+  /** The grants that are in effect. */
+  grants: readonly AccessGrant[];
+  /** Why the file, or a part of it, was rejected; '' if all of it is in effect. */
+  problem: string;
+}
+
+interface Load extends PolicyFileState {
+  /** The read failed for a reason that can disappear without a change to the file. */
+  shouldRetry: boolean;
+}
+
+/** Returns why the file is invalid, or '' if all of it is valid. Used before a cluster is started. */
+export function validatePolicyFile(file: string): string {
+  try {
+    parseAccessPolicy(readFileSync(file, 'utf8'));
+    return '';
+  } catch (error) {
+    return `${file} cannot be ${error instanceof AccessDocumentError ? 'used' : 'read'}: ${(error as Error).message}`;
+  }
+}
+
+function load(file: string, previous: readonly AccessGrant[]): Load {
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const isMissing = code === 'ENOENT';
+    const problem = `${file} cannot be read: ${message}`;
+    return { grants: isMissing ? [] : previous, problem, shouldRetry: !isMissing };
+  }
+  const parsed = parseDocuments(text);
+  const [first] = parsed.rejected;
+  const problem = first === undefined ? '' : `${file}: ${first.reason}`;
+  return { grants: [...parsed.grants, ...retained(previous, parsed)], problem, shouldRetry: false };
+}
+
+/** Returns the previous grants that a rejected document may have been meant to replace. */
+function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedDocuments): AccessGrant[] {
+  const valid = new Set(grants.map(({ name }) => name));
+  const invalid = new Set(rejected.map(({ name }) => name));
+  return previous.filter(({ name }) => !valid.has(name) && (invalid.has(name) || invalid.has(null)));
+}
+
+/**
+ * Calls `changed` with the current state of the file, and again whenever the file changes.
+ *
+ * @param intervalMs - Time between two checks. A change is loaded once two checks have seen the same file.
+ * @returns A function that stops following the file.
+ */
+export function watchPolicyFile(
+  file: string,
+  changed: (state: PolicyFileState) => void,
+  intervalMs = pollMs,
+): () => void {
+  let current: Load = { grants: [], problem: '', shouldRetry: false };
+  let loaded = '';
+  let seen = '';
+  const poll = () => {
+    const state = stateOf(file);
+    // A file that is still being written can look complete.
+    const isSettled = state === seen || loaded === '';
+    seen = state;
+    if (!isSettled || (state === loaded && !current.shouldRetry)) return;
+    const next = load(file, current.grants);
+    const isRepeated = state === loaded && next.problem === current.problem;
+    loaded = state;
+    current = next;
+    if (!isRepeated) changed(next);
+  };
+  poll();
+  const timer = setInterval(poll, intervalMs).unref();
+  return () => clearInterval(timer);
+}
+
+/** Returns a value that changes when the file is written or replaced, also through a symbolic link. */
+function stateOf(file: string): string {
+  try {
+    const { ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
+    return [ino, size, mtimeNs, ctimeNs].join();
+  } catch {
+    return 'none';
+  }
+}

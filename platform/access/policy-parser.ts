@@ -1,0 +1,137 @@
+/** Parses access policies: YAML files with one or more `KvorumAccess` documents, and single documents. */
+import { parseAllDocuments, type Document } from 'yaml';
+import { z } from 'zod';
+import type { PermissionRule, AccessVerb } from '../../core/access/permissions.js';
+import { accessSpec, type Subject } from './access-schema.js';
+import { AccessDocumentError, isFields, parseWith } from './field-validation.js';
+import { keyPatternRange } from './key-pattern.js';
+import type { RateLimits } from './rate-limits.js';
+
+export { AccessDocumentError };
+
+export interface AccessRule {
+  /** Key patterns, as written in the document. */
+  keys: readonly string[];
+  verbs: readonly AccessVerb[];
+}
+
+/** The permissions that one document grants to each of its subjects. */
+export interface AccessGrant {
+  name: string;
+  subjects: readonly Subject[];
+  rules: readonly AccessRule[];
+  /** Limits that apply to each subject separately; null for no limits. */
+  limits: RateLimits | null;
+}
+
+export const documentBytesMax = 1024 * 1024;
+const kind = 'KvorumAccess';
+const documentName = z.string().regex(/^[\w.-]{1,253}$/, 'expected letters, digits, _, . and -');
+
+const accessDocument = z.strictObject({
+  apiVersion: z.literal('kvorum.dev/v1alpha1'),
+  kind: z.literal(kind),
+  metadata: z.object({ name: documentName }),
+  spec: z.unknown().optional(),
+  status: z.unknown().optional(),
+});
+
+export interface ParsedDocuments {
+  grants: AccessGrant[];
+  /** `name` is the name of the document; null if it cannot be determined, and '' if there is no document. */
+  rejected: { name: string | null; reason: string }[];
+}
+
+/** Parses the documents of an access file independently of each other. Only token subjects are allowed. */
+export function parseDocuments(text: string): ParsedDocuments {
+  if (text.length > documentBytesMax)
+    return { grants: [], rejected: [{ name: null, reason: 'it is larger than 1 MiB' }] };
+  const parsed: ParsedDocuments = { grants: [], rejected: [] };
+  const documents = parseAllDocuments(text);
+  for (const [index, document] of [...documents].entries()) {
+    const where = documents.length === 1 ? '' : `document ${index + 1}: `;
+    let value: unknown;
+    try {
+      value = valueOf(document, where);
+      // A document that has only comments, or nothing after the last `---`, is null.
+      if (value !== null) parsed.grants.push(withTokensAlone(parseGrant(value, where), where));
+    } catch (error) {
+      if (!(error instanceof AccessDocumentError)) throw error;
+      parsed.rejected.push({ name: nameOf(value), reason: error.message });
+    }
+  }
+  if (parsed.grants.length + parsed.rejected.length === 0)
+    parsed.rejected.push({ name: '', reason: `there is no document of the kind ${kind} in it` });
+  return parsed;
+}
+
+/**
+ * Parses an access file in which every document must be valid.
+ *
+ * @throws {@link AccessDocumentError} for the first invalid document.
+ */
+export function parseAccessPolicy(text: string): AccessGrant[] {
+  const { grants, rejected } = parseDocuments(text);
+  if (rejected[0] !== undefined) throw new AccessDocumentError(rejected[0].reason);
+  return grants;
+}
+
+function valueOf(document: Document, where: string): unknown {
+  try {
+    if (document.errors[0] !== undefined) throw document.errors[0];
+    // Throws for an unresolved alias, and for aliases that expand without bound.
+    return document.toJS();
+  } catch (cause) {
+    const [reason] = (cause as Error).message.split('\n');
+    throw new AccessDocumentError(`${where}${reason ?? ''}`, { cause });
+  }
+}
+
+function nameOf(document: unknown): string | null {
+  const name = isFields(document) && isFields(document.metadata) ? document.metadata.name : null;
+  return documentName.safeParse(name).data ?? null;
+}
+
+function withTokensAlone(grant: AccessGrant, where: string): AccessGrant {
+  const other = grant.subjects.find((subject) => !('tokenSha256' in subject));
+  if (other === undefined) return grant;
+  throw new AccessDocumentError(
+    `${where}${grant.name}: outside Kubernetes nobody vouches for ${JSON.stringify(other)}; clients are known by tokenSha256`,
+  );
+}
+
+/** Converts a rule's key patterns into key ranges. */
+export function compileRule({ keys, verbs: allowed }: AccessRule): PermissionRule {
+  return { verbs: allowed, keys: keys.map(keyPatternRange) };
+}
+
+/**
+ * Parses one `KvorumAccess` document from its YAML or JSON value.
+ *
+ * @param where - Prefix for error messages.
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
+export function parseGrant(value: unknown, where = ''): AccessGrant {
+  const { metadata, spec } = parseWith(accessDocument, value, where);
+  return parseGrantSpec(metadata.name, spec, `${where}${metadata.name}: `);
+}
+
+/**
+ * Parses the `spec` of a `KvorumAccess` document.
+ *
+ * @throws {@link AccessDocumentError} if it is invalid.
+ */
+export function parseGrantSpec(name: string, value: unknown, where = ''): AccessGrant {
+  const { subjects, rules, limits } = parseWith(accessSpec, value, where, ['spec']);
+  const { requestsPerSecond = Infinity, bytesPerSecond = Infinity } = limits ?? {};
+  return {
+    name,
+    subjects,
+    rules: rules.flatMap(({ keys = [], verbs }) => {
+      // `view` applies to the cluster, so it is the only verb that grants something without keys.
+      const effective = keys.length > 0 ? verbs : verbs.filter((verb) => verb === 'view');
+      return effective.length === 0 ? [] : [{ verbs: effective, keys }];
+    }),
+    limits: limits === undefined ? null : { requestsPerSecond, bytesPerSecond },
+  };
+}

@@ -1,0 +1,28 @@
+/**
+ * The loopback authentication bypass. `kubectl port-forward` connects to the pod's loopback address, and
+ * Kubernetes has already authorized the user, so neither a token nor TLS is required there. The check uses
+ * the connection's local address, never its remote address, which a proxy can set arbitrarily.
+ *
+ * Forwarded requests are excluded. So are cross-origin requests, even from `--allowed-origins`: an allowed
+ * website must not act with the privileges of the user who visits it.
+ *
+ * The bypass must stay disabled on a shared host, where every user can connect through loopback.
+ */
+import { isCrossOrigin } from './origin-guard.js';
+
+export interface LoopbackRequest {
+  isForwarded: boolean;
+  host: string | null;
+  origin: string | null;
+}
+
+export class LoopbackBypass {
+  constructor(
+    /** Whether the bypass is enabled. It can be changed at runtime. */
+    public isOpen: boolean,
+  ) {}
+
+  admits(isLoopback: boolean, visit: LoopbackRequest): boolean {
+    return this.isOpen && isLoopback && !visit.isForwarded && !isCrossOrigin(visit);
+  }
+}

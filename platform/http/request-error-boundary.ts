@@ -1,0 +1,59 @@
+/**
+ * Per-request fault isolation. An unexpected exception while a request is parsed, authenticated or dispatched
+ * fails that request only. An exception that may have corrupted shared state terminates the process.
+ */
+import { AssertionError } from '../../core/assert.js';
+import { KvorumError } from '../../core/errors.js';
+import type { Logger } from '../logger.js';
+import type { CounterMetric, Metrics } from '../metrics/metrics.js';
+import { processMetrics } from '../metrics/process-metrics.js';
+import { errorLogFields, exitWithError } from '../process-lifecycle.js';
+
+/** Minimum time between two logged stack traces. A client may be able to repeat the exception at will. */
+const logIntervalMs = 1_000;
+
+export class RequestErrorBoundary {
+  private readonly exceptions: CounterMetric;
+  private loggedAt = -Infinity;
+  private suppressed = 0;
+
+  /** Registers the exception counter, so a process creates one instance for all of its HTTP servers. */
+  constructor(
+    private readonly logger: Logger,
+    metrics: Metrics,
+  ) {
+    this.exceptions = metrics.counter(processMetrics.requestExceptions);
+  }
+
+  /**
+   * Returns the error to send to the client for an exception thrown while handling its request.
+   *
+   * A `KvorumError` is returned unchanged. A failed assertion terminates the process. Any other exception is
+   * counted, logged and replaced by an `internal` error that does not disclose it.
+   *
+   * @param fields - Identifies the request in the log.
+   */
+  contain(error: unknown, fields: Record<string, string> = {}): KvorumError {
+    if (error instanceof KvorumError) return error;
+    if (error instanceof AssertionError) this.fatal(error);
+    this.exceptions.add();
+    this.log({ ...fields, ...errorLogFields(error) });
+    return new KvorumError('internal', 'The failure has been logged.', { cause: error });
+  }
+
+  /** Logs the exception and terminates the process immediately, so that no caller can catch it. */
+  fatal(error: unknown): never {
+    return exitWithError(this.logger, error);
+  }
+
+  private log(fields: Record<string, unknown>): void {
+    const now = performance.now();
+    if (now - this.loggedAt < logIntervalMs) {
+      this.suppressed += 1;
+      return;
+    }
+    this.logger.error('unexpected exception in a request', { ...fields, suppressed: this.suppressed });
+    this.loggedAt = now;
+    this.suppressed = 0;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * HTTP responses as plain data, independent of the server that writes them, and error responses in the
+ * problem details format (RFC 9457).
+ */
+import { errorKinds, errorType, KvorumError, type ErrorCode } from '../../core/errors.js';
+
+export const requestIdHeader = 'X-Request-Id';
+
+export interface HttpResponse {
+  status: number;
+  /** Alternating header names and values, excluding connection headers and `Content-Length`. */
+  headers: string[];
+  /** Additional pre-serialized header lines, each ending in CRLF, for frequent responses. */
+  fields?: string;
+  /** A string body must be ASCII, so that its length equals its size in bytes. */
+  body: Uint8Array | string;
+  /** For a HEAD response, the size of the body that a GET would return. */
+  bodyBytes?: number;
+  /** Streams the body; replaces `body`. */
+  source?: ResponseBodySource;
+  /** The error code, if this is an error response. */
+  code?: ErrorCode;
+}
+
+/** Produces a large or unbounded response body, such as an export or a watch stream. */
+export interface ResponseBodySource {
+  /** True if the body is valid wherever it ends, as for a watch. False if it must be complete. */
+  readonly isEndless: boolean;
+  /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */
+  begin(output: ResponseBodySink): void;
+  /** Called when the output buffer has drained and writing can resume. */
+  drained(): void;
+  /**
+   * Called when the client disconnects or the process shuts down; no more writes are possible. A client that
+   * vanished without closing is detected only on the next write, so an idle source must write periodically.
+   */
+  stopped(): void;
+}
+
+export interface ResponseBodySink {
+  /** Writes a chunk. Returns false on backpressure, in which case the source should wait for `drained`. */
+  write(bytes: Uint8Array): boolean;
+  end(): void;
+  /** Aborts the connection, so that the client cannot mistake a partial body for a complete one. */
+  abort(): void;
+}
+
+const retryAfterSeconds = '1';
+/** Matches strings that need no escaping in JSON. */
+const plainText = /^[ !#-[\]-~]*$/;
+const surrogatesAndControls = /[\u007f-\uffff]/g;
+
+/** Serializes a value as JSON with all non-ASCII characters escaped. */
+export function toAsciiJson(value: unknown): string {
+  if (typeof value === 'string' && plainText.test(value)) return `"${value}"`;
+  return JSON.stringify(value).replace(
+    surrogatesAndControls,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+export interface ProblemDetails {
+  type: string;
+  title: string;
+  status: number;
+  detail: string;
+  code: ErrorCode;
+  /** Whether a retry of the same request may succeed. */
+  retryable: boolean;
+  applied: 'nothing' | 'unknown';
+}
+
+export function problemDetails(code: ErrorCode, detail: string): ProblemDetails {
+  const { title, status, retryable, applied } = errorKinds[code];
+  return { type: errorType(code), title, status, detail, code, retryable, applied };
+}
+
+export function problemResponse(
+  code: ErrorCode,
+  detail: string,
+  headers: readonly string[] = [],
+): HttpResponse {
+  const kind = errorKinds[code];
+  const all = ['Content-Type', 'application/problem+json', 'Cache-Control', 'no-store', ...headers];
+  // A 401 response must have this header (RFC 9110, section 15.5.2).
+  if (kind.status === 401) all.push('WWW-Authenticate', 'Bearer');
+  if (kind.fault === 'world' && kind.retryable) all.push('Retry-After', retryAfterSeconds);
+  return { status: kind.status, headers: all, body: `${toAsciiJson(problemDetails(code, detail))}\n`, code };
+}
+
+/**
+ * Converts a thrown value into a response. Anything but a `KvorumError` becomes an `internal` error without
+ * details.
+ */
+export function errorResponse(error: unknown): HttpResponse {
+  if (error instanceof KvorumError) return problemResponse(error.code, error.detail);
+  return problemResponse('internal', 'The failure has been logged.');
+}

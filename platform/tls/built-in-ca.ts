@@ -1,0 +1,98 @@
+/**
+ * A self-signed certificate authority (CA) for a cluster that has no external issuer. It is created once and
+ * signs every serving certificate of the cluster, so clients need to trust only its certificate.
+ */
+import { createPrivateKey, generateKeyPairSync, X509Certificate, type KeyObject } from 'node:crypto';
+import { isIP } from 'node:net';
+import { writeCertificate } from './certificate-writer.js';
+
+/** A certificate and its private key, both in PEM format. */
+export interface CertificateWithKey {
+  cert: string;
+  key: string;
+}
+
+const dayMs = 86_400_000;
+const authorityDays = 3_650;
+const serverDays = 365;
+/**
+ * A serving certificate is renewed this long before it expires, which leaves months to notice a failed
+ * renewal.
+ */
+const renewBeforeDays = 122;
+/** Certificates are backdated by this much, because clients' clocks may be behind. */
+const earlierMs = 3_600_000;
+const nameMax = 64;
+
+/** Creates a self-signed CA. `now` is in milliseconds since the Unix epoch. */
+export function createCa(name: string, now: number): CertificateWithKey {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const subject = name.slice(0, nameMax);
+  const times = { from: now - earlierMs, to: now + authorityDays * dayMs };
+  const contents = { subject, issuer: subject, publicKey, issuerKey: publicKey, ...times, names: null };
+  return { cert: writeCertificate(contents, privateKey), key: pemOf(privateKey) };
+}
+
+/** Issues a serving certificate for `names`. The first name becomes its common name. */
+export function issueCertificate(
+  authority: CertificateWithKey,
+  names: readonly string[],
+  now: number,
+): CertificateWithKey {
+  const issuer = new X509Certificate(authority.cert);
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const contents = {
+    subject: (names[0] ?? '').slice(0, nameMax),
+    issuer: commonNameOf(issuer),
+    publicKey,
+    issuerKey: issuer.publicKey,
+    from: now - earlierMs,
+    to: Math.min(now + serverDays * dayMs, Date.parse(issuer.validTo)),
+    names,
+  };
+  return { cert: writeCertificate(contents, createPrivateKey(authority.key)), key: pemOf(privateKey) };
+}
+
+/**
+ * Whether the certificate is signed by `authority`, matches its key, covers `names` and is not due for
+ * renewal.
+ */
+export function isValidCertificate(
+  { cert, key }: CertificateWithKey,
+  authority: CertificateWithKey,
+  names: readonly string[],
+  now: number,
+): boolean {
+  try {
+    const known = new X509Certificate(cert);
+    const issuer = new X509Certificate(authority.cert);
+    const told = known.subjectAltName?.split(', ').map((name) => name.replace(/^DNS:/, '')) ?? [];
+    return (
+      // A certificate cannot outlive its CA, so renewal would not extend one that expires with the CA.
+      Date.parse(known.validTo) >= Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo)) &&
+      known.verify(issuer.publicKey) &&
+      known.checkPrivateKey(createPrivateKey(key)) &&
+      names.every((name) => told.includes(name) || (isIP(name) !== 0 && known.checkIP(name) !== undefined))
+    );
+  } catch {
+    return false;
+  }
+}
+
+/** Whether the certificate is an unexpired CA certificate that matches its private key. */
+export function isValidCa({ cert, key }: CertificateWithKey, now: number): boolean {
+  try {
+    const known = new X509Certificate(cert);
+    return known.ca && Date.parse(known.validTo) > now && known.checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
+  }
+}
+
+function commonNameOf({ subject }: X509Certificate): string {
+  return /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
+}
+
+function pemOf(key: KeyObject): string {
+  return key.export({ type: 'pkcs8', format: 'pem' }).toString();
+}

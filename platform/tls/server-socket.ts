@@ -1,0 +1,39 @@
+/**
+ * The server side of a TLS connection, over an accepted socket from which the first bytes may have been
+ * peeked.
+ */
+import type { Socket } from 'node:net';
+import { TLSSocket, type SecureContext } from 'node:tls';
+
+export interface HandshakeOptions {
+  context: SecureContext;
+  /**
+   * Returns the pre-shared key with which a cluster process connects instead of a certificate, or null if the
+   * identity is unknown.
+   */
+  secretOf: (identity: string) => Buffer | null;
+  /** Handshake timeout, after which the socket emits `timeout`. */
+  withinMs: number;
+}
+
+export class ServerTlsSocket extends TLSSocket {
+  constructor(
+    private readonly carrier: Socket,
+    { context, secretOf, withinMs }: HandshakeOptions,
+  ) {
+    super(carrier, {
+      isServer: true,
+      secureContext: context,
+      handshakeTimeout: withinMs,
+      pskCallback: (_socket: unknown, identity: string) => secretOf(identity),
+    } as ConstructorParameters<typeof TLSSocket>[1]);
+    // Node reports later TLS errors only through this internal event, which only its own servers handle.
+    this.on('_tlsError', () => this.destroy());
+  }
+
+  /** Resets the underlying socket, because Node can reset only plain TCP sockets. */
+  override resetAndDestroy(): this {
+    this.carrier.resetAndDestroy();
+    return this;
+  }
+}

@@ -1,0 +1,336 @@
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterEach, describe, expect, it } from '@jest/globals';
+import Database from 'better-sqlite3';
+import { manifestFileName } from '../../../core/backup/target-layout.js';
+import { entryContent } from '../../../core/protocol/wire/entry.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js';
+import { publishManifest } from '../../../backup/format/publish-manifest.js';
+import { TailFile } from '../../../node/backup/log-tail-file.js';
+import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
+import { ArchivedTable } from './archived-table.js';
+import { bytesOf, entry, textOf } from './entries.js';
+
+const opened: ArchivedTable[] = [];
+
+function archivedTable(fileBytes?: number): ArchivedTable {
+  const source = new ArchivedTable(fileBytes);
+  opened.push(source);
+  return source;
+}
+
+afterEach(() => {
+  enableAllRules();
+  for (const source of opened.splice(0)) source.close();
+});
+
+/** Returns the version and value of every key after the first `throughSeq` entries. */
+function stateAt(source: ArchivedTable, partition: number, throughSeq: number): Record<string, string> {
+  const state = new Map<string, string>();
+  for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
+    const { kind, key, value } = entryContent(entry);
+    if (kind === 'delete') state.delete(textOf(key));
+    else state.set(textOf(key), `${entry.seq} ${textOf(value)}`);
+  }
+  return Object.fromEntries(state);
+}
+
+async function restoredState(source: ArchivedTable, partition: number): Promise<Record<string, string>> {
+  const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+  try {
+    const restored = await reader.partition(partition);
+    const state: Record<string, string> = {};
+    for (const { key, seq, value } of restored.rows()) {
+      expect(state[textOf(key)]).toBeUndefined();
+      state[textOf(key)] = `${seq} ${textOf(value)}`;
+    }
+    restored.close();
+    return state;
+  } finally {
+    await reader.close();
+  }
+}
+
+/** Returns a deterministic pseudorandom number generator. */
+function numbers(seed: number): (below: number) => number {
+  let state = seed;
+  return (below) => {
+    state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
+    return (state >> 8) % below;
+  };
+}
+
+function writeSome(source: ArchivedTable, next: (below: number) => number): void {
+  for (let count = next(8); count > 0; count -= 1) {
+    const partition = next(2);
+    const kind = next(3) === 0 ? 'delete' : 'put';
+    source.write(partition, { key: `key-${next(30)}`, kind, value: 'x'.repeat(next(60)) });
+    if (next(3) === 0) source.apply(partition, (source.logs.get(partition)?.length ?? 0) - next(5));
+  }
+}
+
+const turnsWithWrites = 800;
+
+/** Backs up both partitions during concurrent writes. Returns the positions of the consistent cut. */
+async function backUp(source: ArchivedTable, next: (below: number) => number): Promise<Map<number, number>> {
+  const clients = { areDone: false };
+  const writing = (async () => {
+    // Writes stop eventually: on a busy host, the backup would never catch up with a continuous writer.
+    for (let turn = 0; !clients.areDone; turn += 1) {
+      if (turn % 4 === 0 && turn < turnsWithWrites) writeSome(source, next);
+      await nextTurn();
+    }
+  })();
+  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0, 1] });
+  await source.report('archived', 2);
+  const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
+  const items = [...positions].map(([partition, seq]) => ({ partition, seq }));
+  source.run.order({ type: 'finish', run: 'r', round: 1, items });
+  const [finished] = await source.report('finished');
+  clients.areDone = true;
+  await writing;
+  const manifest = source.manifest(positions, finished?.files ?? []);
+  const content = Buffer.from(JSON.stringify(manifest));
+  expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+  return positions;
+}
+
+describe('backup files', () => {
+  it('contain each partition as of the consistent cut, despite concurrent writes', async () => {
+    for (let seed = 1; seed <= 12; seed += 1) {
+      const next = numbers(seed);
+      // A small file size splits each partition into many files, each read at a different position.
+      const source = archivedTable(200 + next(2_000));
+      for (let count = 0; count < 20; count += 1) writeSome(source, next);
+      for (const partition of [0, 1]) source.write(partition, { key: 'first' });
+      for (const partition of [0, 1]) source.apply(partition);
+      const positions = await backUp(source, next);
+      for (const [partition, seq] of positions)
+        expect([seed, await restoredState(source, partition)]).toEqual([
+          seed,
+          stateAt(source, partition, seq),
+        ]);
+    }
+  });
+
+  it('preserve idempotency records, content types and the log time', async () => {
+    const source = archivedTable();
+    // Simulates an upgraded cluster: each data format stores idempotency records differently.
+    source.write(0, { key: 'a', idempotencyKey: 'one', contentType: 'text/html', logTime: 1_000 });
+    source.apply(0, Infinity, 1);
+    source.write(0, { key: 'a', idempotencyKey: 'two', contentType: 'text/html', logTime: 1_000 });
+    source.apply(0);
+    source.write(0, { key: 'b', idempotencyKey: 'three', digest: 9, created: false, logTime: 2_000 });
+    source.write(1, { key: 'c' });
+    await backUp(source, () => 0);
+    const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+    const restored = await reader.partition(0);
+    expect(restored.logTime).toBe(2_000);
+    expect([...restored.rows()].map(({ contentType }) => contentType)).toEqual(['text/html', 'text/plain']);
+    expect([...restored.replies()]).toMatchObject([
+      { idempotencyKey: 'one', seq: 1, created: true, digest: 7 },
+      { idempotencyKey: 'two', seq: 2, created: true, digest: 7 },
+      { idempotencyKey: 'three', seq: 3, created: false, digest: 9 },
+    ]);
+    restored.close();
+    await reader.close();
+  });
+
+  it('preserve every value byte for byte', async () => {
+    const source = archivedTable();
+    const allBytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
+    const large = Uint8Array.from({ length: 1_500_000 }, (_, at) => (at * 7919) >> 5);
+    const values = [allBytes, new Uint8Array(0), Uint8Array.of(0), Uint8Array.of(0xff, 0), large, allBytes];
+    for (const [index, value] of values.entries()) source.write(0, { key: `\0é${index}`, value });
+    source.apply(0);
+    source.write(1, {});
+    await backUp(source, () => 0);
+    const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+    const restored = await reader.partition(0);
+    const found = [...restored.rows()].map(({ value }) => Buffer.from(value));
+    expect(found.map((value, index) => value.equals(values[index] ?? allBytes))).toEqual(
+      values.map(() => true),
+    );
+    restored.close();
+    await reader.close();
+  });
+
+  it('can be read with only gunzip and sqlite3', async () => {
+    const source = archivedTable();
+    source.write(0, { key: 'users/42', value: 'Ada' });
+    source.write(0, { key: '\0k hidden' });
+    source.apply(0);
+    source.write(1, {});
+    await backUp(source, () => 0);
+    const { gunzipSync } = await import('node:zlib');
+    const file = source.reports.flatMap((report) => (report.type === 'archived' ? report.files : []))[0];
+    const packed = readFileSync(path.join(source.target.description, source.backupFolder, file?.name ?? ''));
+    const database = new Database(gunzipSync(packed));
+    expect(database.prepare('SELECT key, version, value FROM entries').all()).toEqual([
+      { key: 'users/42', version: '5-1', value: 'Ada' },
+    ]);
+    database.close();
+  });
+});
+
+it('counts idempotency records toward the size limit of a tail file', () => {
+  const tail = new TailFile(10_000);
+  for (let seq = 1; seq <= 50; seq += 1)
+    tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
+  expect(tail.isFull).toBe(true);
+  tail.discard();
+});
+
+it('does not block a WAL checkpoint of the table while uploading to the target', async () => {
+  const checkpoints: unknown[] = [];
+  const target = {
+    put() {
+      checkpoints.push(source.table.database.pragma('wal_checkpoint(TRUNCATE)'));
+      return Promise.reject(new TargetError('refused', 'enough was seen'));
+    },
+  } as Partial<BackupTarget> as BackupTarget;
+  const source = new ArchivedTable(1_000, [], target);
+  opened.push(source);
+  for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
+  source.apply(0);
+  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+  await source.report('lost');
+  expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
+});
+
+describe('backup failure handling', () => {
+  it('finishes without a consistent cut while clients keep writing', async () => {
+    const source = archivedTable();
+    source.write(0, {});
+    source.apply(0);
+    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    await source.report('archived');
+    const inspect = source.inspect.bind(source);
+    source.inspect = () => {
+      source.write(0, {});
+      return inspect();
+    };
+    source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
+    for (let turn = 0; turn < 300; turn += 1) {
+      source.run.feed();
+      await nextTurn();
+    }
+    expect(source.reports.at(-1)).toMatchObject({ type: 'finished', items: [{ partition: 0 }] });
+  });
+
+  it('reports a partition for rereading when its log was compacted past the archived position', async () => {
+    const source = archivedTable();
+    source.write(0, {});
+    source.apply(0);
+    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    await source.report('archived');
+    for (let count = 0; count < 5; count += 1) source.write(0, {});
+    source.trimmed.set(0, 4);
+    expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
+  });
+
+  it('rejects a table that is behind the replica because it was cleared', async () => {
+    const source = archivedTable();
+    for (let count = 0; count < 3; count += 1) source.write(0, {});
+    source.apply(0, 1);
+    const inspect = source.inspect.bind(source);
+    source.inspect = () =>
+      inspect().map((found) => ({ ...found, log: { ...found.log, appliedSeq: 3 } }) as never);
+    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
+  });
+
+  it('detects a truncated or modified file', async () => {
+    const source = archivedTable();
+    for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(count) });
+    source.apply(0);
+    source.write(1, {});
+    await backUp(source, () => 0);
+    const folder = path.join(source.target.description, source.backupFolder);
+    const name = readdirSync(folder).find((file) => file.startsWith('p000')) ?? '';
+    const file = path.join(folder, name);
+    const whole = readFileSync(file);
+    truncateSync(file, whole.length - 9);
+    await expect(restoredState(source, 0)).rejects.toThrow('truncated or corrupt');
+    const changed = Buffer.from(whole);
+    changed[whole.length - 1] = 255 - (whole.at(-1) ?? 0);
+    writeFileSync(file, changed);
+    await expect(restoredState(source, 0)).rejects.toThrow('truncated or corrupt');
+    writeFileSync(file, whole);
+    expect(Object.keys(await restoredState(source, 0))).toHaveLength(50);
+  });
+
+  it('rejects a manifest that lists a file with a different length', async () => {
+    const source = archivedTable();
+    source.write(0, {});
+    source.write(1, {});
+    const positions = await backUp(source, () => 0);
+    const [finished] = await source.report('finished');
+    const manifest = source.manifest(positions, finished?.files ?? []);
+    const longer = { ...manifest, files: manifest.files.map((file) => ({ ...file, bytes: file.bytes + 1 })) };
+    await source.target.delete(`${source.backupFolder}/${manifestFileName}`);
+    const refusal = await publishManifest(
+      source.target,
+      source.backupFolder,
+      Buffer.from(JSON.stringify(longer)),
+    );
+    expect(refusal).toContain('does not lie in');
+    expect(await listBackups(source.target)).toEqual([]);
+  });
+
+  it('detects on read that entries are missing between the rows and the consistent cut', async () => {
+    const source = archivedTable();
+    source.write(1, {});
+    for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });
+    source.apply(0, 1);
+    await backUp(source, () => 0);
+    const [finished] = await source.report('finished');
+    const positions = new Map([[0, 3]]);
+    const withoutTail = source.manifest(positions, []);
+    expect(finished?.files).toHaveLength(1);
+    await publishManifest(source.target, source.backupFolder, Buffer.from(JSON.stringify(withoutTail)));
+    await expect(restoredState(source, 0)).rejects.toThrow('the positions 2 to 3 are missing');
+  });
+
+  it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
+    const { BackupWriter } = await import('../../../node/backup/snapshot/backup-writer.js');
+    const { packGroups } = await import('../../../node/storage/entry-batch.js');
+    const { entries } = await import('./entries.js');
+    const source = archivedTable();
+    source.write(0, {});
+    source.apply(0);
+    const sent: unknown[] = [];
+    const lostWith = async (): Promise<boolean> => {
+      sent.length = 0;
+      const archiver = new BackupWriter({
+        ...{
+          place: { run: 'r', target: '', folder: 'f', id: 'i' },
+          worker: 'w',
+          tablePath: source.tablePath,
+        },
+        ...{ target: source.target, attempt: 'x', send: (message) => sent.push(message) },
+      });
+      archiver.take({ type: 'archive', partitions: [0] });
+      archiver.take({ type: 'following', partition: 0, turn: 1, epoch: 5, afterSeq: 1 });
+      const packed = new Uint8Array(packGroups([{ partition: 0, epoch: 0, entries: entries(5, 3, 4) }]));
+      archiver.take({ type: 'entries', packed });
+      while (!JSON.stringify(sent).includes('taken')) await nextTurn();
+      return JSON.stringify(sent).includes('has a gap');
+    };
+    expect(await lostWith()).toBe(true);
+    disableRule('backup-without-gaps');
+    expect(await lostWith()).toBe(false);
+  });
+
+  it('reports a corrupt row and abandons the partition on this worker', async () => {
+    const source = archivedTable();
+    source.write(0, { key: 'a' });
+    source.apply(0);
+    source.table.database.prepare('UPDATE rows SET value = ?').run(bytesOf('other'));
+    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
+    expect(source.damaged).toEqual([0]);
+  });
+});

@@ -1,0 +1,188 @@
+/** Tests the behavior that all backup targets share, and the failure modes of each. */
+import { once } from 'node:events';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { request } from 'node:http';
+import type { AddressInfo, Server } from 'node:net';
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { createPvcServer } from '../../../backup/targets/pvc-server.js';
+import { inheritedClusterKeys, PvcTarget } from '../../../backup/targets/pvc-target.js';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
+import { openTarget } from '../../../backup/targets/open-target.js';
+import { putAndVerify, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
+import { credentialsVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { listenOn } from '../../../platform/listen.js';
+import { dial } from '../../../platform/stream/transport.js';
+import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
+import { S3Server } from '../../support/s3-server.js';
+import { newFolder, removeFolder } from './folder.js';
+import { targetCases } from './target-cases.js';
+
+const given = { ...process.env };
+let folder = '';
+let server: S3Server;
+const volumes: Server[] = [];
+
+beforeAll(async () => {
+  server = await S3Server.start();
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'test-key', AWS_SECRET_ACCESS_KEY: 'secret' });
+});
+afterAll(() => {
+  server.close();
+  process.env = given;
+});
+beforeEach(() => {
+  folder = newFolder();
+});
+afterEach(() => {
+  server.objects.clear();
+  for (const volume of volumes.splice(0)) volume.close();
+  removeFolder(folder);
+});
+
+const keys = new ClusterKeys();
+keys.replace(generateClusterKey(), 'this test');
+
+/** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
+async function handedOut(): Promise<BackupTarget> {
+  const volume = createPvcServer(new DirectoryTarget(folder), keys);
+  volumes.push(volume);
+  const port = await listenOn(volume, '127.0.0.1', 0);
+  return new PvcTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
+}
+
+const targets: Record<string, () => Promise<BackupTarget>> = {
+  folder: () => openTarget({ folder }),
+  volume: handedOut,
+  S3: () => openTarget({ s3: { bucket: 'acme', prefix: 'kvorum', region: '', endpoint: server.endpoint } }),
+};
+
+describe.each(Object.entries(targets))('%s', (_name, open) => targetCases(open, () => folder));
+
+describe('directory target', () => {
+  it('restricts permissions to the owner and leaves no partial file', async () => {
+    const target = await openTarget({ folder: path.join(folder, 'new') });
+    await target.put('a/b', Buffer.from('x'));
+    expect(statSync(path.join(folder, 'new/a/b')).mode & 0o777).toBe(0o600);
+    expect(statSync(path.join(folder, 'new')).mode & 0o777).toBe(0o700);
+    expect(readdirSync(path.join(folder, 'new/a'))).toEqual(['b']);
+  });
+
+  it('rejects names that escape the directory', async () => {
+    const target = await openTarget({ folder });
+    for (const name of ['../x', 'a/../../x', '/x', 'a//x', ''])
+      await expect(target.put(name, Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+  });
+
+  it('fails without retrying on an error that requires an administrator', async () => {
+    writeFileSync(path.join(folder, 'file'), '');
+    const target = await openTarget({ folder: path.join(folder, 'file') });
+    await expect(putAndVerify(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+  });
+});
+
+describe('PVC target', () => {
+  it('serves only clients that have the cluster key', async () => {
+    const target = await handedOut();
+    await target.put('a', Buffer.from('content'));
+    expect(readdirSync(path.join(folder, 'in/it'))).toEqual(['a']);
+    const { port } = volumes[0]?.address() as AddressInfo;
+    await expect(fetch(`http://127.0.0.1:${port}/in/it/a`)).rejects.toThrow();
+    const foreign = new ClusterKeys();
+    foreign.replace(generateClusterKey(), 'this test');
+    const socket = dial({ host: '127.0.0.1', port }, foreign.forAttempt(0));
+    await expect(once(socket, 'secureConnect')).rejects.toThrow('does not take this cluster’s key');
+  });
+
+  it('streams an upload to disk and deletes it when interrupted', async () => {
+    await handedOut();
+    const { port } = volumes[0]?.address() as AddressInfo;
+    const sending = request({
+      ...{ method: 'PUT', path: '/a', headers: { 'Content-Length': 2_000_000 } },
+      createConnection: () => dial({ host: '127.0.0.1', port }, keys.forAttempt(0)),
+    });
+    sending.on('error', () => undefined);
+    sending.write(Buffer.alloc(1_000_000));
+    // A listed file may be deleted before it is examined.
+    const bytesOf = (name: string) => statSync(path.join(folder, name), { throwIfNoEntry: false })?.size;
+    const bytesThere = () =>
+      readdirSync(folder)
+        .map(bytesOf)
+        .filter((bytes) => bytes !== undefined);
+    while ((bytesThere()[0] ?? 0) < 1_000_000) await nextTurn();
+    expect(readdirSync(folder)).not.toContain('a');
+    sending.destroy();
+    while (bytesThere().length > 0) await nextTurn();
+  });
+
+  it('consumes an upload that it cannot store and reports the reason', async () => {
+    const target = await handedOut();
+    writeFileSync(path.join(folder, 'in'), 'a file where a folder has to be');
+    const large = Buffer.alloc(8_000_000);
+    await expect(target.put('a', large)).rejects.toMatchObject({
+      kind: 'refused',
+      message: expect.stringContaining('cannot be written'),
+    });
+  });
+
+  it('rejects names that escape the directory', async () => {
+    const target = await handedOut();
+    await expect(target.put('../../x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+  });
+
+  it('reports that the cluster key is required when a worker has none', () => {
+    expect(() => inheritedClusterKeys({})).toThrow('requires the cluster key');
+  });
+});
+
+describe('S3 target', () => {
+  const open = targets.S3 as () => Promise<BackupTarget>;
+
+  it('retries while the server is busy', async () => {
+    const target = await open();
+    server.faults.busy = 2;
+    await putAndVerify(target, 'a', Buffer.from('x'));
+    expect((await readEntireFile(target, 'a')).toString()).toBe('x');
+  });
+
+  it('verifies an upload by reading it back, and retries on a mismatch', async () => {
+    const target = await open();
+    server.faults.lying = 1;
+    server.requests = 0;
+    await putAndVerify(target, 'a', Buffer.from('content'));
+    expect((await readEntireFile(target, 'a')).toString()).toBe('content');
+    expect(server.requests).toBe(5);
+  });
+
+  it('fails on a truncated response', async () => {
+    const target = await open();
+    await target.put('a', Buffer.from('a long content'));
+    server.faults.cut = 1;
+    await expect(readEntireFile(target, 'a')).rejects.toMatchObject({ kind: 'unreachable' });
+  });
+
+  it('fails quickly when the credentials are rejected', async () => {
+    const target = await open();
+    server.accessKey = 'another';
+    await expect(putAndVerify(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    server.accessKey = 'test-key';
+  });
+
+  it('picks up rotated credentials and reuses the connection', async () => {
+    const bucket = await S3Server.start();
+    process.env[credentialsVariable] = folder;
+    writeFileSync(path.join(folder, 'AWS_ACCESS_KEY_ID'), 'test-key\n');
+    const place = { bucket: 'acme', prefix: '', region: '', endpoint: bucket.endpoint };
+    const target = await openTarget({ s3: place });
+    await target.put('a', Buffer.from('x'));
+    bucket.accessKey = 'another';
+    await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    writeFileSync(path.join(folder, 'AWS_ACCESS_KEY_ID'), 'another\n');
+    await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await target.put('a', Buffer.from('x'));
+    expect(await bucket.connections()).toBe(1);
+    bucket.close();
+    Reflect.deleteProperty(process.env, credentialsVariable);
+  });
+});

@@ -1,0 +1,168 @@
+import { renameSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import Database from 'better-sqlite3';
+import { defaultLimits } from '../../../core/limits.js';
+import {
+  expiryRecordKey,
+  formatExpiryRecord,
+  parseExpiryRecord,
+} from '../../../core/protocol/model/expiry.js';
+import {
+  decodeTransactionResult,
+  encodeTransactionResult,
+} from '../../../core/protocol/model/transaction.js';
+import {
+  buildLocalStore,
+  type RestoredPartition,
+  type LocalStorePlan,
+} from '../../../node/backup/restore/build-local-store.js';
+import { RestoreStagingDirectory } from '../../../node/backup/restore/staging-directory.js';
+import { newFolder, open, removeFolder } from './folder.js';
+
+const epoch = 900;
+const bytes = (text: string) => new TextEncoder().encode(text);
+const row = { epoch: 3, contentType: 'text/plain', checksum: 0 };
+const answer = { outcome: 'done' as const, numbers: [4], rows: [] };
+const deadline = { at: 70_000, ttlMs: 9_000, version: { epoch: 3, seq: 4 } };
+
+function partitionOf(partition: number): RestoredPartition {
+  return {
+    partition,
+    seq: 7,
+    logTime: 65_000,
+    rows: () => [
+      { ...row, key: bytes('kept'), seq: 4, value: bytes(`of ${partition}`) },
+      { ...row, key: expiryRecordKey(bytes('kept')), seq: 4, value: formatExpiryRecord(deadline) },
+    ],
+    replies: () => [
+      {
+        ...{ idempotencyKey: 'once', epoch: 3, seq: 5, kind: 'put', created: true, digest: 12 },
+        ...{ logTime: 64_000, checksum: 0 },
+      },
+      {
+        ...{ idempotencyKey: 'transaction', epoch: 3, seq: 6, kind: 'put', created: true, digest: 13 },
+        ...{
+          logTime: 64_000,
+          checksum: 0,
+          result: Buffer.from(encodeTransactionResult(answer)).toString('latin1'),
+        },
+      },
+    ],
+    close: () => undefined,
+  };
+}
+
+describe('local store built from a backup', () => {
+  let folder: string;
+  beforeEach(() => {
+    folder = newFolder();
+  });
+  afterEach(() => removeFolder(folder));
+
+  const order = { folder: 'x', epoch, partitions: [2, 5] };
+  const begin = (): LocalStorePlan => {
+    const restored = new RestoreStagingDirectory(folder);
+    const found = { folder: 'x', partitionCount: 8, highestEpoch: 3, instantMs: 0, endedAtMs: 0 };
+    restored.begin({ wanted: '{}', order, found });
+    return { folder: restored.folder, clusterId: 'c', newStoreId: 'b2', limits: defaultLimits, order };
+  };
+
+  it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
+    const empty = await open(folder);
+    await empty.close();
+    const storeId = await buildLocalStore(
+      begin(),
+      (partition) => Promise.resolve(partitionOf(partition)),
+      () => undefined,
+    );
+    const restored = new RestoreStagingDirectory(folder);
+    restored.complete(storeId);
+    expect(restored.takeIfWanted('c', 'w')).toBe(false);
+    restored.wantTaken(storeId);
+    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    const store = await open(folder);
+    expect(store.recovered.storeId).toBe('b2');
+    const base = { syncedEpoch: epoch, promisedEpoch: epoch, lastSeq: 7, baseSeq: 7, commitSeq: 7 };
+    expect(store.recovered.replicas).toMatchObject([
+      { partition: 2, appliedSeq: 7, appliedLogTime: 65_000, ...base },
+      { partition: 5, ...base },
+    ]);
+    expect(store.table.get(5, bytes('kept'))).toMatchObject({
+      version: { epoch, seq: 4 },
+      value: Buffer.from('of 5'),
+    });
+    const ends = store.table.get(5, expiryRecordKey(bytes('kept')));
+    if (ends === null || ends === 'corrupt') throw new Error('no deadline');
+    expect(parseExpiryRecord(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
+    expect(store.table.getReply(2, 'once')).toMatchObject({ version: { epoch, seq: 5 }, digest: 12 });
+    const { result = '' } = store.table.getReply(2, 'transaction') ?? {};
+    expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(answer);
+    await store.close();
+  });
+
+  it('is kept alongside a later restore until a ring selects one of them', async () => {
+    await (await open(folder)).close();
+    const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
+    const first = await buildLocalStore(begin(), readOne, () => undefined);
+    const restored = new RestoreStagingDirectory(folder);
+    restored.complete(first);
+    const { found, wanted } = restored.begun() ?? { found: null, wanted: '' };
+    if (found === null) throw new Error('nothing was begun');
+    restored.begin({ wanted, found, order: { ...order, epoch: epoch + 1 } });
+    expect([restored.storeId, restored.wholeIds]).toEqual(['', [first]]);
+    restored.wantTaken(first);
+    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    expect(restored.exists).toBe(false);
+    const store = await open(folder);
+    expect(store.recovered.storeId).toBe(first);
+    await store.close();
+  });
+
+  it('resumes after an interruption', async () => {
+    const asked: number[] = [];
+    const readOne = (partition: number) => {
+      asked.push(partition);
+      if (asked.length === 2) return Promise.reject(new Error('killed'));
+      return Promise.resolve(partitionOf(partition));
+    };
+    await expect(buildLocalStore(begin(), readOne, () => undefined)).rejects.toThrow('killed');
+    const storeId = await buildLocalStore({ ...begin(), newStoreId: 'another' }, readOne, () => undefined);
+    expect([asked, storeId]).toEqual([[2, 5, 5], 'b2']);
+  });
+
+  it('is not complete while part of its data is still in the WAL', async () => {
+    const making = begin();
+    const readers: Database.Database[] = [];
+    const read = (partition: number) => {
+      const reader = new Database(path.join(making.folder, 'table.db'), { readonly: true });
+      reader.exec('BEGIN');
+      reader.prepare('SELECT count(*) FROM rows').get();
+      readers.push(reader);
+      return Promise.resolve(partitionOf(partition));
+    };
+    await expect(buildLocalStore(making, read, () => undefined)).rejects.toThrow('could not be emptied');
+    for (const reader of readers) reader.close();
+    expect(await buildLocalStore(begin(), read, () => undefined)).toBe('b2');
+  });
+
+  it('finishes installing at the next start after a crash between the two file renames', async () => {
+    await (await open(folder)).close();
+    const storeId = await buildLocalStore(
+      begin(),
+      (partition) => Promise.resolve(partitionOf(partition)),
+      () => undefined,
+    );
+    const restored = new RestoreStagingDirectory(folder);
+    restored.complete(storeId);
+    restored.wantTaken(storeId);
+    for (const name of ['log.db', 'table.db'])
+      renameSync(path.join(folder, name), path.join(folder, `${name}.disowned-1`));
+    renameSync(path.join(restored.folder, 'table.db'), path.join(folder, 'table.db'));
+    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    expect(restored.exists).toBe(false);
+    const store = await open(folder);
+    expect(store.recovered.storeId).toBe('b2');
+    await store.close();
+  });
+});

@@ -1,0 +1,101 @@
+import { describe, expect, it } from '@jest/globals';
+import { CommitStrategy, type BatchSize } from '../../../node/storage/log/commit-strategy.js';
+
+function batch(commandCount: number, bytes: number): BatchSize {
+  return { commands: { length: commandCount }, bytes };
+}
+const small = batch(1, 300);
+
+/** Feeds simulated commit durations to a `CommitStrategy`, one per millisecond. */
+class Commits {
+  readonly commitStrategy = new CommitStrategy();
+  now = 0;
+
+  take(count: number, msOf: (index: number) => number): void {
+    for (let index = 0; index < count; index += 1) {
+      this.now += 1;
+      this.commitStrategy.took(msOf(index), this.now, small);
+    }
+  }
+
+  get commitsHere(): boolean {
+    return this.commitStrategy.commitsHere(small);
+  }
+}
+
+describe('CommitStrategy', () => {
+  it('assumes a slow disk until enough fast commits have been measured', () => {
+    const commits = new Commits();
+    expect(commits.commitsHere).toBe(false);
+    commits.take(31, () => 0.2);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(1, () => 0.2);
+    expect(commits.commitsHere).toBe(true);
+  });
+
+  it('commits on the log thread when the disk is slow', () => {
+    const commits = new Commits();
+    commits.take(1_000, (index) => 2 + (index % 5));
+    expect(commits.commitsHere).toBe(false);
+  });
+
+  it('does not mistake unreported CPU waits for disk latency, even in seven of eight commits', () => {
+    for (const every of [3, 8]) {
+      const commits = new Commits();
+      commits.take(320, (index) => (index % every === 0 ? 0.4 : 6));
+      expect(commits.commitsHere).toBe(true);
+    }
+  });
+
+  it('does not treat a disk as fast when most commits are very slow', () => {
+    const commits = new Commits();
+    commits.take(320, (index) => (index % 3 === 0 ? 0.4 : 60));
+    expect(commits.commitsHere).toBe(false);
+    commits.take(320, (index) => (index % 5 === 0 ? 60 : 0.4));
+    expect(commits.commitsHere).toBe(true);
+  });
+
+  it('switches with hysteresis', () => {
+    const commits = new Commits();
+    commits.take(64, () => 1.2);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(64, () => 0.3);
+    commits.take(64, () => 1.2);
+    expect(commits.commitsHere).toBe(true);
+    commits.take(64, () => 1.8);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(64, () => 0.3);
+    expect(commits.commitsHere).toBe(true);
+  });
+
+  it('moves to the log thread immediately after a stall, for 100 times its duration', () => {
+    const commits = new Commits();
+    commits.take(40, () => 0.2);
+    commits.take(1, () => 700);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(69_900, () => 0.2);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(200, () => 0.2);
+    expect(commits.commitsHere).toBe(true);
+    // A short stall does not shorten the penalty of a longer one.
+    commits.take(2, (index) => (index === 0 ? 700 : 300));
+    commits.take(69_900, () => 0.2);
+    expect(commits.commitsHere).toBe(false);
+    commits.take(200, () => 0.2);
+    expect(commits.commitsHere).toBe(true);
+  });
+
+  it('commits large batches on the log thread, and ignores their duration unless the disk hangs', () => {
+    const commits = new Commits();
+    const { commitStrategy } = commits;
+    commits.take(32, () => 0.2);
+    expect(commitStrategy.commitsHere(batch(127, 200_000))).toBe(true);
+    for (const large of [batch(128, 200_000), batch(1, 300_000)]) {
+      expect(commitStrategy.commitsHere(large)).toBe(false);
+      commitStrategy.took(900, 50, large);
+      expect(commits.commitsHere).toBe(true);
+    }
+    commitStrategy.took(10_000, 50, batch(128, 200_000));
+    expect(commits.commitsHere).toBe(false);
+  });
+});

@@ -1,0 +1,51 @@
+/**
+ * Checks that this release restores the backups of every earlier release, with the data that clients saw when
+ * they were created.
+ */
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { openTarget } from '../../../backup/targets/open-target.js';
+import { openPointInTime, type RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import {
+  fixturesOf,
+  unpackFixture,
+  type FixtureRecord,
+  type FixtureRows,
+} from '../../support/release-fixtures.js';
+import { newFolder, removeFolder } from './folder.js';
+
+describe.each(fixturesOf('backup'))('%s', (archive) => {
+  let folder: string;
+  let told: FixtureRecord;
+  beforeEach(() => {
+    folder = newFolder();
+    told = unpackFixture(archive, folder);
+  });
+  afterEach(() => removeFolder(folder));
+
+  async function restored(wanted: RecoveryTarget, expected = told.end): Promise<FixtureRows> {
+    const store = await openPointInTime(await openTarget({ folder }), wanted, path.join(folder, 'work'));
+    const found: FixtureRows = Object.fromEntries(Object.keys(expected).map((key) => [key, null]));
+    for (let partition = 0; partition < store.manifest.partitionCount; partition += 1) {
+      const part = await store.partition(partition);
+      for (const { key, contentType, value } of part.rows()) {
+        const type = contentType === '' ? 'application/octet-stream' : contentType;
+        const name = Buffer.from(key).toString();
+        if (!name.startsWith('\0')) found[name] = { type, value: Buffer.from(value).toString('base64') };
+      }
+      part.close();
+    }
+    await store.close();
+    return found;
+  }
+
+  it('restores the latest state and the state at the full backup', async () => {
+    expect(await restored({ store: '', backup: '' })).toEqual(told.end);
+    const manifests = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+      name.endsWith('manifest.json'),
+    );
+    const backup = path.basename(path.dirname(manifests.sort().at(-1) ?? ''));
+    expect(await restored({ store: '', backup }, told.backup)).toEqual(told.backup);
+  });
+});

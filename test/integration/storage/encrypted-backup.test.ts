@@ -1,0 +1,106 @@
+/** Tests encrypted backups: what requires the private key, and what remains possible without it. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, expect, it } from '@jest/globals';
+import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
+import { BackupReader, findBackups } from '../../../backup/read/backup-reader.js';
+import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { publishManifest } from '../../../backup/format/publish-manifest.js';
+import { survey } from '../../../backup/retention/prune-backups.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
+import { verifyTarget } from '../../../backup/verify/verify-target.js';
+import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
+import { ArchivedTable } from './archived-table.js';
+import { textOf } from './entries.js';
+import { pair } from '../../support/age-key-pair.js';
+
+const opened: ArchivedTable[] = [];
+afterEach(() => opened.splice(0).forEach((source) => source.close()));
+
+/** Creates an encrypted backup with `users/42` in its rows and `orders/7` in its log tail. */
+async function encryptedBackup(): Promise<ArchivedTable> {
+  const source = new ArchivedTable(undefined, [pair.recipient]);
+  opened.push(source);
+  source.write(0, { key: 'users/42', value: 'Ada' });
+  source.apply(0);
+  source.write(0, { key: 'orders/7', value: 'a secret' });
+  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+  await source.report('archived');
+  source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
+  const [finished] = await source.report('finished');
+  const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
+  const content = Buffer.from(JSON.stringify(manifest));
+  expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+  return source;
+}
+
+/** Returns the same target, opened with the given private key. */
+function seenWith(source: ArchivedTable, identity: string): BackupTarget {
+  return new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
+}
+
+it('decrypts with a private key given as text, as a file or as a mounted Secret', async () => {
+  const source = await encryptedBackup();
+  const file = path.join(source.folder, 'key.txt');
+  writeFileSync(file, `# public key: ${pair.recipient}\n${pair.identity}\n`);
+  const secret = path.join(source.folder, 'secret');
+  const { mkdirSync } = await import('node:fs');
+  mkdirSync(path.join(secret, '..data'), { recursive: true });
+  writeFileSync(path.join(secret, 'key'), pair.identity);
+  for (const identity of [pair.identity, file, secret]) {
+    const target = seenWith(source, identity);
+    const reader = await BackupReader.open(target, source.backupFolder, source.folder);
+    const restored = await reader.partition(0);
+    expect([...restored.rows()].map(({ key }) => textOf(key)).sort()).toEqual(['orders/7', 'users/42']);
+    restored.close();
+    await reader.close();
+  }
+});
+
+it('exposes no keys or values in any file, and lists the backup without the private key', async () => {
+  const source = await encryptedBackup();
+  const folder = path.join(source.target.description, source.backupFolder);
+  const names = readdirSync(folder).sort();
+  expect(names.filter((name) => !name.endsWith('.sqlite.gz.age'))).toEqual(['manifest.json']);
+  for (const name of names) {
+    const text = readFileSync(path.join(folder, name), 'latin1');
+    expect(text).not.toMatch(/users|orders|Ada|secret/);
+    if (name !== 'manifest.json') expect(text).toMatch(/^age-encryption\.org\/v1\n/);
+  }
+  const order = { run: 'r', folder: 'c/life', wallMs: Date.now(), busy: '', keep: null, logMs: null };
+  expect(await survey(source.target, order)).toMatchObject({ reason: '', backups: [{ outcome: 'good' }] });
+});
+
+it('rejects a missing or wrong private key before the restore starts', async () => {
+  const source = await encryptedBackup();
+  const { found } = await findBackups(source.target);
+  const [backup] = found;
+  if (backup === undefined) throw new Error('there is no backup');
+  const checkKeys = async (target: BackupTarget) =>
+    (await BackupCatalog.open(target)).checkKeys({ backup, mark: null });
+  await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
+  const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
+  await expect(checkKeys(stranger)).rejects.toThrow('encrypted to other keys');
+  await checkKeys(seenWith(source, pair.identity));
+  expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('cannot be read (KVORUM_BACKUP_IDENTITY)');
+  expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is no public key');
+});
+
+it('verifies file integrity without the private key, and the contents with it', async () => {
+  const source = await encryptedBackup();
+  const [backup] = (await findBackups(source.target)).found;
+  if (backup === undefined) throw new Error('there is no backup');
+  const reading = seenWith(source, pair.identity);
+  const keys: (number | null)[] = [];
+  const options = { store: '', backup: '', all: false, workFolder: source.folder };
+  for (const target of [source.target, reading])
+    await verifyTarget(target, { ...options, onVerified: (verified) => keys.push(verified.keys) });
+  expect(keys).toEqual([null, 2]);
+  const { name = '' } = backup.manifest.files[0] ?? {};
+  const file = path.join(source.target.description, source.backupFolder, name);
+  const changed = readFileSync(file);
+  changed[changed.length - 1] = 255 - (changed.at(-1) ?? 0);
+  writeFileSync(file, changed);
+  for (const target of [source.target, reading])
+    expect((await verifyTarget(target, options)).problems).toEqual([expect.stringContaining(name)]);
+});

@@ -1,0 +1,81 @@
+/** Creates a temporary data directory for each test, and wraps the local store's callbacks in promises. */
+import { oldestFormat } from '../../../core/ring/data-format.js';
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { defaultLimits } from '../../../core/limits.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import {
+  openLocalStore,
+  type OpenLocalStoreOptions,
+  type LocalStore,
+} from '../../../node/storage/open-local-store.js';
+
+/**
+ * Creates a temporary directory. `memory` uses tmpfs, where fsync is free, for tests that do not simulate
+ * power loss.
+ */
+export function newFolder(where: 'disk' | 'memory' = 'disk'): string {
+  const base = where === 'memory' && existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+  return mkdtempSync(path.join(base, 'kvorum-store-'));
+}
+
+export function removeFolder(folder: string): void {
+  rmSync(folder, { recursive: true, force: true });
+}
+
+/** Copies the database files without closing them, as a crash would leave them. Returns the new directory. */
+export function crashImage(folder: string): string {
+  const image = newFolder();
+  for (const name of ['log.db', 'log.db-wal', 'table.db', 'table.db-wal']) {
+    if (existsSync(path.join(folder, name))) cpSync(path.join(folder, name), path.join(image, name));
+  }
+  return image;
+}
+
+export function storeOptions(changes: Partial<OpenLocalStoreOptions> = {}): OpenLocalStoreOptions {
+  return {
+    clusterId: 'c',
+    newStoreId: 'a1',
+    limits: defaultLimits,
+    onFailure: (error) => {
+      throw error;
+    },
+    onCorruption: (partition) => {
+      throw new Error(`damage in ${String(partition)}`);
+    },
+    ...changes,
+  };
+}
+
+export function open(folder: string, changes: Partial<OpenLocalStoreOptions> = {}): Promise<LocalStore> {
+  return openLocalStore(folder, storeOptions(changes));
+}
+
+export function submit(store: LocalStore, commands: LogCommand[]): Promise<LogResult[]> {
+  return new Promise((resolve) => store.log.submit(commands, resolve));
+}
+
+export async function submitDone(store: LocalStore, commands: LogCommand[]): Promise<void> {
+  for (const result of await submit(store, commands)) {
+    if (result.status !== 'done') throw new Error(JSON.stringify(result));
+  }
+}
+
+export function read(
+  store: LocalStore,
+  partition: number,
+  fromSeq: number,
+  bytesMax = 1e9,
+): Promise<Entry[]> {
+  return new Promise((resolve) => store.log.read(partition, fromSeq, bytesMax, resolve));
+}
+
+export function apply(store: LocalStore, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
+  return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestFormat, resolve));
+}
+
+export function checkpoint(store: LocalStore): Promise<{ partition: number; seq: number }[]> {
+  return new Promise((resolve) => store.table.checkpoint(resolve));
+}

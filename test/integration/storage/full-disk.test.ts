@@ -1,0 +1,175 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { LogFile } from '../../../node/storage/log/log-file.js';
+import type { LocalStore } from '../../../node/storage/open-local-store.js';
+import { append, bytesOf, entry, promise, sync } from './entries.js';
+import { apply, checkpoint, newFolder, open, read, removeFolder, submit, submitDone } from './folder.js';
+import { commitStrategies } from './commit-strategies.js';
+
+const diskBytes = 6 * 1024 * 1024;
+
+/**
+ * Mounts a tmpfs of a few megabytes. Returns false on failure: this requires root, and some containers forbid
+ * it.
+ */
+function mountSmallDisk(folder: string): boolean {
+  try {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'tmpfs', folder], { stdio: 'pipe' });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function freeBytes(folder: string): number {
+  const { bavail, bsize } = statfsSync(folder);
+  return bavail * bsize;
+}
+
+/**
+ * Fallback for when tmpfs cannot be mounted: simulates a full disk with SQLite's page limit, on the log file
+ * only and without threads.
+ */
+function withinBound(folder: string): void {
+  const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: 'a1', pagesMax: 60 });
+  log.commit([promise(1, 1), sync(1, 1)]);
+  let seq = 0;
+  const write = () => {
+    const [result] = log.commit([append(1, 1, [entry(1, seq + 1, { value: 'x'.repeat(20_000) })])]);
+    if (result?.status === 'done') seq += 1;
+    return result?.status;
+  };
+  let status: string | undefined = 'done';
+  for (let round = 0; status === 'done' && round < 100; round += 1) status = write();
+  expect(status).toBe('full');
+  expect(log.read(1, seq, 1).map((one) => one.seq)).toEqual([seq]);
+  log.commit([{ type: 'trim', partition: 1, throughSeq: seq - 1 }]);
+  expect(write()).toBe('done');
+  log.close();
+}
+
+describe.each(commitStrategies)('full disk, with the log committed %s', (_, commitStrategy) => {
+  let folder: string;
+  let mounted = false;
+  let opened: LocalStore | null = null;
+  beforeEach(() => {
+    folder = newFolder();
+    mounted = mountSmallDisk(folder);
+  });
+  afterEach(async () => {
+    await opened?.close();
+    if (mounted) execFileSync('umount', ['-l', folder]);
+    removeFolder(folder);
+  });
+
+  it('reports a full disk, keeps serving reads, and accepts writes again when space is freed', async () => {
+    if (!mounted) {
+      withinBound(folder);
+      return;
+    }
+    const data = path.join(folder, 'data');
+    mkdirSync(data);
+    const ballast = path.join(folder, 'ballast');
+    const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
+    opened = store;
+    await submitDone(store, [promise(1, 1), sync(1, 1)]);
+    const value = 'x'.repeat(20_000);
+    let seq = 0;
+    const write = async () => {
+      const [result] = await submit(store, [append(1, 1, [entry(1, seq + 1, { value })])]);
+      if (result?.status === 'done') seq += 1;
+      return result?.status;
+    };
+    expect(await write()).toBe('done');
+    expect(await apply(store, 1, [entry(1, 1, { value })])).toBe('applied');
+    writeFileSync(ballast, Buffer.alloc(freeBytes(folder) - 200_000));
+
+    let status: string | undefined = 'done';
+    for (let round = 0; status === 'done' && round < 100; round += 1) status = await write();
+    expect(status).toBe('full');
+    const lastDone = seq;
+    expect(await write()).toBe('full');
+    expect((await read(store, 1, lastDone)).map((one) => one.seq)).toEqual([lastDone]);
+    expect(store.table.get(1, bytesOf('key-1'))).toMatchObject({ version: { epoch: 1, seq: 1 } });
+    const large = Array.from({ length: 40 }, (_, index) => entry(1, index + 2, { value }));
+    expect(await apply(store, 1, large)).toBe('full');
+    expect(await checkpoint(store)).toEqual([{ partition: 1, seq: 1 }]);
+
+    rmSync(ballast);
+    expect(await write()).toBe('done');
+    expect(seq).toBe(lastDone + 1);
+    expect(await apply(store, 1, large)).toBe('applied');
+    expect((await read(store, 1, seq)).map((one) => one.seq)).toEqual([seq]);
+    expect(await checkpoint(store)).toEqual([{ partition: 1, seq: 41 }]);
+  });
+
+  it('keeps accepting writes that fit into reused space in the log file', async () => {
+    if (!mounted) {
+      withinBound(folder);
+      return;
+    }
+    const data = path.join(folder, 'data');
+    const first = await open(data);
+    const entryOf = (seq: number) => entry(1, seq, { value: 'x'.repeat(20_000) });
+    await submitDone(first, [
+      promise(1, 1),
+      sync(
+        1,
+        1,
+        0,
+        Array.from({ length: 10 }, (_, at) => entryOf(at + 1)),
+      ),
+    ]);
+    await apply(first, 1, [entryOf(1)]);
+    await first.close();
+
+    const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
+    opened = store;
+    const write = async (seq: number) => {
+      const [result] = await submit(store, [append(1, 1, [entryOf(seq)])]);
+      return result?.status;
+    };
+    await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: 10 }]);
+    writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder) - 300_000));
+    let refused = 0;
+    for (let seq = 11; seq <= 100; seq += 1) {
+      let status = await write(seq);
+      // The WAL was full. It is reset after this failure, so the retry succeeds.
+      if (status === 'full') {
+        refused += 1;
+        status = await write(seq);
+      }
+      expect(status).toBe('done');
+      await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: seq }]);
+    }
+    expect(refused).toBeGreaterThan(0);
+    rmSync(path.join(folder, 'ballast'));
+  });
+
+  it('closes the local store, and reopens it once space is freed', async () => {
+    if (!mounted) {
+      withinBound(folder);
+      return;
+    }
+    const data = path.join(folder, 'data');
+    const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
+    opened = store;
+    // The log's checkpoint needs more space than removing the table's WAL frees.
+    const entries = Array.from({ length: 10 }, (_, index) =>
+      entry(1, index + 1, { value: 'x'.repeat(100_000) }),
+    );
+    await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
+    await apply(store, 1, entries.slice(0, 1));
+    // Waits until the table thread has finished writing its files.
+    await checkpoint(store);
+    writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder)));
+    opened = null;
+    await store.close();
+    await expect(open(data)).rejects.toMatchObject({ name: 'StorageError' });
+    rmSync(path.join(folder, 'ballast'));
+    opened = await open(data);
+    expect(opened.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 10, appliedSeq: 1 }]);
+  });
+});

@@ -1,0 +1,187 @@
+/**
+ * Tests the files of the log archive: a worker writes them during client writes, and the tests read them back
+ * at each restore point.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterEach, expect, it } from '@jest/globals';
+import { entryContent } from '../../../core/protocol/wire/entry.js';
+import { archivedVersions } from '../../../backup/read/key-history.js';
+import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
+import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
+import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
+import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
+import type { ArchivedTable } from './archived-table.js';
+import { bytesOf, textOf } from './entries.js';
+import { LoggedTable } from './logged-table.js';
+
+const opened: LoggedTable[] = [];
+
+afterEach(() => {
+  for (const logged of opened.splice(0)) logged.close();
+});
+
+function loggedTable(...given: ConstructorParameters<typeof LoggedTable>): LoggedTable {
+  const logged = new LoggedTable(...given);
+  opened.push(logged);
+  return logged;
+}
+
+function stateAt(source: ArchivedTable, partition: number, throughSeq: number): Record<string, string> {
+  const state = new Map<string, string>();
+  for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
+    const { kind, key, value } = entryContent(entry);
+    if (kind === 'delete') state.delete(textOf(key));
+    else state.set(textOf(key), `${entry.seq} ${textOf(value)}`);
+  }
+  return Object.fromEntries(state);
+}
+
+it('restores the state at every restore point from a full backup and the log archive', async () => {
+  const logged = loggedTable(1_500);
+  const { source } = logged;
+  const write = (count: number) => {
+    for (let at = 0; at < count; at += 1) {
+      const kind = at % 5 === 3 ? 'delete' : 'put';
+      source.write(at % 2, { key: `key-${(at * 7) % 13}`, kind, value: 'x'.repeat(at) });
+    }
+  };
+  write(20);
+  for (const partition of [0, 1]) source.apply(partition);
+  logged.follow(0, 1);
+  await logged.mark();
+  await logged.backUp();
+  const instants = new Map<number, number[]>();
+  for (let round = 0; round < 4; round += 1) {
+    write(11 * round);
+    const lengths = [0, 1].map((partition) => source.logs.get(partition)?.length ?? 0);
+    instants.set(await logged.mark(), lengths);
+  }
+  for (const [at, lengths] of instants)
+    for (const partition of [0, 1])
+      expect(await logged.restored(partition, at)).toEqual(
+        stateAt(source, partition, lengths[partition] ?? 0),
+      );
+  const newest = [...instants].at(-1)?.[1][1] ?? 0;
+  expect(await logged.restored(1)).toEqual(stateAt(source, 1, newest));
+  const outside = [...instants.keys()].at(-1) ?? 0;
+  await expect(logged.restored(0, outside + 1)).rejects.toThrow(/cannot be restored.*from .* to/);
+  // Reading leaves no temporary files behind.
+  expect(readdirSync(source.folder).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
+});
+
+it('encrypts the log archive with the same key as full backups', async () => {
+  const { recipient, identity } = await generateAgeKeyPair();
+  const logged = loggedTable(1e6, undefined, [recipient]);
+  const { source } = logged;
+  source.write(0, { key: 'users/42', value: 'Ada' });
+  source.apply(0);
+  logged.follow(0);
+  await logged.mark();
+  await logged.backUp();
+  source.write(0, { key: 'users/43', value: 'Grace' });
+  const at = await logged.mark();
+  const { description } = source.target;
+  const names = readdirSync(description, { recursive: true, encoding: 'utf8' });
+  const files = names.filter((name) => /\.(age|json|gz)$/.test(name));
+  expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
+  for (const name of files)
+    expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
+  const reading = new EncryptedTarget(
+    source.target,
+    loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }),
+  );
+  expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
+  await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
+});
+
+it('skips ahead when the log was compacted past the archive, and reports the new start position', async () => {
+  const logged = loggedTable(1e6);
+  const { source } = logged;
+  for (let count = 0; count < 5; count += 1) source.write(0, {});
+  logged.follow(0);
+  await logged.mark();
+  for (let count = 0; count < 9; count += 1) source.write(0, {});
+  source.trimmed.set(0, 11);
+  expect(await logged.told('following', 2)).toMatchObject([
+    { items: [{ partition: 0, seq: 0 }] },
+    { items: [{ partition: 0, seq: 11 }] },
+  ]);
+  await logged.mark(11);
+  expect((await logged.told('stored')).at(-1)?.ranges).toEqual([
+    { partition: 0, afterSeq: 11, throughSeq: 14 },
+  ]);
+});
+
+it('limits buffering while the target is unavailable, and resumes when it recovers', async () => {
+  let isAway = true;
+  const stored = new Map<string, Uint8Array>();
+  const target = {
+    description: 'a target',
+    put(name: string, content: Uint8Array) {
+      if (isAway) return Promise.reject(new TargetError('refused', 'no room'));
+      stored.set(name, content);
+      return Promise.resolve();
+    },
+    get: (name: string) => Promise.resolve([stored.get(name)] as never),
+  } as Partial<BackupTarget> as BackupTarget;
+  const logged = loggedTable(1_000, target);
+  const { source } = logged;
+  logged.source.write(0, {});
+  logged.follow(0);
+  let read = 0;
+  const readPast = source.readPast.bind(source);
+  source.readPast = (partition, past, done) =>
+    readPast(partition, past, (outcome) => {
+      if (outcome.type === 'found') for (const { bytes } of outcome.entries) read += bytes.length;
+      done(outcome);
+    });
+  for (let count = 0; count < 400; count += 1) {
+    source.write(0, { value: 'x'.repeat(100_000) });
+    logged.run.feed();
+    await nextTurn();
+  }
+  expect(await logged.told('delayed')).not.toEqual([]);
+  expect(read).toBeLessThan(10 * 1024 * 1024);
+  isAway = false;
+  await logged.mark();
+  expect(stored.size).toBeGreaterThan(2);
+});
+
+it('returns the version history of a key, latest first and without duplicates from overlapping archives', async () => {
+  const logged = loggedTable(1e6);
+  const { source } = logged;
+  for (const value of ['one', 'two']) source.write(0, { key: 'page', value });
+  source.write(0, { key: 'other' });
+  logged.follow(0);
+  await logged.mark();
+  logged.follow(0);
+  source.write(0, { key: 'page', kind: 'delete' });
+  await logged.mark();
+  const found = [];
+  const work = path.join(source.folder, 'work');
+  const catalog = await BackupCatalog.open(source.target);
+  for await (const version of archivedVersions(catalog, { store: '' }, bytesOf('page'), work))
+    found.push([version.seq, version.isDelete, textOf(version.value)]);
+  expect(found).toEqual([
+    [4, true, ''],
+    [2, false, 'two'],
+    [1, false, 'one'],
+  ]);
+});
+
+it('rejects a fetched file whose hash does not match', async () => {
+  const logged = loggedTable(1e6);
+  logged.source.write(0, {});
+  logged.source.apply(0);
+  logged.follow(0);
+  await logged.mark();
+  const [file] = logged.marks[0]?.files ?? [];
+  const { target, folder } = logged.source;
+  const changed = { name: file?.name ?? '', bytes: 1, sha256: '0'.repeat(64) };
+  const fetched = new DownloadedFiles(target, 'c/life/log', path.join(folder, 'work'));
+  await expect(fetched.file(changed)).rejects.toThrow('hash does not match');
+  await fetched.close();
+});

@@ -1,0 +1,117 @@
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import type Database from 'better-sqlite3';
+import { defaultLimits } from '../../../core/limits.js';
+import { setUint32 } from '../../../core/protocol/wire/big-endian.js';
+import type { Entry } from '../../../core/protocol/wire/entry.js';
+import { latestFormat } from '../../../core/ring/data-format.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { checksum } from '../../../platform/checksum.js';
+import { LogFile } from '../../../node/storage/log/log-file.js';
+import { logMigrations } from '../../../node/storage/log/log-schema.js';
+import type { Migration } from '../../../node/storage/schema-migration.js';
+import { TableFile } from '../../../node/storage/table/table-file.js';
+import { tableMigrations } from '../../../node/storage/table/table-schema.js';
+import { directoryDigests } from '../../support/directory-digests.js';
+import { append, entry, promise, sync } from './entries.js';
+import { newFolder, open, removeFolder } from './folder.js';
+
+const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
+
+const nextFormat = latestFormat() + 1;
+const latest = (migrations: readonly Migration[]) => migrations.at(-1)?.number ?? 0;
+const [logSchema, tableSchema] = [latest(logMigrations), latest(tableMigrations)];
+
+/** Adds the migration of a data format that exists only in this test. */
+function later(migrations: readonly Migration[]): Migration[] {
+  const sql = 'CREATE TABLE made_up (id INTEGER PRIMARY KEY)';
+  return [...migrations, { number: latest(migrations) + 1, dataFormat: nextFormat, sql }];
+}
+
+function ofNextFormat(seq: number): Entry {
+  const { epoch, bytes } = entry(5, seq);
+  bytes[0] = nextFormat;
+  const end = bytes.length - 4;
+  setUint32(bytes, end, checksum(bytes.subarray(0, end)));
+  return { epoch, seq, bytes };
+}
+
+function schemaOf(file: { database: Database.Database }): { number: unknown; hasTable: boolean } {
+  const { database } = file;
+  const found = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'made_up'").get();
+  return { number: database.pragma('user_version', { simple: true }), hasTable: found !== undefined };
+}
+
+describe('entry in a new data format', () => {
+  let folder: string;
+  let log: LogFile;
+  let table: TableFile;
+
+  /** Opens the files as the next release would. */
+  function openLater(pagesMax?: number): void {
+    const bound = pagesMax === undefined ? {} : { pagesMax };
+    const paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
+    log = new LogFile(paths.log, { ...identity, ...bound, migrations: later(logMigrations) });
+    table = new TableFile(paths.table, { ...identity, ...bound, migrations: later(tableMigrations) });
+  }
+
+  function closeBoth(): void {
+    log.close();
+    table.close();
+  }
+
+  beforeEach(() => {
+    folder = newFolder();
+    openLater();
+    log.commit([promise(1, 5), sync(1, 5), append(1, 5, [entry(5, 1)])]);
+    table.apply([{ partition: 1, entries: [entry(5, 1)] }]);
+  });
+  afterEach(() => {
+    enableAllRules();
+    removeFolder(folder);
+  });
+
+  it('upgrades the schema and prevents rollback only when such an entry is written', () => {
+    const plain = { log: schemaOf(log), table: schemaOf(table) };
+    expect(plain).toEqual({
+      log: { number: logSchema, hasTable: false },
+      table: { number: tableSchema, hasTable: false },
+    });
+    expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'done' }]);
+    expect(schemaOf(log)).toEqual({ number: logSchema + 1, hasTable: true });
+    expect(schemaOf(table)).toEqual(plain.table);
+    table.apply([{ partition: 1, entries: [ofNextFormat(2)] }]);
+    expect(schemaOf(table)).toEqual({ number: tableSchema + 1, hasTable: true });
+    closeBoth();
+    expect(() => new TableFile(path.join(folder, 'table.db'), identity)).toThrow('newer release');
+  });
+
+  it('makes the previous release reject the files without modifying them', async () => {
+    log.commit([append(1, 5, [ofNextFormat(2)])]);
+    closeBoth();
+    const content = () => ({ ...directoryDigests(folder), 'lock.db': '' });
+    const before = content();
+    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStoreError' });
+    expect(content()).toEqual(before);
+  });
+
+  it('still allows rollback if the entry is rejected because the disk is full', async () => {
+    closeBoth();
+    openLater(1);
+    expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'full' }]);
+    expect(table.apply([{ partition: 1, entries: [ofNextFormat(2)] }])).toBe('full');
+    expect([schemaOf(log).number, schemaOf(table).number]).toEqual([logSchema, tableSchema]);
+    closeBoth();
+    await (await open(folder)).close();
+  });
+
+  it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
+    disableRule('format-guard-before-entry');
+    log.startRun();
+    log.commit([append(1, 5, [ofNextFormat(2)])]);
+    closeBoth();
+    const store = await open(folder);
+    expect(store.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 0, lostLog: true }]);
+    await store.close();
+  });
+});

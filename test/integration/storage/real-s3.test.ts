@@ -1,0 +1,78 @@
+/** Tests backups against a real S3 server, which verifies signatures and paginates listings. */
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals';
+import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js';
+import { openTarget } from '../../../backup/targets/open-target.js';
+import { publishManifest } from '../../../backup/format/publish-manifest.js';
+import { putAndVerify, type BackupTarget } from '../../../backup/targets/target.js';
+import { describeWith } from '../../support/needs.js';
+import { startVersityGateway, type VersityGateway } from '../../support/versity-gateway.js';
+import { ArchivedTable } from './archived-table.js';
+import { textOf } from './entries.js';
+import { newFolder, removeFolder } from './folder.js';
+import { targetCases } from './target-cases.js';
+
+describeWith('versitygw')('versitygw', () => {
+  const given = { ...process.env };
+  const secrets = { accessKey: 'test-key', secretKey: 'a-secret-of-some-length' };
+  let gateway: VersityGateway;
+  let home = '';
+  let folder = '';
+  let count = 0;
+
+  beforeAll(async () => {
+    home = newFolder();
+    gateway = await startVersityGateway(home, 'acme', secrets);
+    const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = secrets;
+    Object.assign(process.env, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
+  });
+  afterAll(async () => {
+    process.env = given;
+    await gateway.stop();
+    removeFolder(home);
+  });
+  beforeEach(() => {
+    folder = newFolder();
+    count += 1;
+  });
+  afterEach(() => removeFolder(folder));
+
+  /** Opens a target with a separate prefix for each test. */
+  const open = (): Promise<BackupTarget> =>
+    openTarget({
+      s3: { bucket: 'acme', prefix: `kvorum/${count}`, region: '', endpoint: gateway.endpoint },
+    });
+
+  targetCases(open, () => folder);
+
+  it('stores a backup and restores every row', async () => {
+    const source = new ArchivedTable(20_000, [], await open());
+    try {
+      for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
+      source.apply(0, 250);
+      source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+      await source.report('archived');
+      source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
+      const [finished] = await source.report('finished');
+      const manifest = source.manifest(new Map([[0, 300]]), finished?.files ?? []);
+      const content = Buffer.from(JSON.stringify(manifest));
+      expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+      expect(manifest.files.length).toBeGreaterThan(2);
+      const [found] = await listBackups(source.target);
+      const reader = await BackupReader.open(source.target, found?.folder ?? '', folder);
+      const restored = await reader.partition(0);
+      const keys = new Set([...restored.rows()].map(({ key }) => textOf(key)));
+      expect(keys.size).toBe(300);
+      restored.close();
+      await reader.close();
+    } finally {
+      source.close();
+    }
+  });
+
+  it('fails quickly with a wrong secret key', async () => {
+    process.env.AWS_SECRET_ACCESS_KEY = 'another';
+    const stranger = await open();
+    await expect(putAndVerify(stranger, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    process.env.AWS_SECRET_ACCESS_KEY = secrets.secretKey;
+  });
+});

@@ -1,0 +1,120 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from '@jest/globals';
+import Database from 'better-sqlite3';
+import { latestFormat } from '../../../core/ring/data-format.js';
+import { LogFile } from '../../../node/storage/log/log-file.js';
+import { currentEntriesView, logMigrations } from '../../../node/storage/log/log-schema.js';
+import {
+  applicationIds,
+  migrate,
+  migrateForDataFormat,
+  refreshView,
+} from '../../../node/storage/schema-migration.js';
+import { tableMigrations } from '../../../node/storage/table/table-schema.js';
+
+// KVORUM_REWRITE_GOLDEN=1 regenerates the golden files. Review the diff afterwards.
+const rewrite = process.env.KVORUM_REWRITE_GOLDEN === '1';
+
+function schemaOf(database: Database.Database): string {
+  const statements = database
+    .prepare<[], string>('SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY type, name')
+    .pluck()
+    .all();
+  return `${statements.join(';\n\n')};\n`;
+}
+
+describe.each([
+  ['log', applicationIds.log, logMigrations, [currentEntriesView]],
+  ['table', applicationIds.table, tableMigrations, []],
+] as const)('%s schema', (name, applicationId, migrations, views) => {
+  const first = migrations[0]?.number ?? 0;
+  const last = first + migrations.length - 1;
+
+  it('matches the golden file', () => {
+    const database = new Database(':memory:');
+    migrate(database, applicationId, migrations);
+    migrateForDataFormat(latestFormat(), database, migrations);
+    for (const view of views) refreshView(database, view);
+    const golden = new URL(`../../../../test/integration/storage/golden/${name}-schema.sql`, import.meta.url);
+    if (rewrite) writeFileSync(golden, schemaOf(database));
+    expect(schemaOf(database)).toBe(readFileSync(golden, 'utf8'));
+    expect(database.pragma('user_version', { simple: true })).toBe(last);
+  });
+
+  it('has migrations numbered consecutively, each run once', () => {
+    expect(migrations.map(({ number }) => number)).toEqual(migrations.map((_, index) => first + index));
+    const database = new Database(':memory:');
+    migrate(database, applicationId, migrations);
+    const before = schemaOf(database);
+    migrate(database, applicationId, migrations);
+    expect(schemaOf(database)).toBe(before);
+  });
+
+  it('migrates from the schema version of the file, and rejects a newer one', () => {
+    const database = new Database(':memory:');
+    migrate(database, applicationId, migrations);
+    const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
+    migrate(database, applicationId, [...migrations, next]);
+    expect(schemaOf(database)).toContain('CREATE TABLE added');
+    expect(() => migrate(database, applicationId, migrations)).toThrow('knows up to');
+  });
+
+  it('rejects a database of another application', () => {
+    const database = new Database(':memory:');
+    database.pragma('user_version = 1');
+    expect(() => migrate(database, applicationId, migrations)).toThrow('not a file of this kind');
+  });
+
+  it('changes nothing if a migration fails', () => {
+    const database = new Database(':memory:');
+    const broken = { number: last + 1, sql: 'CREATE TABLE half (id INTEGER); nonsense' };
+    expect(() => migrate(database, applicationId, [...migrations, broken])).toThrow('syntax');
+    expect(schemaOf(database)).toBe(';\n');
+    expect(database.pragma('user_version', { simple: true })).toBe(0);
+  });
+});
+
+describe('refreshView', () => {
+  const bring = (database: Database.Database, sql: string) =>
+    refreshView(database, { name: 'shown', sql: `CREATE VIEW shown AS ${sql}` });
+  const shown = (database: Database.Database) => database.prepare('SELECT * FROM shown').pluck().all();
+
+  it('recreates a view whose definition differs', () => {
+    const database = new Database(':memory:');
+    for (const number of [1, 2, 1]) {
+      bring(database, `SELECT ${number}`);
+      expect(shown(database)).toEqual([number]);
+    }
+  });
+
+  it('leaves an unchanged view untouched', () => {
+    const database = new Database(':memory:');
+    bring(database, 'SELECT 1');
+    const before = database.pragma('schema_version', { simple: true });
+    bring(database, 'SELECT 1');
+    expect(database.pragma('schema_version', { simple: true })).toBe(before);
+  });
+
+  it('keeps the old view when the disk is full', () => {
+    const database = new Database(':memory:');
+    bring(database, 'SELECT 1');
+    const pages = database.pragma('page_count', { simple: true }) as number;
+    database.pragma(`max_page_count = ${pages}`);
+    bring(database, `SELECT '${'x'.repeat(20_000)}'`);
+    expect(shown(database)).toEqual([1]);
+    bring(database, 'SELECT 3');
+    expect(shown(database)).toEqual([3]);
+  });
+
+  it('does not modify the log of another cluster', () => {
+    const database = new Database(':memory:');
+    const identity = { clusterId: 'c', newStoreId: 'a1' };
+    new LogFile(database, identity);
+    database.exec('DROP VIEW entries; CREATE VIEW entries AS SELECT 1');
+    const before = schemaOf(database);
+    expect(() => new LogFile(database, { ...identity, clusterId: 'd' })).toThrow('of cluster c');
+    expect(schemaOf(database)).toBe(before);
+    new LogFile(database, identity);
+    expect(schemaOf(database)).toContain('RECURSIVE');
+  });
+});

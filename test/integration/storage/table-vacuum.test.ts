@@ -1,0 +1,208 @@
+import { existsSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import Database from 'better-sqlite3';
+import { defaultLimits } from '../../../core/limits.js';
+import { TableFile } from '../../../node/storage/table/table-file.js';
+import { shouldVacuum, rebuildTableFile, TableVacuum } from '../../../node/storage/table/table-vacuum.js';
+import { bytesOf, entry, promise, sync, append } from './entries.js';
+import { apply, newFolder, open, removeFolder, submitDone } from './folder.js';
+
+const mebibyte = 1024 * 1024;
+const value = 'v'.repeat(mebibyte);
+const restMs = 60_000;
+const plenty = () => ({ freeBytes: 1e12, reserveBytes: 64 * mebibyte });
+
+let folder: string;
+let file: string;
+beforeEach(() => {
+  folder = newFolder('memory');
+  file = path.join(folder, 'table.db');
+});
+afterEach(() => removeFolder(folder));
+
+const openTable = () => new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
+const fileMebibytes = () => statSync(file).size / mebibyte;
+const emptyMebibytes = (table: TableFile) => table.emptyBytes / mebibyte;
+
+/** Writes `values` values of 1 MiB, then deletes the first `deleted` of them. */
+function fill(table: TableFile, values: number, deleted: number): void {
+  for (let seq = 1; seq <= values + deleted; seq += 1) {
+    const isPut = seq <= values;
+    const key = `key-${isPut ? seq : seq - values}`;
+    const one = isPut ? entry(1, seq, { key, value }) : entry(1, seq, { key, kind: 'delete' });
+    table.apply([{ partition: 1, entries: [one] }]);
+  }
+  table.makeDurable();
+}
+
+function keysOf(table: TableFile, values: number): string[] {
+  const keys = Array.from({ length: values }, (_, index) => `key-${index + 1}`);
+  return keys.filter((key) => {
+    const row = table.get(1, bytesOf(key));
+    if (row === 'corrupt') throw new Error(`${key} is damaged`);
+    return row?.value.length === mebibyte;
+  });
+}
+
+/** Calls `giveBack` once per simulated second from `fromMs` to `toMs`. */
+function keepHouse(room: TableVacuum, fromMs: number, toMs: number, disk = plenty): void {
+  for (let now = fromMs; now <= toMs; now += 1_000) room.giveBack(now, disk);
+}
+
+describe('reclaiming free space in the table file', () => {
+  it('shrinks the file after a delay and keeps every row', () => {
+    const table = openTable();
+    fill(table, 100, 90);
+    const room = new TableVacuum(table.database, restMs);
+    keepHouse(room, 0, restMs - 1_000);
+    expect(fileMebibytes()).toBeGreaterThan(100);
+    keepHouse(room, restMs, 2 * restMs);
+    expect(fileMebibytes()).toBeLessThan(13);
+    expect(keysOf(table, 100)).toEqual(Array.from({ length: 10 }, (_, index) => `key-${index + 91}`));
+    expect(table.database.pragma('integrity_check', { simple: true })).toBe('ok');
+    table.close();
+  });
+
+  it('does not reclaim a small amount or a small fraction of the file', () => {
+    const isMuch = (empty: number, whole: number, isGivingBack = false) =>
+      shouldVacuum(empty * mebibyte, whole * mebibyte, isGivingBack);
+    expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([
+      false,
+      true,
+      false,
+      true,
+    ]);
+    expect([isMuch(38, 300, true), isMuch(37, 300, true)]).toEqual([true, false]);
+  });
+
+  it('keeps the sum of free space in the file and on the disk constant', () => {
+    const table = openTable();
+    fill(table, 100, 80);
+    const room = new TableVacuum(table.database, restMs);
+    const walBytes = () => statSync(`${file}-wal`).size / mebibyte;
+    const all = () => emptyMebibytes(table) - fileMebibytes() - walBytes();
+    keepHouse(room, 0, restMs - 1_000);
+    const before = all();
+    for (let now = restMs; now < 2 * restMs; now += 1_000) {
+      room.giveBack(now, plenty);
+      // Allows for the WAL of one step.
+      expect(all()).toBeGreaterThan(before - 5);
+    }
+    expect(fileMebibytes()).toBeLessThan(30);
+    table.close();
+  });
+
+  it('waits while the disk has no space for the WAL or is below its reserve', () => {
+    const table = openTable();
+    fill(table, 100, 80);
+    const room = new TableVacuum(table.database, restMs);
+    keepHouse(room, 0, 3 * restMs, () => ({ freeBytes: mebibyte, reserveBytes: mebibyte }));
+    keepHouse(room, 3 * restMs, 6 * restMs, () => ({
+      freeBytes: 16 * mebibyte,
+      reserveBytes: 64 * mebibyte,
+    }));
+    expect(fileMebibytes()).toBeGreaterThan(100);
+    keepHouse(room, 6 * restMs, 10 * restMs, () => ({
+      freeBytes: 16 * mebibyte,
+      reserveBytes: 8 * mebibyte,
+    }));
+    expect(fileMebibytes()).toBeLessThan(30);
+    table.close();
+  });
+
+  it('waits while a reader is active, because the WAL would only grow', () => {
+    const table = openTable();
+    fill(table, 100, 80);
+    const room = new TableVacuum(table.database, restMs);
+    const reader = new Database(file, { readonly: true });
+    reader.exec('BEGIN');
+    reader.prepare('SELECT count(*) FROM rows').get();
+    keepHouse(room, 0, 3 * restMs);
+    expect(statSync(`${file}-wal`).size).toBeLessThan(12 * mebibyte);
+    expect(fileMebibytes()).toBeGreaterThan(100);
+    reader.exec('COMMIT');
+    reader.close();
+    keepHouse(room, 3 * restMs, 5 * restMs);
+    expect(fileMebibytes()).toBeLessThan(30);
+    table.close();
+  });
+
+  it('runs on the table thread of an open local store', async () => {
+    const store = await open(folder, { emptyForMs: 1 });
+    await submitDone(store, [promise(1, 1), sync(1, 1)]);
+    for (let seq = 1; seq <= 160; seq += 1) {
+      const key = `key-${(seq - 1) % 80}`;
+      const one = seq <= 80 ? entry(1, seq, { key, value }) : entry(1, seq, { key, kind: 'delete' });
+      await submitDone(store, [append(1, 1, [one])]);
+      await apply(store, 1, [one]);
+    }
+    while (fileMebibytes() > 76) await new Promise((resolve) => setTimeout(resolve, 100));
+    expect(store.space().emptyInTableBytes).toBeLessThan(76 * mebibyte);
+    await store.close();
+  });
+});
+
+describe('table file without incremental vacuum', () => {
+  const canShrink = () => {
+    const database = new Database(file, { readonly: true });
+    const mode = database.pragma('auto_vacuum', { simple: true });
+    database.close();
+    return mode === 2;
+  };
+  const contentsOf = () => {
+    const table = openTable();
+    const columns = 'id, slot, hex(key), epoch, seq, content_type, checksum, length(value)';
+    const rows = table.database.prepare(`SELECT ${columns} FROM rows ORDER BY id`).raw().all();
+    const keys = keysOf(table, 5);
+    const sound = table.database.pragma('integrity_check', { simple: true });
+    const { storeId } = table;
+    table.close();
+    return { rows, keys, sound, storeId };
+  };
+  beforeEach(() => {
+    const table = openTable();
+    fill(table, 5, 2);
+    table.database.pragma('auto_vacuum = NONE');
+    table.database.exec('VACUUM');
+    table.close();
+  });
+
+  it('is rebuilt with incremental vacuum and the same contents', () => {
+    const before = contentsOf();
+    expect(canShrink()).toBe(false);
+    rebuildTableFile(file);
+    expect(existsSync(`${file}-wal`)).toBe(false);
+    expect(canShrink()).toBe(true);
+    expect(before.rows).toHaveLength(3);
+    expect(contentsOf()).toEqual(before);
+    expect(existsSync(`${file}.new`)).toBe(false);
+  });
+
+  it('is rebuilt when it consists mostly of free space', () => {
+    const table = openTable();
+    table.drop(1);
+    while (table.reclaim(1_000));
+    const few = Array.from({ length: 80 }, (_, index) => entry(2, index + 1, { value }));
+    for (const one of few) table.apply([{ partition: 2, entries: [one] }]);
+    table.drop(2);
+    while (table.reclaim(1_000));
+    table.apply([{ partition: 3, entries: [entry(3, 1)] }]);
+    table.close();
+    expect(fileMebibytes()).toBeGreaterThan(80);
+    const before = contentsOf();
+    rebuildTableFile(file);
+    expect(fileMebibytes()).toBeLessThan(1);
+    rebuildTableFile(file);
+    expect(contentsOf()).toEqual(before);
+  });
+
+  it('is not rebuilt while another connection has it open', () => {
+    const other = new Database(file, { readonly: true });
+    other.prepare('SELECT count(*) FROM rows').get();
+    rebuildTableFile(file);
+    other.close();
+    expect(canShrink()).toBe(false);
+    expect(contentsOf().sound).toBe('ok');
+  });
+});

@@ -1,0 +1,125 @@
+/** TTLs and job claims in an otherwise idle partition, on a simulated cluster with simulated time. */
+import { afterEach, describe, expect, it } from '@jest/globals';
+import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
+import {
+  decodeTransactionResult,
+  encodeTransaction,
+  type TransactionOperation,
+  type TransactionResult,
+} from '../../../core/protocol/model/transaction.js';
+import { present } from '../present.js';
+import { ScenarioCluster } from './scenario-cluster.js';
+
+const ttlMs = 120_000;
+const key = Buffer.from('{t}/');
+const plain = { key, contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
+let scenario: ScenarioCluster;
+
+afterEach(() => scenario.end());
+
+function run(...commands: string[]): void {
+  for (const command of commands) expect(scenario.execute(command).join()).not.toContain('not whole');
+}
+
+/** Returns the number of rows in the result of a transaction. */
+function transact(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): number {
+  return resultOf(operations, reads).rows.filter(({ version }) => version !== null).length;
+}
+
+function resultOf(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): TransactionResult {
+  const value = encodeTransaction({
+    conditions: [],
+    operations: operations.map((operation) => ({ ...plain, type: 'put', ...operation })),
+    reads,
+  });
+  const precondition = { type: 'none', versions: null } as const;
+  const write = {
+    type: 'transaction',
+    key,
+    value,
+    contentType: '',
+    precondition,
+    idempotencyKey: '',
+  } as const;
+  const outcomes: WriteOutcome[] = [];
+  const worker = present(scenario.cluster.nodes.find((node) => node.run !== null)?.run);
+  worker.process.enter(() => worker.gateway.write(write, (outcome) => outcomes.push(outcome)));
+  while (outcomes.length === 0) run('run 5');
+  const outcome = present(outcomes[0]);
+  if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
+  return decodeTransactionResult(present(outcome.result));
+}
+
+const timers = {
+  TTL: {
+    start: () => transact([{ type: 'put' }, { type: 'expire', by: ttlMs }]),
+    hasExpired: () => transact([], [key]) === 0,
+  },
+  'job claim': {
+    start: () => transact([{ type: 'append' }]) + transact([{ type: 'claim', by: ttlMs }]),
+    hasExpired: () => transact([{ type: 'claim', by: ttlMs }]) === 1,
+  },
+};
+
+const eachWorker = (commands: (n: number) => string[]) => [1, 2, 3].flatMap(commands);
+const restarts: [title: string, workers: number, commands: string[], maxDelayMs: number][] = [
+  [
+    'a graceful rolling restart',
+    3,
+    eachWorker((n) => [`leave ${n}`, 'run 1000', `crash ${n}`, `start ${n}`, 'whole']),
+    3_000,
+  ],
+  [
+    'a crash of each worker in turn',
+    3,
+    eachWorker((n) => [`crash ${n}`, 'run 2000', `start ${n}`, 'whole']),
+    3_000,
+  ],
+  [
+    'the loss of each disk in turn',
+    3,
+    eachWorker((n) => [`wipe ${n}`, `start ${n}`, 'run 500', 'whole']),
+    3_000,
+  ],
+  ['a power loss of all workers', 3, ['power 1 2 3', 'start 1 2 3', 'whole'], 7_000],
+  ['a restart of the only worker', 1, ['crash 1', 'start 1', 'whole'], 7_000],
+];
+
+describe.each(Object.entries(timers))('a %s', (_, { start, hasExpired }) => {
+  it.each(restarts)('is neither shortened nor reset by %s', (_title, workers, commands, maxDelayMs) => {
+    scenario = new ScenarioCluster();
+    run(`cluster workers=${workers} factor=${workers}`);
+    const expiresAt = scenario.cluster.scheduler.now + ttlMs;
+    start();
+    run('run 44000', ...commands);
+    run(`run ${expiresAt - scenario.cluster.scheduler.now - 200}`);
+    expect(hasExpired()).toBe(false);
+    run(`run ${maxDelayMs}`);
+    expect(hasExpired()).toBe(true);
+  });
+});
+
+it.each(restarts)('the attempt count of a job survives %s', (_title, workers, commands) => {
+  scenario = new ScenarioCluster();
+  run(`cluster workers=${workers} factor=${workers}`);
+  transact([{ type: 'append' }]);
+  const crashingConsumer = () => {
+    const [attempt] = resultOf([{ type: 'claim', by: 100 }]).numbers;
+    run('run 3000');
+    return attempt;
+  };
+  const before = [crashingConsumer(), crashingConsumer()];
+  run(...commands);
+  const after = Array.from({ length: 4 }, crashingConsumer);
+  expect([...before, ...after]).toEqual([1, 2, 3, 4, 5, undefined]);
+});
+
+it('writes no clock checkpoints once the last TTL has expired', () => {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3');
+  timers.TTL.start();
+  run(`run ${ttlMs + 1_000}`);
+  const positions = scenario.execute('status');
+  run('run 60000');
+  expect(scenario.execute('status')).toEqual(positions);
+});

@@ -1,0 +1,103 @@
+/** Watches and readiness of an isolated worker, on a simulated cluster with simulated time. */
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import type { WatchRequest } from '../../../node/ports.js';
+import { createWorkerProbes, type StatusSources } from '../../../node/telemetry/status/status-providers.js';
+import { present } from '../present.js';
+import type { WorkerRun } from '../worker-node.js';
+import { ScenarioCluster } from './scenario-cluster.js';
+
+let scenario: ScenarioCluster;
+
+afterEach(() => {
+  enableAllRules();
+  scenario.end();
+});
+
+const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
+
+/** Starts a cluster with one partition. Returns its primary and another worker, with their numbers. */
+function start() {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3 partitions=1 factor=3');
+  const { nodes } = scenario.cluster;
+  const primaryId = present(nodes[0]?.run?.worker.ring()).partitions[0]?.primary.id;
+  const at = nodes.findIndex(({ id }) => id === primaryId);
+  const member = (index: number) => ({ number: index + 1, run: present(nodes[index]?.run) });
+  return { primary: member(at), other: member((at + 1) % 3) };
+}
+
+function watchOn({ process, gateway }: WorkerRun, options: Partial<WatchRequest> = {}) {
+  const events: string[] = [];
+  const watch = gateway.watch(
+    { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null, ...options },
+    {
+      changes: () => events.push('change') > 0,
+      live: () => events.push('live') > 0,
+      gone: () => void events.push('gone'),
+      ended: () => void events.push('ended'),
+    },
+  );
+  process.enter(() => watch.start());
+  return { events, watch };
+}
+
+describe('a watch on an isolated primary', () => {
+  function eventsAfterIsolation(): string[] {
+    const { primary } = start();
+    const { events } = watchOn(primary.run);
+    run('run 100', `isolate ${primary.number}`, 'run 11000');
+    return events;
+  }
+
+  it('is closed, so that its client reconnects to another worker', () => {
+    expect(eventsAfterIsolation()).toEqual(['live', 'ended']);
+  });
+
+  it('stays open without events when `watch-needs-quorum` is disabled', () => {
+    disableRule('watch-needs-quorum');
+    expect(eventsAfterIsolation()).toEqual(['live']);
+  });
+
+  it('is never reported as up to date, although the shared feed is still running', () => {
+    const { primary, other } = start();
+    const { watch } = watchOn(primary.run);
+    run('run 100', `isolate ${primary.number}`, 'run 4000');
+    expect(run(`put ${other.number} 1 new`).join()).not.toContain('not applied');
+    const since = watch.positions();
+    const eager = watchOn(primary.run, { since });
+    const lazy = watchOn(primary.run, { since, confirmsLazily: true });
+    run('run 3000');
+    expect([eager.events, lazy.watch.isConfirmed()]).toEqual([[], false]);
+    run('heal', 'run 2500');
+    expect([eager.events, lazy.watch.isConfirmed()]).toEqual([['change', 'live'], true]);
+  });
+});
+
+it('keeps idle watches open without renewing the read lease', () => {
+  const { primary, other } = start();
+  const watches = Array.from({ length: 20 }, () => watchOn(other.run));
+  run('run 30000');
+  expect(watches.map(({ events }) => events)).toEqual(watches.map(() => ['live']));
+  const { worker } = primary.run;
+  // One confirmation every two seconds, regardless of the number of watchers.
+  expect(worker.measured.readsByRound + worker.measured.readsByLease).toBeLessThan(20);
+  expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
+});
+
+it('reports a worker as not ready only while it reaches neither a controller nor a quorum', () => {
+  const { primary } = start();
+  const { worker } = primary.run;
+  const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));
+  const probes = createWorkerProbes({
+    ...{ id: `w${primary.number}`, worker, pidOf: (peer: string) => (peers.has(peer) ? 1 : null) },
+    ...{ isLeaving: () => false, isClosed: () => false, tls: {}, now: () => 0 },
+    ...{ attempts: { lastsMs: () => 0 }, rejected: { current: () => [] } },
+  } as unknown as StatusSources);
+  run('controller stop', 'run 10000');
+  expect(probes.ready()).toBeNull();
+  peers.clear();
+  expect(probes.ready()).toContain('neither a controller nor a quorum');
+  run('controller start', 'run 10000');
+  expect(probes.ready()).toBeNull();
+});

@@ -1,0 +1,43 @@
+/** The lock workload, and the recording of work that is done under a lock or a job claim. */
+import { checkIntervalMs } from '../../../client/src/recipes/keepalive-timing.js';
+import { withLock } from '../../../client/src/index.js';
+import type { Actor } from './actor.js';
+import { parseVersion, type Hold } from './history.js';
+import { prefixes } from './keys.js';
+
+/** Allows for a timer on a slow clock. */
+const timerTolerance = 1.1;
+
+/** Acquires the lock, works for up to twice its TTL and releases it. */
+export async function useLock(actor: Actor): Promise<void> {
+  const key = `${prefixes.locks}1`;
+  const ttl = actor.random.pick([0.3, 1, 3]);
+  const options = { ttl, signal: actor.signal, holder: actor.name };
+  const hold = await withLock(actor.kv, key, (lock) => workUnder(actor, { ...lock, key, ttl }), options);
+  if (hold !== undefined) hold.confirmed = true;
+}
+
+/**
+ * Works for a random time, or until the signal aborts, and records that period.
+ *
+ * @returns The recorded period, or undefined if the signal had already aborted.
+ */
+export async function workUnder(
+  actor: Actor,
+  { key, token, ttl, signal }: { key: string; token: string; ttl: number; signal: AbortSignal },
+): Promise<Hold | undefined> {
+  if (signal.aborted) return undefined;
+  const noticeMs = timerTolerance * checkIntervalMs(1_000 * ttl);
+  const hold = {
+    key,
+    holder: actor.name,
+    token: parseVersion(token),
+    noticeMs,
+    start: actor.now(),
+    end: Infinity,
+  };
+  actor.history.holds.push(hold);
+  await actor.sleep(actor.random.between(0, 1_000 * ttl * actor.random.pick([0.2, 2])), signal);
+  hold.end = actor.now();
+  return hold;
+}

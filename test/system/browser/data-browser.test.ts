@@ -1,0 +1,269 @@
+/**
+ * Tests the data browser against a real cluster: browsing, editing and concurrent edits. Stored data is
+ * untrusted, so it must only be rendered as text.
+ */
+import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
+import type { Browser, Page } from 'playwright-core';
+import { ProcessCluster } from '../process/cluster.js';
+import { launchChromium, WatchedPage } from './chromium.js';
+import { describeWith } from '../../support/needs.js';
+
+jest.setTimeout(300_000);
+
+const markup = '<img src=x onerror="document.title=\'owned\'"><script>document.title="owned"</script>';
+const hidden = 'odd/ a\u202eb<b>&amp;\n';
+let browser: Browser;
+let cluster: ProcessCluster;
+const open: WatchedPage[] = [];
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '16']);
+  browser = await launchChromium();
+  await put('users/42', '{"name":"Ada","id":12345678901234567890}', 'application/json');
+  await put('markup', markup, 'text/html');
+  await put(hidden, 'odd');
+  const rows = Array.from({ length: 130 }, (_, index) => ({
+    ...{ op: 'put', value: String(index) },
+    key: `many/${String(index).padStart(3, '0')}`,
+  }));
+  await fetch(`${cluster.workerUrl(0)}/v1/batch`, { method: 'POST', body: JSON.stringify(rows) });
+});
+afterAll(async () => {
+  await browser.close();
+  await cluster.stop();
+});
+afterEach(async () => {
+  for (const page of open.splice(0)) await page.close();
+});
+
+/** Returns the key's URL on a different worker than the one that serves the web UI. */
+function target(key: string): string {
+  return `${cluster.workerUrl(1)}/v1/kv?${new URLSearchParams({ key }).toString()}`;
+}
+
+async function put(key: string, value: string, type = 'text/plain'): Promise<void> {
+  const reply = await fetch(target(key), { method: 'PUT', body: value, headers: { 'Content-Type': type } });
+  expect(reply.ok).toBe(true);
+}
+
+async function valueOf(key: string): Promise<string | null> {
+  const reply = await fetch(target(key));
+  return reply.ok ? reply.text() : null;
+}
+
+async function look(
+  hash = '',
+  { colorScheme = 'light', width = 1_440 }: { colorScheme?: 'light' | 'dark'; width?: number } = {},
+): Promise<WatchedPage> {
+  const watched = await WatchedPage.open(browser, `${cluster.workerUrl(0)}/ui/${hash}`, {
+    colorScheme,
+    viewport: { width, height: 844 },
+  });
+  open.push(watched);
+  return watched;
+}
+
+const addressOf = (key: string) => `#${new URLSearchParams({ key }).toString()}`;
+const shown = (page: Page) => page.getByRole('region', { name: 'Value', exact: true });
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+
+describeWith('chromium')('the data browser', () => {
+  it.each(
+    (['light', 'dark'] as const).flatMap((theme) => [390, 1_440].map((width) => [theme, width] as const)),
+  )('passes accessibility checks in the %s theme at %d px', async (colorScheme, width) => {
+    const watched = await look('', { colorScheme, width });
+    const { page } = watched;
+    await page.getByRole('link', { name: 'users/' }).waitFor();
+    expect(await watched.axeViolations()).toEqual([]);
+    await page.getByRole('link', { name: 'users/' }).click();
+    await page.getByRole('link', { name: '42' }).click();
+    await shown(page).getByText('"name": "Ada"').waitFor();
+    await button(page, 'History').click();
+    await page.getByText('is there now').waitFor();
+    expect(await watched.axeViolations()).toEqual([]);
+    await button(page, 'Edit').click();
+    expect(await watched.axeViolations()).toEqual([]);
+    const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
+    expect(overflow).toBeLessThanOrEqual(0);
+    expect(await watched.policyViolations()).toEqual([]);
+    expect(watched.complaints).toEqual([]);
+  });
+
+  it('renders markup in values and keys as text', async () => {
+    const watched = await look(addressOf('markup'));
+    const { page } = watched;
+    await shown(page).waitFor();
+    expect(await shown(page).innerText()).toBe(markup);
+    expect(await page.title()).toBe('markup – Kvorum');
+    expect(await page.locator('img').count()).toBe(0);
+    await page.goto(`${cluster.workerUrl(0)}/ui/${addressOf(hidden)}`);
+    const title = page.locator('#key-title');
+    await title.getByText('U+202E').waitFor();
+    expect(await title.innerText()).toBe('odd/ aU+202Eb<b>&amp;U+000A');
+    expect(await watched.policyViolations()).toEqual([]);
+  });
+
+  it('lists 100 keys per page and shows concurrent writes', async () => {
+    const { page } = await look('#in=many%2F');
+    await page.getByText('100, and more follow').waitFor();
+    await page.getByRole('link', { name: 'Next 100' }).click();
+    await page.getByRole('link', { name: '129' }).waitFor();
+    expect(await page.evaluate('scrollY')).toBe(0);
+    expect(await page.locator('.row').count()).toBe(30);
+    await page.locator('[data-live="live"]').waitFor();
+    await put('many/130', 'new');
+    await page.getByRole('link', { name: '130' }).waitFor();
+    expect(await page.locator('.changed').count()).toBe(1);
+    await page.fill('#prefix', 'many/01');
+    await page.getByText('10 entries').waitFor();
+    await page.keyboard.press('Escape');
+    await page.locator('#prefix').press('Tab');
+    await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Enter');
+    await shown(page).waitFor();
+    expect(page.url()).toContain('key=many%2F01');
+  });
+
+  it('creates, edits, deletes and undoes changes, each based on the displayed version', async () => {
+    const { page } = await look();
+    await button(page, 'New key').click();
+    await page.getByLabel('Key', { exact: true }).fill('notes/first');
+    await page.getByLabel('Value', { exact: true }).fill('one');
+    await button(page, 'Create').click();
+    await shown(page).getByText('one').waitFor();
+    await button(page, 'Edit').click();
+    await page.getByLabel('Value', { exact: true }).fill('two');
+    // Leaving the editor asks for confirmation, and the dialog is dismissed.
+    await page.keyboard.press('Escape');
+    await page.getByRole('link', { name: 'All keys' }).first().click();
+    await button(page, 'Save').click();
+    await shown(page).getByText('two').waitFor();
+    expect(await valueOf('notes/first')).toBe('two');
+    await button(page, 'Undo').click();
+    await shown(page).getByText('one').waitFor();
+    await button(page, 'Delete').click();
+    await button(page, 'Delete').click();
+    await page.getByText('The key is deleted.').waitFor();
+    expect(await valueOf('notes/first')).toBeNull();
+    await button(page, 'Put it back').click();
+    await shown(page).getByText('one').waitFor();
+    await button(page, 'History').click();
+    await page
+      .getByRole('button', { name: /^Show version/ })
+      .nth(1)
+      .click();
+    const past = page.getByRole('heading', { name: /^Version / });
+    await past.waitFor();
+    await button(page, 'Restore this version').click();
+    await past.waitFor({ state: 'hidden' });
+    await shown(page).getByText('two').waitFor();
+    expect(await valueOf('notes/first')).toBe('two');
+  });
+
+  it('shows both values after a conflicting write, and loses neither', async () => {
+    await put('shared', 'at first');
+    const { page } = await look(addressOf('shared'));
+    await button(page, 'Edit').click();
+    await page.getByLabel('Value', { exact: true }).fill('mine');
+    await put('shared', 'theirs');
+    await page.getByText('Somebody has changed this value meanwhile').waitFor();
+    await button(page, 'Save').click();
+    await page.getByText('theirs').waitFor();
+    await page.getByText('mine').waitFor();
+    expect(await valueOf('shared')).toBe('theirs');
+    await button(page, 'Overwrite').click();
+    await shown(page).getByText('mine').waitFor();
+    expect(await valueOf('shared')).toBe('mine');
+    await button(page, 'Undo').click();
+    await shown(page).getByText('theirs').waitFor();
+    await button(page, 'Delete').click();
+    await put('shared', 'newer');
+    await button(page, 'Delete').click();
+    await page.getByText('Somebody has changed the key meanwhile').waitFor();
+    await button(page, 'Keep current value').click();
+    await shown(page).getByText('newer').waitFor();
+    expect(await valueOf('shared')).toBe('newer');
+  });
+
+  it('does not base an edit on a version that was never displayed', async () => {
+    await put('raced', 'at first');
+    const watched = await look();
+    const { page } = watched;
+    // A read that was sent before the edit started returns after it.
+    let release = (): void => undefined;
+    const held = new Promise<void>((resolve) => (release = resolve));
+    await page.goto(`${cluster.workerUrl(0)}/ui/${addressOf('raced')}`);
+    await shown(page).getByText('at first').waitFor();
+    await page.route(/v1\/kv/, async (route) => {
+      await held;
+      await route.continue();
+    });
+    const asked = page.waitForRequest(/v1\/kv/);
+    await put('raced', 'theirs');
+    await asked;
+    await button(page, 'Edit').click();
+    await page.getByLabel('Value', { exact: true }).fill('mine');
+    release();
+    await page.getByText('Somebody has changed this value meanwhile').waitFor();
+    await button(page, 'Save').click();
+    await page.getByText('Nothing was stored').waitFor();
+    expect(await valueOf('raced')).toBe('theirs');
+  });
+
+  it('asks for confirmation before discarding unsaved changes', async () => {
+    await put('drafts/1', 'one');
+    await put('drafts/2', 'two');
+    const { page } = await look('#in=drafts%2F');
+    const asked: string[] = [];
+    let answer: 'accept' | 'dismiss' = 'dismiss';
+    page.on('dialog', (dialog) => {
+      asked.push(dialog.type());
+      void dialog[answer]();
+    });
+    const field = page.getByLabel('Value', { exact: true });
+    const key = (name: string) => page.getByRole('link', { name, exact: true });
+    await key('1').click();
+    await button(page, 'Edit').click();
+    // There are no unsaved changes yet, so no confirmation is needed.
+    await key('2').click();
+    await shown(page).getByText('two').waitFor();
+    await page.goBack();
+    await shown(page).getByText('one').waitFor();
+    await button(page, 'Edit').click();
+    await field.fill('mine');
+    const ways: (() => Promise<unknown>)[] = [
+      () => page.goBack(),
+      () => page.goForward(),
+      () => key('2').click(),
+      () => page.evaluate(`location.hash = '#key=drafts%2F2'`),
+      () => button(page, 'New key').click(),
+      () => page.close({ runBeforeUnload: true }),
+    ];
+    for (const [index, way] of ways.entries()) {
+      await Promise.all([page.waitForEvent('dialog'), way()]);
+      expect(asked.length).toBe(index + 1);
+      await page.waitForURL(/key=drafts%2F1$/);
+      expect(await field.inputValue()).toBe('mine');
+    }
+    expect(asked).toEqual([...Array<string>(ways.length - 1).fill('confirm'), 'beforeunload']);
+    // Searching for another key keeps the draft.
+    await page.fill('#prefix', 'drafts/2');
+    await page.getByText('1 entry').waitFor();
+    expect(await field.inputValue()).toBe('mine');
+    answer = 'accept';
+    await key('2').click();
+    await shown(page).getByText('two').waitFor();
+    expect(asked.length).toBe(ways.length + 1);
+    expect(await valueOf('drafts/1')).toBe('one');
+  });
+
+  it('links to the status page and back', async () => {
+    const { page } = await look(addressOf('users/42'));
+    await page.getByRole('link', { name: 'on the ring' }).click();
+    const { partition } = await cluster.explain('users%2F42');
+    await page.getByText(new RegExp(`^Partition ${partition}: `)).waitFor();
+    expect(await page.inputValue('#key')).toBe('users/42');
+    await page.getByRole('link', { name: 'Show its value' }).click();
+    await shown(page).getByText('"name": "Ada"').waitFor();
+  });
+});

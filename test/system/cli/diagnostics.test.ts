@@ -1,0 +1,94 @@
+import { describe, expect, it } from '@jest/globals';
+import {
+  diagnoseKey,
+  isClusterAvailable,
+  isWritable,
+  diagnoseStatus,
+  type ExplainResponse,
+  type StatusResponse,
+} from '../../../cli/diagnostics.js';
+
+const whole = { total: 8, underReplicated: 0, withoutQuorum: 0, lowReplicationFactor: 0 };
+
+function worker(id: string, state = 'ready', diskFull = false) {
+  return { id, url: '', state, primaries: 4, replicas: 8, diskFull };
+}
+
+function statusOf(
+  partitions: Partial<StatusResponse['partitions']>,
+  ...workers: StatusResponse['workers']
+): StatusResponse {
+  return {
+    phase: 'starting',
+    waitingFor: 'what is awaited',
+    reportedBy: 'controller',
+    workers,
+    partitions: { ...whole, ...partitions },
+  };
+}
+
+describe('status findings', () => {
+  it('reports nothing when the cluster is healthy or recovering automatically', () => {
+    expect(diagnoseStatus(statusOf({}, worker('worker-1')))).toEqual([]);
+    expect(diagnoseStatus(statusOf({ underReplicated: 3, settling: 3 }, worker('worker-1')))).toEqual([]);
+  });
+
+  it.each([
+    { partitions: { total: 0 }, usable: false, fails: 'no key can be used yet' },
+    {
+      partitions: { withoutQuorum: 2, underReplicated: 5 },
+      usable: false,
+      fails: '2 of 8 partitions can be neither',
+    },
+    { partitions: { underReplicated: 5 }, usable: true, fails: '5 of 8 partitions lack a copy' },
+  ])('reports the most severe problem: $fails', ({ partitions, usable, fails }) => {
+    const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'unreachable'));
+    expect(isClusterAvailable(status)).toBe(usable);
+    expect(diagnoseStatus(status)).toEqual([
+      {
+        fails: expect.stringContaining(fails),
+        awaits: 'what is awaited',
+        next: 'tail -n 20 kvorum-data/logs/worker-2.log',
+      },
+    ]);
+  });
+
+  it('suggests kubectl for a worker that runs in a pod', () => {
+    const status = statusOf({ withoutQuorum: 8 }, worker('kv-worker-1', 'unreachable'));
+    expect(diagnoseStatus(status)).toMatchObject([{ next: 'kubectl describe pod kv-worker-1' }]);
+  });
+
+  it('reports a low replication factor and full disks even if every key is readable', () => {
+    const status = statusOf({ lowReplicationFactor: 8 }, worker('worker-1', 'ready', true));
+    expect(diagnoseStatus(status).map(({ next }) => next)).toEqual([
+      expect.stringMatching(/^kvorum start /),
+      'df -h',
+    ]);
+  });
+});
+
+describe('explain findings', () => {
+  const explained = (safe: boolean, ...reachable: boolean[]): ExplainResponse => ({
+    ...{
+      key: 'key',
+      partition: 5,
+      primary: 'worker-1',
+      learners: [],
+      quorum: 2,
+      toleratesReplicaLoss: safe,
+      reportedBy: 'worker-1',
+    },
+    voters: reachable.map((isThere, index) => ({ id: `worker-${index + 1}`, reachable: isThere })),
+  });
+
+  it('reports whether a key is writable and which voters are unreachable', () => {
+    expect(diagnoseKey(explained(true, true, true, true))).toEqual([]);
+    const one = explained(false, true, false, true);
+    expect(isWritable(one)).toBe(true);
+    expect(diagnoseKey(one)).toMatchObject([{ awaits: 'worker-2 to return, or to be replaced' }]);
+    const two = explained(false, true, false, false);
+    expect(isWritable(two)).toBe(false);
+    expect(diagnoseKey(two)).toMatchObject([{ fails: expect.stringContaining('neither read nor written') }]);
+    expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ next: 'kvorum status' }]);
+  });
+});

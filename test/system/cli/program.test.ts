@@ -1,0 +1,71 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, it } from '@jest/globals';
+import { kvorum, program } from './command.js';
+
+const launcher = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
+
+describe('kvorum', () => {
+  it('completes commands and options in bash', async () => {
+    const { code, stdout } = await kvorum(['completion', 'bash']);
+    expect(code).toBe(0);
+    const completed = (...words: string[]) => {
+      const type = `COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}`;
+      const script = `${stdout.toString()}\n${type}\n_kvorum\necho "\${COMPREPLY[*]}"`;
+      return spawnSync('bash', ['-c', script], { encoding: 'utf8' }).stdout.trim();
+    };
+    expect(completed('kvorum', 'st')).toBe('start status');
+    expect(completed('kvorum', 'set', 'key', '--if')).toBe('--if-absent --if-match');
+    expect(completed('kvorum', 'start', '--work')).toBe('--workers');
+  });
+
+  it('exits with 3 if a value cannot be written to stdout completely', async () => {
+    const value = Buffer.alloc(2 ** 20, 'kvorum');
+    const store = createServer((_request, response) => response.writeHead(200, { ETag: '"1-1"' }).end(value));
+    await new Promise<void>((resolve) => store.listen(0, '127.0.0.1', resolve));
+    const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-room-'));
+    try {
+      const { port } = store.address() as AddressInfo;
+      const command = `"$0" "$1" get key --endpoint localhost:${port}`;
+      const codeOf = (script: string) =>
+        new Promise((resolve) => {
+          const child = spawn('bash', ['-c', script, process.execPath, program], {
+            cwd: folder,
+            stdio: 'ignore',
+          });
+          child.once('close', resolve);
+        });
+      expect(await codeOf(`${command} > whole`)).toBe(0);
+      expect(readFileSync(path.join(folder, 'whole')).equals(value)).toBe(true);
+      expect(await codeOf(`ulimit -f 100; ${command} > part`)).toBe(3);
+      // A reader that closes the pipe early is not a failure.
+      expect(await codeOf(`set -o pipefail; ${command} | head -c 10`)).toBe(0);
+    } finally {
+      store.close().closeAllConnections();
+      rmSync(folder, { recursive: true, force: true });
+    }
+  });
+
+  it('`unquarantine` exits with 2 if the directory has no quarantined data', async () => {
+    const { code, stderr } = await kvorum(['unquarantine', import.meta.dirname, '7']);
+    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('number 7') });
+  });
+
+  it('`start` runs the same launcher as `npm start`, with the same options', async () => {
+    const own = await kvorum(['start', '--help']);
+    expect(own.code).toBe(0);
+    expect(own.stdout.toString()).toContain('--workers');
+    expect(own.stdout.toString()).toBe(
+      spawnSync(process.execPath, [launcher, '--help'], { encoding: 'utf8' }).stdout,
+    );
+    const refused = await kvorum(['start', '--partitions', '3'], {
+      environment: { KVORUM_URL: 'http://store' },
+    });
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('a power of two') });
+    expect(refused.stderr).not.toContain('KVORUM_URL');
+  });
+});

@@ -1,0 +1,49 @@
+/** Misbehaving HTTP servers, each with one kind of fault. */
+import { createServer, type AddressInfo, type Socket } from 'node:net';
+
+const head = 'HTTP/1.1 200 OK\r\nETag: "1-1"\r\nContent-Length: 5\r\n';
+
+export const manners = {
+  'is silent': () => undefined,
+  'closes the connection': (socket: Socket) => socket.destroy(),
+  'stops within the header': (socket: Socket) => socket.write('HTTP/1.1 200 OK\r\nETa'),
+  'ends within the header': (socket: Socket) => socket.end('HTTP/1.1 200 OK\r\nETa'),
+  'stops within the body': (socket: Socket) => socket.write(`${head}\r\nhel`),
+  'ends within the body': (socket: Socket) => socket.end(`${head}\r\nhel`),
+  'speaks another language': (socket: Socket) => socket.end('220 mail.example ESMTP\r\n'),
+  'never comes to an end': (socket: Socket) => {
+    socket.write('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n');
+    const timer = setInterval(() => socket.write('1\r\na\r\n'), 10);
+    socket.on('close', () => clearInterval(timer));
+  },
+} satisfies Record<string, (socket: Socket) => unknown>;
+
+export interface HostileServer {
+  url: string;
+  /** Returns the number of connections that have sent data. */
+  requests: () => number;
+  close: () => void;
+}
+
+export async function hostileServer(answer: (socket: Socket) => unknown): Promise<HostileServer> {
+  const sockets = new Set<Socket>();
+  let requests = 0;
+  const server = createServer((socket) => {
+    sockets.add(socket);
+    socket.on('error', () => undefined);
+    socket.once('data', () => {
+      requests += 1;
+      answer(socket);
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  return {
+    url: `http://127.0.0.1:${port}`,
+    requests: () => requests,
+    close() {
+      for (const socket of sockets) socket.destroy();
+      server.close();
+    },
+  };
+}

@@ -1,0 +1,59 @@
+/** Tests keepalive timing: how long a lock is guaranteed to be held according to the local clocks. */
+import { describe, expect, it, jest } from '@jest/globals';
+import { LockLostError, withLock } from '@kvorum/client';
+import { memoryStore } from '@kvorum/client/testing';
+import {
+  timingAfterFailure,
+  startKeepaliveTiming,
+  remainingHoldMs,
+  nextCheckDelayMs,
+} from '../../../client/src/recipes/keepalive-timing.js';
+
+const since = { steadyMs: 100, wallMs: 5_000 };
+const after = (steadyMs: number, wallMs = steadyMs) => ({
+  steadyMs: since.steadyMs + steadyMs,
+  wallMs: since.wallMs + wallMs,
+});
+
+describe('keepalive timing', () => {
+  const holding = startKeepaliveTiming(since, 15_000);
+
+  it('measures the TTL from the request and expires 10% early', () => {
+    expect(remainingHoldMs(holding, after(0))).toBe(13_500);
+    expect(remainingHoldMs(holding, after(13_400))).toBe(100);
+    expect(remainingHoldMs(holding, after(14_000))).toBe(0);
+  });
+
+  it('uses whichever clock has advanced further, because one may have stopped', () => {
+    expect(remainingHoldMs(holding, after(1_000, 13_400))).toBe(100);
+    expect(remainingHoldMs(holding, after(13_400, -60_000))).toBe(100);
+  });
+
+  it('renews after a third of the TTL, and retries soon after a failure', () => {
+    expect(holding.renewAtMs).toBe(since.steadyMs + 5_000);
+    expect(timingAfterFailure(holding, after(6_000)).renewAtMs).toBe(since.steadyMs + 6_250);
+    expect(timingAfterFailure(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(
+      since.steadyMs + 300,
+    );
+  });
+
+  it('checks every second, or ten times per TTL if that is more often', () => {
+    expect(nextCheckDelayMs(holding, after(0))).toBe(1_000);
+    expect(nextCheckDelayMs(holding, after(13_400))).toBe(100);
+    expect(nextCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);
+  });
+});
+
+it('a lock is lost if the host sleeps for longer than its TTL', async () => {
+  const kv = memoryStore();
+  const now = jest.spyOn(Date, 'now');
+  try {
+    const working = withLock(kv, 'lock', async ({ signal }) => {
+      now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    });
+    await expect(working).rejects.toThrow(LockLostError);
+  } finally {
+    now.mockRestore();
+  }
+});

@@ -1,0 +1,156 @@
+import { describe, expect, it } from '@jest/globals';
+import { nextEndpoint, firstEndpoint } from '../../../client/src/transport/endpoint-selection.js';
+import {
+  recordAttempt,
+  decideRetry,
+  type CallState,
+  type RetryInput,
+  type AttemptOutcome,
+} from '../../../client/src/transport/retry-policy.js';
+import { RetryBudget } from '../../../client/src/transport/retry-budget.js';
+
+const write: CallState = {
+  isWrite: true,
+  namesVersion: false,
+  isDelete: false,
+  attempts: 0,
+  uncertain: false,
+};
+const read: CallState = { ...write, isWrite: false };
+const facts: RetryInput = { remainingMs: 10_000, credit: 10, chance: 0.5, mayRenewToken: false };
+
+function answer(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
+  return { type: 'answer', status, code, applied, retryAfterMs: 0 };
+}
+
+/** Returns the next step after a sequence of attempt outcomes. */
+function after(call: CallState, outcomes: AttemptOutcome[], known: Partial<RetryInput> = {}) {
+  const state = outcomes.reduce(recordAttempt, call);
+  const last = outcomes.at(-1);
+  if (last === undefined) throw new Error('no outcome');
+  return decideRetry(state, last, { ...facts, ...known });
+}
+
+const broken: AttemptOutcome = { type: 'broken' };
+const refused: AttemptOutcome = { type: 'refused' };
+const silent: AttemptOutcome = { type: 'silent' };
+const overloaded = answer(429, 'overloaded');
+const noQuorum = answer(503, 'no-quorum');
+const absent = answer(404, 'key-not-found');
+const conflict = answer(412, 'precondition-failed');
+
+describe('after an attempt', () => {
+  it.each([
+    ['success', answer(200, 'done')],
+    ['that the key is absent', absent],
+  ])('a response reporting %s is returned', (_, outcome) => {
+    expect(after(read, [outcome])).toEqual({ type: 'return' });
+    expect(after(write, [outcome])).toEqual({ type: 'return' });
+  });
+
+  it.each([
+    ['another 404 than that of a key', answer(404, 'unknown-path')],
+    ['a wrong request', answer(400, 'malformed-key')],
+    ['a full disk', answer(507, 'disk-full')],
+    ['a condition that does not hold', conflict],
+  ])('%s is not retried', (_, outcome) => {
+    expect(after(write, [outcome])).toEqual({ type: 'fail', applied: 'nothing' });
+  });
+
+  it('retries a transient error on another endpoint, but an overload on the same one', () => {
+    expect(after(write, [noQuorum])).toMatchObject({ type: 'repeat', elsewhere: true, cost: 1 });
+    expect(after(write, [answer(504, 'outcome-unknown', 'unknown')])).toMatchObject({ type: 'repeat' });
+    expect(after(write, [overloaded])).toMatchObject({ type: 'repeat', elsewhere: false, cost: 1 });
+  });
+
+  it('honors Retry-After, and fails immediately if it exceeds the remaining time', () => {
+    const later: AttemptOutcome = {
+      type: 'answer',
+      status: 503,
+      code: 'partition-moving',
+      applied: 'nothing',
+      retryAfterMs: 1_000,
+    };
+    expect(after(read, [later], { chance: 0 })).toMatchObject({ pauseMs: 1_000 });
+    expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
+  });
+
+  it('does not retry a write close to its timeout while nothing can have been applied', () => {
+    expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
+    expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
+    expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
+    const late = { remainingMs: 200, chance: 0 };
+    expect(after(write, [refused, refused], late)).toEqual({ type: 'fail', applied: 'nothing' });
+    expect(after(write, [refused], late)).toMatchObject({ type: 'repeat' });
+    expect(after(read, [refused, refused], late)).toMatchObject({ type: 'repeat' });
+  });
+
+  it('retries a broken connection immediately and for free once, then with backoff and retry budget', () => {
+    expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, elsewhere: true, cost: 0 });
+    expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
+    expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
+    const poor = { credit: 0.9 };
+    expect(after(write, [broken, broken], poor)).toEqual({ type: 'wait', pauseMs: 75 });
+    const late = { ...poor, remainingMs: 90 };
+    expect(after(write, [broken, broken], late)).toEqual({ type: 'fail', applied: 'unknown' });
+  });
+
+  it('spends no retry budget on unsent requests, and backs off for up to a second', () => {
+    const many = Array.from({ length: 30 }, () => refused);
+    expect(after(write, many, { credit: 0, chance: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
+    expect(after(write, many, { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
+  });
+
+  it('refreshes the token once after a 401', () => {
+    const denied = answer(401, 'unauthorized');
+    expect(after(write, [denied], { mayRenewToken: true })).toMatchObject({
+      type: 'repeat',
+      elsewhere: false,
+    });
+    expect(after(write, [denied])).toEqual({ type: 'fail', applied: 'nothing' });
+  });
+});
+
+describe('the reported outcome after an attempt without a response', () => {
+  it.each([
+    ['a condition that may hold again', conflict],
+    ['an absent key, which may exist when the first attempt arrives', absent],
+    ['a refusal', answer(413, 'value-too-large')],
+  ])('is unknown after %s', (_, outcome) => {
+    expect(after(write, [broken, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
+    expect(after(write, [silent, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
+    expect(after(write, [broken, { type: 'unsendable' }])).toEqual({ type: 'fail', applied: 'unknown' });
+    expect(after(write, [refused, outcome])).not.toMatchObject({ applied: 'unknown' });
+  });
+
+  it('is "nothing" if the precondition requires a superseded version', () => {
+    const call = { ...write, namesVersion: true };
+    expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
+  });
+
+  it('is "nothing" for a read', () => {
+    expect(after(read, [broken, silent], { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
+    expect(after(read, [broken, absent])).toEqual({ type: 'return' });
+  });
+});
+
+describe('a client', () => {
+  it('has a budget of ten retries, refilled by one per ten requests and one per second', () => {
+    const budget = new RetryBudget();
+    for (let request = 0; request < 1_000; request += 1) budget.recordRequest();
+    expect(budget.available(0)).toBe(10);
+    budget.spend(10);
+    for (let request = 0; request < 11; request += 1) budget.recordRequest();
+    expect(budget.available(0)).toBeCloseTo(1.1);
+    expect(budget.available(3_000)).toBeCloseTo(4.1);
+    budget.refund(30);
+    expect(budget.available(60_000)).toBe(10);
+  });
+
+  it('starts at a random endpoint, and advances only once for concurrent failures', () => {
+    expect([0, 0.4, 0.99].map((chance) => firstEndpoint(3, chance))).toEqual([0, 1, 2]);
+    expect(nextEndpoint(2, 2, 3)).toBe(0);
+    expect(nextEndpoint(0, 2, 3)).toBe(0);
+    expect(nextEndpoint(0, 0, 1)).toBe(0);
+  });
+});

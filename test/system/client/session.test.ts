@@ -1,0 +1,131 @@
+/**
+ * Tests read routing in a session: any replica may serve a read, unless it could be behind what the session
+ * has seen.
+ */
+import { describe, expect, it } from '@jest/globals';
+import { connect, ConflictError, UnknownOutcomeError, type Fetch } from '@kvorum/client';
+import { MemoryStore } from '@kvorum/client/testing';
+
+type Answer = ReturnType<Fetch>;
+
+/** Creates clients of an in-memory store whose responses a test can delay or replace. */
+function storeOf() {
+  const store = new MemoryStore();
+  const reads: string[] = [];
+  const instead: ((url: string, init: Parameters<Fetch>[1]) => Answer)[] = [];
+  const fetch: Fetch = (url, init) => {
+    if (init.method === 'GET') reads.push(new URL(url).search.replace(/^\?key=[^&]*&?/, ''));
+    return (instead.shift() ?? store.fetch)(url, init);
+  };
+  const others = connect('http://store', { fetch: store.fetch });
+  const kv = connect('http://store', { fetch, timeoutMs: 300 });
+  return { kv, session: kv.session(), others, reads, instead, store };
+}
+
+/** Returns a `fetch` that executes immediately, but withholds its response until `give` is called. */
+function delayed(store: MemoryStore) {
+  let give: () => void = () => undefined;
+  const isDue = new Promise<void>((resolve) => (give = resolve));
+  const fetch: Fetch = async (url, init) => {
+    const answer = await store.fetch(url, init);
+    await isDue;
+    return answer;
+  };
+  return { fetch, give };
+}
+
+const anyReplica = 'consistency=eventual';
+const primary = '';
+
+describe('a session', () => {
+  it('reads from any replica that has the versions it wrote or read', async () => {
+    const { kv, session, reads } = storeOf();
+    await session.get('key');
+    const { version } = await session.put('key', 'value');
+    await session.get('key');
+    await kv.get('key');
+    expect(reads).toEqual([anyReplica, `minVersion=${version}`, primary]);
+  });
+
+  it('reads from the primary after a failed write, until the primary has responded', async () => {
+    const { session, others, reads, instead } = storeOf();
+    const first = await session.put('key', 'old');
+    const broken = () => Promise.reject(new Error('broken'));
+    instead.push(...Array.from({ length: 20 }, () => broken));
+    await expect(session.put('key', 'new')).rejects.toThrow(UnknownOutcomeError);
+    instead.length = reads.length = 0;
+    await session.get('key', { consistency: 'eventual', minVersion: first.version });
+    await session.get('key');
+    expect(reads).toEqual([primary, `minVersion=${first.version}`]);
+    const { version } = await others.put('key', 'of others');
+    for (const write of [
+      () => session.put('key', 'mine', { ifAbsent: true }),
+      () => session.delete('key', { ifMatch: first.version }),
+    ]) {
+      await expect(write()).rejects.toThrow(ConflictError);
+      reads.length = 0;
+      await session.get('key');
+      await session.get('key');
+      expect(reads).toEqual([primary, `minVersion=${version}`]);
+    }
+  });
+
+  it('does not treat a read that started before a failed write as current', async () => {
+    const { session, reads, instead, store } = storeOf();
+    await session.put('key', 'old');
+    const { fetch, give } = delayed(store);
+    instead.push(fetch);
+    const early = session.get('key');
+    await expect(session.put('key', 'new', { ifAbsent: true })).rejects.toThrow(ConflictError);
+    give();
+    await early;
+    await session.get('key');
+    expect(reads.at(-1)).toBe(primary);
+  });
+
+  it('requires the later of two minimum versions, and none for a linearizable read', async () => {
+    const { session, reads } = storeOf();
+    const { version } = await session.put('key', 'value');
+    await session.get('key', { minVersion: '1-0' });
+    await session.get('key', { minVersion: '"1-0"' });
+    await session.get('key', { minVersion: '2-0' });
+    await session.get('key', { minVersion: '1-10' });
+    await session.get('key', { consistency: 'linearizable' });
+    await session.get('key', { consistency: 'linearizable', minVersion: version });
+    const versions = [version, version, '2-0', '1-10'].map((one) => `minVersion=${one}`);
+    expect(reads).toEqual([...versions, primary, primary]);
+  });
+
+  it('records that a key was absent, even after a delete that found nothing', async () => {
+    const { session, others, reads } = storeOf();
+    await session.put('key', 'value');
+    await others.delete('key');
+    expect(await session.delete('key')).toBeUndefined();
+    await session.get('key');
+    await session.get('key');
+    expect(reads).toEqual([primary, primary]);
+  });
+
+  it('keeps a recorded absence when an older response arrives late', async () => {
+    const { session, others, reads, instead, store } = storeOf();
+    await others.put('key', 'value');
+    const { fetch, give } = delayed(store);
+    instead.push(fetch);
+    const early = session.get('key');
+    await others.delete('key');
+    expect(await session.get('key')).toBeUndefined();
+    give();
+    expect(await early).toMatchObject({ value: 'value' });
+    await session.get('key');
+    expect(reads).toEqual([anyReplica, anyReplica, primary]);
+  });
+
+  it('reads from the primary for keys that it may have evicted', async () => {
+    const { session, reads } = storeOf();
+    for (let key = 0; key <= 1_000; key += 1) await session.get(`key ${key}`);
+    reads.length = 0;
+    await session.get('key 0');
+    await session.get('another');
+    expect(reads).toEqual([primary, primary]);
+  });
+});

@@ -1,0 +1,292 @@
+/** Tests watches, mirrors and locks under network faults and history compaction. */
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import {
+  AccessError,
+  batch,
+  connect,
+  increment,
+  json,
+  KvorumError,
+  list,
+  mirror,
+  watch,
+  watchKeys,
+  withLock,
+  type Change,
+  type Fetch,
+  type Lock,
+} from '@kvorum/client';
+import { MemoryStore } from '@kvorum/client/testing';
+
+const writes = 300;
+
+/**
+ * Returns two clients of one store: `kv` connects directly, and `far` through `disturb`, which injects
+ * faults.
+ */
+function twoWays(disturb: (url: URL, deliver: () => ReturnType<Fetch>) => ReturnType<Fetch>) {
+  const store = new MemoryStore();
+  const disturbed: Fetch = (url, init) => disturb(new URL(url), () => store.fetch(url, init));
+  return {
+    kv: connect('http://store', { fetch: store.fetch }),
+    far: connect(['http://one', 'http://other'], { fetch: disturbed }),
+  };
+}
+
+function refusal(status: number, code: string): Awaited<ReturnType<Fetch>> {
+  const body = new TextEncoder().encode(JSON.stringify({ code, detail: '', applied: 'nothing' }));
+  return { status, headers: { get: () => null }, arrayBuffer: () => Promise.resolve(body.buffer) };
+}
+
+afterEach(() => void jest.useRealTimers());
+
+describe('a watch', () => {
+  it.each([429, 502, 503])('resumes after 40 seconds of %i responses', async (status) => {
+    jest.useFakeTimers();
+    let isDown = true;
+    const { far } = twoWays(async (_url, deliver) => (isDown ? refusal(status, 'unavailable') : deliver()));
+    const received: unknown[] = [];
+    void watch(far, { initial: true })
+      .next()
+      .then(({ value }) => received.push(value));
+    await jest.advanceTimersByTimeAsync(40_000);
+    isDown = false;
+    await jest.advanceTimersByTimeAsync(3_000);
+    expect(received).toEqual([{ type: 'synced' }]);
+  });
+
+  it('outlasts an outage shorter than timeoutMs that begins late in a poll', async () => {
+    jest.useFakeTimers();
+    let isDown = false;
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const reply = isDown ? undefined : await deliver();
+      return reply === undefined || isDown ? refusal(502, 'unavailable') : reply;
+    });
+    const next = watch(far, { timeoutMs: 10_000 }).next();
+    const outcome = next.then(({ value }) => value.type, String);
+    await jest.advanceTimersByTimeAsync(19_000);
+    isDown = true;
+    await jest.advanceTimersByTimeAsync(6_000);
+    isDown = false;
+    await jest.advanceTimersByTimeAsync(15_000);
+    await kv.put('a', '1');
+    expect(await outcome).toBe('put');
+  });
+
+  it.each([watch, watchKeys])('includes a write made before the first iteration (%p)', async (start) => {
+    const { far } = twoWays(async (url, deliver) => {
+      // The write would overtake the request for the starting position.
+      if (url.pathname === '/v1/watch') await new Promise((resolve) => setTimeout(resolve, 20));
+      return deliver();
+    });
+    const changes = start(far);
+    await far.put('a', '1');
+    expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'a' });
+  });
+
+  it('includes writes by other clients once it is ready, and does not poll until it is iterated', async () => {
+    const requests: string[] = [];
+    const { kv, far } = twoWays((url, deliver) => (requests.push(url.search), deliver()));
+    const changes = watchKeys(far.collection('x/'), { key: 'b' });
+    await changes.ready;
+    await kv.put('x/a', '1');
+    const { version } = await kv.put('x/b', '2');
+    expect(requests).toEqual(['?key=x%2Fb&wait=0']);
+    expect((await changes.next()).value).toEqual({ type: 'put', key: 'b', version });
+  });
+
+  it('reports a failed start at the first iteration, without blocking writes', async () => {
+    const { far } = twoWays(async (url, deliver) =>
+      url.pathname === '/v1/watch' ? refusal(403, 'forbidden') : deliver(),
+    );
+    const changes = watch(far);
+    await far.put('a', '1');
+    await new Promise((resolve) => setImmediate(resolve));
+    await expect(changes.next()).rejects.toThrow(AccessError);
+  });
+
+  it('does not repeat a listed value after an empty poll that was still catching up', async () => {
+    let polls = 0;
+    const { kv, far } = twoWays(async (url, deliver) => {
+      if (url.pathname === '/v1/keys') await kv.put('a', 'listed');
+      const cursor = url.searchParams.get('since');
+      if (cursor === null || (polls += 1) > 1) return deliver();
+      await kv.put('b', 'later');
+      const body = new TextEncoder().encode(JSON.stringify({ changes: [], cursor }));
+      return { ...refusal(200, ''), arrayBuffer: () => Promise.resolve(body.buffer) };
+    });
+    const changes = watch(far, { initial: true });
+    const events = [await changes.next(), await changes.next(), await changes.next()];
+    expect(events.map(({ value }) => value)).toMatchObject([{ key: 'a' }, { type: 'synced' }, { key: 'b' }]);
+  });
+
+  it('delivers each change exactly once while requests and responses are lost', async () => {
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const chance = Math.random();
+      if (chance < 0.2) throw new Error('connect ECONNREFUSED');
+      const reply = await deliver();
+      if (chance < 0.4) throw new Error('the connection broke');
+      return reply;
+    });
+    await increment(kv, 'number');
+    const told: string[] = [];
+    const watching = (async () => {
+      for await (const change of watch(far, { initial: true })) {
+        if (change.type === 'put') told.push(change.value);
+        if (told.at(-1) === String(writes)) return;
+      }
+    })();
+    while (told.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    for (let turn = 1; turn < writes; turn += 1) {
+      await increment(kv, 'number');
+      if (turn % 10 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+    await watching;
+    expect(told).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
+  });
+
+  it('resets and relists after history compaction if `initial` is set, and otherwise throws', async () => {
+    let isGone = false;
+    const { kv, far } = twoWays(async (url, deliver) => {
+      if (!isGone || !url.searchParams.has('since')) return deliver();
+      isGone = false;
+      return refusal(410, 'history-compacted');
+    });
+    await kv.put('old', '1');
+    const told: string[] = [];
+    const textOf = (change: Change<string>) =>
+      'key' in change ? `${change.type} ${change.key}` : change.type;
+    for await (const change of watch(far, { initial: true })) {
+      told.push(textOf(change));
+      if (told.length === 2) {
+        isGone = true;
+        await kv.delete('old');
+        await kv.put('new', '2');
+      }
+      if (told.length === 5) break;
+    }
+    expect(told).toEqual(['put old', 'synced', 'reset', 'put new', 'synced']);
+    isGone = true;
+    const error: unknown = await watch(far)
+      .next()
+      .catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(KvorumError);
+    expect(error).toMatchObject({ code: 'history-compacted' });
+  });
+});
+
+describe('a mirror', () => {
+  it('reports when it is stale, and keeps the old state until the new one is complete', async () => {
+    let isRefused = false;
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const reply = await deliver();
+      return isRefused ? refusal(403, 'origin-not-allowed') : reply;
+    });
+    const until = async (isSo: () => boolean) => {
+      while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5));
+    };
+    await kv.put('a', '1');
+    const ending = new AbortController();
+    const mirrored = await mirror(far, { signal: ending.signal });
+    isRefused = true;
+    await kv.delete('a');
+    await kv.put('b', '2');
+    await until(() => mirrored.failure !== undefined);
+    expect([...mirrored]).toEqual([['a', '1']]);
+    isRefused = false;
+    await until(() => mirrored.failure === undefined);
+    expect([...mirrored]).toEqual([['b', '2']]);
+    ending.abort();
+    isRefused = true;
+    await expect(mirror(far)).rejects.toThrow(AccessError);
+  });
+});
+
+describe('a value that the codec rejects', () => {
+  async function flagsWithInvalidValue() {
+    const { kv } = twoWays((_url, deliver) => deliver());
+    await kv.put('flags/a', 'True');
+    await kv.put('flags/b', 'true');
+    return { kv, flags: kv.collection('flags/', json()) };
+  }
+
+  it('is an event of a watch, which continues', async () => {
+    const { kv, flags } = await flagsWithInvalidValue();
+    const changes = watch(flags);
+    await kv.put('flags/b', 'False');
+    await flags.put('c', 1);
+    expect((await changes.next()).value).toMatchObject({ type: 'invalid', key: 'b', error: { key: 'b' } });
+    expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'c' });
+  });
+
+  it('is listed by a mirror until it is corrected, while other keys stay current', async () => {
+    const { kv, flags } = await flagsWithInvalidValue();
+    const stopping = new AbortController();
+    const mirrored = await mirror(flags, { signal: stopping.signal });
+    const state = () => [Object.fromEntries(mirrored), [...mirrored.invalid.keys()], mirrored.failure];
+    expect(state()).toEqual([{ b: true }, ['a'], undefined]);
+    await kv.put('flags/b', 'False');
+    await flags.put('a', false);
+    while (!mirrored.has('a')) await new Promise((resolve) => setTimeout(resolve, 1));
+    expect(state()).toEqual([{ a: false }, ['b'], undefined]);
+    stopping.abort();
+  });
+
+  it('is named in the error of a listing, or skipped on request', async () => {
+    const { flags } = await flagsWithInvalidValue();
+    await expect(list(flags).next()).rejects.toThrow('"flags/a"');
+    const skipped: unknown[] = [];
+    const { value } = await list(flags, { onInvalid: ({ key }) => skipped.push(key) }).next();
+    expect([value?.key, skipped]).toEqual(['b', ['a']]);
+  });
+
+  it('does not make a batch deny its writes', async () => {
+    const { flags } = await flagsWithInvalidValue();
+    const operations = [{ op: 'delete', key: 'b' } as const, { op: 'get', key: 'a' } as const];
+    await expect(batch(flags, operations)).rejects.toMatchObject({ key: 'a', applied: 'unknown' });
+  });
+});
+
+describe('a lock', () => {
+  it('is reported as lost after synchronous work that outlasts the TTL', async () => {
+    jest.useFakeTimers();
+    const { kv } = twoWays((_url, deliver) => deliver());
+    // Moves the clock without running timers.
+    const block = () => jest.setSystemTime(Date.now() + 4_000);
+    await expect(withLock(kv, 'a', block, { ttl: 3 })).rejects.toMatchObject({ name: 'LockLostError' });
+    const seen: boolean[] = [];
+    const work = (lock: Lock) => seen.push(lock.signal.aborted, (block(), lock.signal.aborted));
+    await expect(withLock(kv, 'b', work, { ttl: 3 })).rejects.toMatchObject({ name: 'LockLostError' });
+    expect(seen).toEqual([false, true]);
+  });
+
+  it('is released if the caller aborts while the grant is in transit', async () => {
+    const stopping = new AbortController();
+    const { kv, far } = twoWays(async (_url, deliver) => {
+      const reply = await deliver();
+      stopping.abort(new Error('cancelled'));
+      return reply;
+    });
+    const work = jest.fn();
+    await expect(withLock(far, 'a', work, { signal: stopping.signal })).rejects.toThrow('cancelled');
+    expect([await kv.get('a'), work.mock.calls]).toEqual([undefined, []]);
+  });
+
+  it('is reported as lost before another client can acquire it', async () => {
+    let isCut = false;
+    const { kv, far } = twoWays((_url, deliver) =>
+      isCut ? Promise.reject(new Error('the connection broke')) : deliver(),
+    );
+    const holding = withLock(
+      far,
+      'lock',
+      async ({ signal }) => {
+        isCut = true;
+        await new Promise((resolve) => signal.addEventListener('abort', resolve));
+        return kv.get('lock').then((entry) => expect(entry).toBeDefined());
+      },
+      { ttl: 4 },
+    );
+    await expect(holding).rejects.toMatchObject({ name: 'LockLostError' });
+  });
+});

@@ -1,0 +1,188 @@
+/**
+ * End-to-end tests of `npm start -- --access-policy-file FILE`: token authentication, and changed, invalid or deleted
+ * policy files.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { hashToken, generateToken } from '../../../platform/access/static-token.js';
+import { eventually, ProcessCluster } from './cluster.js';
+
+jest.setTimeout(600_000);
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
+const file = path.join(folder, 'access.yaml');
+const dist = path.resolve(import.meta.dirname, '../../..');
+const [admin, shop] = [generateToken(), generateToken()];
+const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
+let cluster: ProcessCluster;
+
+function grant(name: string, token: string, keys: string): string {
+  return [
+    '---\napiVersion: kvorum.dev/v1alpha1\nkind: KvorumAccess',
+    `metadata: {name: ${name}}\nspec:\n  subjects: [{tokenSha256: '${hashToken(token)}'}]`,
+    `  rules: [{keys: ['${keys}'], verbs: [read, write, delete, view]}]\n`,
+  ].join('\n');
+}
+
+const whole = grant('admin', admin, '*') + grant('shop', shop, 'shop/*');
+
+beforeAll(async () => {
+  writeFileSync(file, whole);
+  cluster = await ProcessCluster.start(['--workers', '3', '--access-policy-file', file]);
+});
+afterAll(async () => {
+  await cluster.stop();
+  rmSync(folder, { recursive: true });
+});
+
+const ask = (worker: number, target: string, token: string | null, init: RequestInit = {}) =>
+  fetch(cluster.workerUrl(worker) + target, { ...init, headers: token === null ? {} : bearer(token) });
+
+/** Returns a condition that is met once every worker responds to a read with this status. */
+const allAnswer = (token: string, wanted: number) => async () => {
+  const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', token)));
+  return answers.every(({ status }) => status === wanted) || undefined;
+};
+
+function command(token: string, ...words: string[]) {
+  const env = { ...process.env, KVORUM_TOKEN: token, KVORUM_URL: cluster.workerUrl(0) };
+  return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...words], { env, encoding: 'utf8' });
+}
+
+it('authenticates a token on every worker and limits it to its keys', async () => {
+  const put = { method: 'PUT', body: 'x' };
+  expect((await ask(0, '/v1/kv/shop%2F1', null, put)).status).toBe(401);
+  expect((await ask(0, '/v1/kv/shopping', shop, put)).status).toBe(403);
+  expect((await ask(0, '/v1/kv/shop%2F1', shop, put)).status).toBe(201);
+  for (const worker of [0, 1, 2]) expect((await ask(worker, '/v1/kv/shop%2F1', shop)).status).toBe(200);
+  // Requests between workers, and from the controller to workers, use internal credentials.
+  for (const worker of [0, 1, 2])
+    await eventually('the view of the primary', async () => {
+      const reply = await ask(worker, '/v1/explain/shop%2F1', shop);
+      const { reportedBy, primary } = (await reply.json()) as Record<string, unknown>;
+      return reportedBy === primary || undefined;
+    });
+  expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
+});
+
+it('authenticates the CLI, which can also generate tokens', () => {
+  expect(command(shop, 'get', 'shop/1')).toMatchObject({ status: 0, stdout: 'x' });
+  expect(command(shop, 'get', 'other').status).toBe(4);
+  expect(command('', 'get', 'shop/1').status).toBe(4);
+  expect(command(shop, 'whoami').stdout).toMatch(
+    /^shop, by the token .*\n {2}read, write, delete, view: shop/,
+  );
+  const [token = '', line] = command('', 'token', 'new').stdout.split('\n');
+  expect(line).toBe(`tokenSha256: '${hashToken(token)}'`);
+});
+
+it('starts a backup only for a token that may read all keys', async () => {
+  const backup = (token: string) =>
+    command(token, 'backup', '--to', path.join(folder, 'backup'), '--controller', cluster.controller);
+  expect([backup('').status, backup(shop).status]).toEqual([4, 4]);
+  expect(await (await fetch(`${cluster.controller}/v1/backups`)).json()).toMatchObject({ recent: [] });
+  expect((await ask(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
+  expect(backup(admin)).toMatchObject({ status: 0 });
+  const views = ['/v1/status', '/v1/restart-safety', '/v1/ring', '/v1/backups', '/metrics'];
+  for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
+    // The server may have closed an idle connection while the command was running.
+    expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');
+});
+
+it('does not send a token in plaintext to the remote controller of a cluster with TLS', () => {
+  const remote = ['--endpoint', 'https://kv.example:7401', '--controller', 'http://kv.example:7400'];
+  expect(command(admin, 'backup', ...remote)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('without TLS') as unknown,
+  });
+});
+
+it('keeps the previous policy when the file is invalid, and closes a watch on revocation', async () => {
+  const watching = await ask(1, '/v1/watch?prefix=shop/', shop);
+  expect(watching.status).toBe(200);
+  writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
+  await eventually('a word of the damage', () => {
+    const log = readFileSync(path.join(cluster.folder, 'logs/worker-1.log'), 'utf8');
+    return Promise.resolve(log.includes('access policy rejected') || undefined);
+  });
+  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
+  writeFileSync(file, grant('admin', admin, '*'));
+  expect(await watching.text()).toContain('event: synced');
+  await eventually('the right to be gone everywhere', allAnswer(shop, 401));
+});
+
+it('reports a rejected policy in the status and the metrics until it is corrected', async () => {
+  const reported = async (kinds: string[]) => {
+    const { rejectedConfiguration = [] } = await cluster.status();
+    return rejectedConfiguration.map(({ kind }) => kind).join() === kinds.join() || undefined;
+  };
+  const ownView = async () => (await ask(0, '/v1/status', admin)).json();
+  const metrics = async () => (await ask(0, '/metrics', null)).text();
+  writeFileSync(file, whole);
+  await eventually('the original policy', allAnswer(shop, 200));
+  await eventually('earlier reports to clear', () => reported([]));
+  writeFileSync(file, whole.replace(/view\]\}\]\n$/, 'peek]}]\n'));
+  await eventually('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
+  expect(JSON.stringify(await cluster.status())).not.toContain('peek');
+  expect(await ownView()).toMatchObject({
+    rejectedConfiguration: [
+      { worker: 'worker-1', kind: 'access_policy', reason: expect.stringContaining('peek') },
+    ],
+  });
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 1');
+  expect(command(admin, 'status').stdout).toMatch(/access policy rejected by worker-1: .*peek/);
+  expect(command(admin, 'status', '--controller', cluster.controller).stdout).toContain(
+    'access policy rejected by worker-1, worker-2, worker-3\n',
+  );
+  await eventually('the warning of the launcher', () =>
+    Promise.resolve(cluster.output.includes('Warning: access policy rejected') || undefined),
+  );
+  writeFileSync(file, whole);
+  await eventually('the reports to clear', () => reported([]));
+  expect(await ownView()).not.toHaveProperty('rejectedConfiguration');
+  expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 0');
+});
+
+it('rejects all tokens while the file is deleted', async () => {
+  rmSync(file);
+  await eventually('the revocation', allAnswer(admin, 401));
+  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
+  writeFileSync(file, whole);
+  await eventually('the token to work again', allAnswer(admin, 200));
+});
+
+it('rejects all requests on a worker that starts with an invalid policy file', async () => {
+  writeFileSync(file, 'kind: [');
+  const [worker] = (await cluster.status()).workers;
+  process.kill(worker?.pid ?? 0, 'SIGKILL');
+  await eventually('the worker to be back', async () => {
+    const { status } = await fetch(`${cluster.workerUrl(0)}/livez`);
+    return status === 200 || undefined;
+  });
+  expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(503);
+  const refused = await ask(0, '/v1/kv/shop%2F1', admin);
+  expect(await refused.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
+  expect((await ask(1, '/v1/kv/shop%2F1', admin)).status).toBe(200);
+  writeFileSync(file, whole);
+  await eventually('the worker to let people in', async () => {
+    return (await ask(0, '/v1/kv/shop%2F1', admin)).status === 200 || undefined;
+  });
+  expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(200);
+});
+
+it('refuses to launch with an invalid or missing policy file', () => {
+  const damaged = path.join(folder, 'damaged.yaml');
+  writeFileSync(damaged, whole.replace('rules:', 'rights:'));
+  for (const [given, reason] of [
+    [damaged, 'Unrecognized key: "rights"'],
+    [path.join(folder, 'none.yaml'), 'cannot be read'],
+  ] as const) {
+    const options = ['--access-policy-file', given, '--data-dir', path.join(folder, 'data')];
+    const ended = spawnSync(process.execPath, [path.join(dist, 'cli/local/main.js'), ...options], {
+      encoding: 'utf8',
+    });
+    expect([ended.status, ended.stderr]).toEqual([2, expect.stringContaining(reason)]);
+  }
+});

@@ -1,0 +1,49 @@
+/** Runs each reader of a backup target in process. The private key is taken from the environment. */
+import { archivedVersions } from '../../../backup/read/key-history.js';
+import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
+import { openTarget } from '../../../backup/targets/open-target.js';
+import type { RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
+import { KeySource } from '../../../backup/read/key-source.js';
+import { newFolder } from '../../integration/storage/folder.js';
+import * as recorded from './recorded-archive.js';
+
+/** The scratch directory. The importing test removes it. */
+export const work = newFolder('memory');
+
+export const restore = (folder: string, wanted: Partial<RecoveryTarget> = {}) =>
+  recorded.restoredData(folder, wanted, work);
+export const messageOf = (error: unknown) => (error as Error).message;
+
+export async function verify(folder: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
+  const target = hasKey ? await openTarget({ folder }) : new DirectoryTarget(folder);
+  return verifyTarget(target, { store: '', backup: '', all: false, workFolder: work, ...options });
+}
+
+export async function restorePrefix(target: string, atMs: number | null): Promise<Record<string, unknown>> {
+  const task = { target, store: '', backup: '', atMs, prefix: 'data/', from: 0, workFolder: work };
+  const source = await KeySource.open(task, Date.now);
+  const data: Record<string, unknown> = {};
+  try {
+    for await (const { rows } of source.parts()) for (const { key, value } of rows) data[key] = value;
+  } finally {
+    await source.close();
+  }
+  return data;
+}
+
+export async function historyOf(folder: string): Promise<string[]> {
+  const catalog = await BackupCatalog.open(await openTarget({ folder }));
+  const values: string[] = [];
+  for await (const { value } of archivedVersions(catalog, { store: '' }, Buffer.from('data/page'), work))
+    values.push(Buffer.from(value).toString());
+  return values;
+}
+
+/** Returns the request that an error message suggests. */
+export function suggestion(message: string): { backup: string; at: number } {
+  const [, backup = '', at = ''] =
+    /latest intact recovery point.* --backup (\S+) --at (\S+)/.exec(message) ?? [];
+  return { backup, at: Date.parse(at) };
+}

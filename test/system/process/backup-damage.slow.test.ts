@@ -1,0 +1,380 @@
+/**
+ * Tests verify and restore on corrupt, copied and shared backup targets. Two real clusters write one archive
+ * each, with and without encryption. Most tests then read modified copies in-process; the last ones run the
+ * CLI.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { isPermanentFailure } from '../../../core/backup/restore-message.js';
+import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
+import { defaultLimits } from '../../../core/limits.js';
+import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
+import { copyRecoveryPoint } from '../../../backup/read/copy-recovery-point.js';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
+import type { RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import type { VerifyOptions } from '../../../backup/verify/verify-target.js';
+import type { Clock } from '../../../node/ports.js';
+import { LocalStoreRestorer } from '../../../node/backup/restore/store-restorer.js';
+import { decryptStream, encryptTo } from '../../../platform/age-encryption.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
+import { eventually } from './cluster.js';
+import * as recorded from './recorded-archive.js';
+import type { FileKind, RecordedArchive } from './recorded-archive.js';
+import { pair } from '../../support/age-key-pair.js';
+
+jest.setTimeout(300_000);
+
+const { latestData } = recorded;
+const archives = {} as Record<'plaintext' | 'encrypted', RecordedArchive>;
+
+beforeAll(async () => {
+  // The file of an empty partition differs between clusters only in its epoch, which derives from the start
+  // time. Clusters that start concurrently can therefore write identical files.
+  archives.plaintext = await recorded.recordArchive(path.join(work, 'plaintext'));
+  archives.encrypted = await recorded.recordArchive(
+    path.join(work, 'encrypted'),
+    '--backup-recipients',
+    pair.recipient,
+  );
+  process.env[decryptionKeyVariable] = pair.identity;
+});
+afterAll(() => {
+  Reflect.deleteProperty(process.env, decryptionKeyVariable);
+  fs.rmSync(work, { recursive: true, force: true });
+});
+
+/** Returns the other cluster's file of the same kind, encrypted exactly if the replaced file is. */
+async function foreignFile(archive: RecordedArchive, kind: FileKind): Promise<Uint8Array> {
+  const other = archive === archives.plaintext ? archives.encrypted : archives.plaintext;
+  const { name } = other.files[kind];
+  const content = fs.readFileSync(path.join(other.folder, name));
+  if (name.endsWith('.json')) return content;
+  if (name.endsWith('.gz')) return encryptTo([pair.recipient], content);
+  return buffer(decryptStream([pair.identity], Readable.from([content])));
+}
+
+function flipped(content: Buffer, at: number): Buffer {
+  content.writeUInt8(content.readUInt8(at) ^ 1, at);
+  return content;
+}
+
+type Damage = (
+  content: Buffer,
+  archive: RecordedArchive,
+  kind: FileKind,
+) => Promise<Uint8Array> | Buffer | null;
+const damages = {
+  missing: () => null,
+  truncated: (content) => content.subarray(0, content.length >> 1),
+  // In an encrypted file this changes the wrapped key, which looks like a wrong private key.
+  'bit flip in the header': (content) => flipped(content, 40),
+  'bit flip in the body': (content) => flipped(content, content.length - 20),
+  "replaced by another cluster's": (_content, archive, kind) => foreignFile(archive, kind),
+} satisfies Record<string, Damage>;
+
+async function damagedCopy(archive: RecordedArchive, kind: FileKind, damage: Damage): Promise<string> {
+  const folder = recorded.copyOf(archive.folder, work);
+  const file = path.join(folder, archive.files[kind].name);
+  const content = await damage(fs.readFileSync(file), archive, kind);
+  if (content !== null && fs.readFileSync(file).equals(content)) throw new Error(`${file} was not modified`);
+  if (content === null) fs.rmSync(file);
+  else fs.writeFileSync(file, content);
+  return folder;
+}
+
+describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
+  const keyChoices = name === 'encrypted' ? [true, false] : [true];
+  const history = ['last', 'third', 'second', 'first'];
+
+  it('passes every check while it is intact', async () => {
+    const { folder, latestMs } = archives[name];
+    expect(await restore(folder)).toEqual(latestData);
+    expect(await restorePrefix(folder, Date.now())).toEqual(latestData);
+    expect(await historyOf(folder)).toEqual(history);
+    for (const hasKey of keyChoices)
+      for (const all of [true, false])
+        expect(await verify(folder, { all }, hasKey)).toMatchObject({
+          ...{ problems: [], warnings: [] },
+          ranges: [{ ranges: [{ toMs: latestMs }] }],
+        });
+  });
+
+  const applicable = Object.entries<Damage>(damages).filter(
+    ([damageName]) => name === 'encrypted' || !damageName.endsWith('header'),
+  );
+
+  describe.each(applicable)('%s', (damageName, damage) => {
+    const needed = recorded.fileKinds.filter((kind) => !kind.startsWith('older') && kind !== 'pointer');
+
+    it.each(needed)('%s: verify and restore fail and name the latest intact point', async (kind) => {
+      const archive = archives[name];
+      const folder = await damagedCopy(archive, kind, damage);
+      const message = await restore(folder).then(JSON.stringify, messageOf);
+      const intact = suggestion(message);
+      expect([message, intact.at]).toEqual([message, archive.files[kind].intactMs]);
+      for (const hasKey of keyChoices) expect((await verify(folder, {}, hasKey)).problems).toEqual([message]);
+      expect((await verify(folder, { all: true }, false)).problems).toContain(message);
+      expect((await verify(folder, intact, false)).problems).toEqual([]);
+      expect(suggestion(await restorePrefix(folder, Date.now()).then(JSON.stringify, messageOf))).toEqual(
+        intact,
+      );
+      expect(await restore(folder, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
+      if (kind.endsWith('mark'))
+        await expect(historyOf(folder)).rejects.toMatchObject({ name: 'CorruptBackupError' });
+      else
+        expect([history, 'CorruptBackupError']).toContainEqual(
+          await historyOf(folder).catch((error: unknown) => (error as Error).name),
+        );
+    });
+
+    it.each(recorded.fileKinds.filter((kind) => kind.startsWith('older')))(
+      '%s: the latest point is restored, and verify --all does not report what is lost',
+      async (kind) => {
+        const archive = archives[name];
+        const folder = await damagedCopy(archive, kind, damage);
+        expect(await restore(folder)).toEqual(latestData);
+        // Without its manifest, an older backup is indistinguishable from one that was interrupted.
+        const isDetectable = kind !== 'older manifest' || damageName !== 'missing';
+        const { ranges: latest } = await verify(folder, { at: archive.latestMs }, false);
+        for (const hasKey of keyChoices) {
+          const { problems, warnings, ranges } = await verify(folder, { all: true }, hasKey);
+          expect(isDetectable ? problems : warnings).not.toEqual([]);
+          expect(ranges).toEqual(latest);
+        }
+      },
+    );
+
+    it('pointer: the latest point can be restored', async () => {
+      const folder = await damagedCopy(archives[name], 'pointer', damage);
+      const outcome = await restore(folder).catch((error: unknown) =>
+        restore(folder, suggestion(messageOf(error))),
+      );
+      expect(outcome).toEqual(latestData);
+    });
+  });
+});
+
+describe('selection', () => {
+  it('does not fall back to an earlier restore point if the one for the requested time is missing', async () => {
+    const { files } = archives.plaintext;
+    const folder = await damagedCopy(archives.plaintext, 'mark', damages.missing);
+    const at = files.mark.intactMs + 1;
+    await expect(restore(folder, { at })).rejects.toThrow('is missing');
+    await expect(restorePrefix(folder, at)).rejects.toThrow('is missing');
+    expect((await verify(folder, { at })).problems).toEqual([expect.stringContaining('is missing')]);
+  });
+
+  it('detects the deletion of the entire log, or of the entire newest backup', async () => {
+    const { folder, timeline, backups } = archives.plaintext;
+    const copy = recorded.copyOf(folder, work);
+    fs.rmSync(path.join(copy, timeline, 'log'), { recursive: true });
+    await expect(restore(copy)).rejects.toThrow(new RegExp(`--backup ${backups.newer}$`));
+    fs.rmSync(path.join(copy, timeline, 'latest-mark.json'));
+    fs.rmSync(path.join(copy, timeline, 'backups', backups.newer), { recursive: true });
+    await expect(restore(copy)).rejects.toThrow(new RegExp(`--backup ${backups.older}$`));
+    await expect(restorePrefix(copy, null)).rejects.toThrow(new RegExp(`--backup ${backups.older}$`));
+  });
+
+  it('does not report restore points written during the listing as corruption', async () => {
+    const { folder, files, latestMs } = archives.plaintext;
+    class GrowingTarget extends DirectoryTarget {
+      override async *list(prefix: string) {
+        for await (const file of super.list(prefix))
+          if (prefix !== '' || !file.name.includes('/marks/') || file.name < files.mark.name) yield file;
+      }
+    }
+    const catalog = await BackupCatalog.open(new GrowingTarget(folder));
+    expect(await catalog.selectIntact({ store: '', backup: '' })).toMatchObject({ wallMs: latestMs });
+  });
+
+  it('accepts a log whose start retention has pruned, and reports only the remaining range', async () => {
+    const { folder, timeline, files } = archives.plaintext;
+    const copy = recorded.copyOf(folder, work);
+    for (const mark of recorded.filesIn(copy))
+      if (mark.startsWith(`${timeline}/log/marks/`) && mark <= files['older mark'].name)
+        fs.rmSync(path.join(copy, mark));
+    const { problems, ranges } = await verify(copy, { all: true });
+    expect(problems).toEqual([]);
+    expect(ranges[0]?.ranges.map(({ fromMs, toMs }) => fromMs === toMs)).toEqual([true, false]);
+  });
+
+  it('reads a target from any directory level, and a backup from a renamed copy', async () => {
+    const { folder, clusterId, timeline, backups } = archives.encrypted;
+    const backup = path.join(folder, timeline, 'backups', backups.newer);
+    const ofBackup = await restore(folder, { backup: backups.newer });
+    const levels = [
+      ...[clusterId, timeline].map((level) => [path.join(folder, level), latestData] as const),
+      ...[path.dirname(backup), backup, recorded.copyOf(backup, work)].map(
+        (level) => [level, ofBackup] as const,
+      ),
+    ];
+    for (const [level, data] of levels) {
+      expect(await restore(level)).toEqual(data);
+      expect((await verify(level, { all: true })).problems).toEqual([]);
+    }
+  });
+
+  it('ignores unrelated files and a copy of a backup within the target', async () => {
+    const { folder, timeline, backups } = archives.plaintext;
+    const copy = recorded.copyOf(folder, work);
+    for (const name of ['monday', 'old copy'])
+      fs.cpSync(path.join(copy, timeline, 'backups', backups.newer), path.join(copy, name), {
+        recursive: true,
+      });
+    await new DirectoryTarget(copy).put('website/manifest.json', Buffer.from('{}'));
+    expect(await restore(copy)).toEqual(latestData);
+    expect(await verify(copy, { all: true })).toMatchObject({
+      problems: [],
+      warnings: [expect.stringContaining('old copy')],
+    });
+  });
+
+  it('verifies a shared target per cluster', async () => {
+    const { plaintext, encrypted } = archives;
+    const folder = await damagedCopy(plaintext, 'tail', damages.missing);
+    fs.cpSync(encrypted.folder, folder, { recursive: true });
+    const problems = async (options: Partial<VerifyOptions>) => (await verify(folder, options)).problems;
+    expect(await problems({})).toEqual([expect.stringContaining('2 clusters')]);
+    expect(await problems({ store: encrypted.clusterId, all: true })).toEqual([]);
+    for (const options of [{ store: plaintext.clusterId }, { all: true }])
+      expect(await problems(options)).toEqual([expect.stringContaining('is missing')]);
+  });
+
+  it('copies a recovery point with its log, as the test restore does for a volume', async () => {
+    const { folder, files } = archives.encrypted;
+    for (const wanted of [{}, { at: files.mark.intactMs }]) {
+      const copy = fs.mkdtempSync(path.join(work, 'point-'));
+      const catalog = await BackupCatalog.open(new DirectoryTarget(folder));
+      await copyRecoveryPoint(catalog, { store: '', backup: '', ...wanted }, new DirectoryTarget(copy));
+      expect(await restore(copy)).toEqual(await restore(folder, wanted));
+    }
+  });
+});
+
+describe('a restoring worker', () => {
+  let now = 0;
+  const restorerIn = (dataDir: string) =>
+    new LocalStoreRestorer({
+      ...{ worker: 'w', clusterId: 'c', dataDir, limits: defaultLimits, restart: () => undefined },
+      clock: { now: () => now } as Clock,
+    });
+
+  it('does not retry after corruption, and accepts the suggested point', async () => {
+    const folder = await damagedCopy(archives.plaintext, 'log segment', damages['bit flip in the body']);
+    const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
+    const load = async (request: Partial<RecoveryTarget>) => {
+      const wanted = formatRestoreSpec({ target: { folder }, store: '', backup: '', ...request });
+      const found = await eventually('a point', () =>
+        Promise.resolve(restorer.take(wanted, null).found ?? undefined),
+      );
+      const take = () => restorer.take(wanted, { folder: found.folder, epoch: 9, partitions: [0, 1] });
+      const isOver = () => take().failed !== '' || take().made?.storeId !== '';
+      await eventually('the end of the load', () => Promise.resolve(isOver() || undefined));
+      return take;
+    };
+    const take = await load({});
+    const { failed } = take();
+    now += 3_600_000;
+    expect([isPermanentFailure(failed), take().failed]).toEqual([true, failed]);
+    expect((await load(suggestion(failed)))()).toMatchObject({ failed: '', made: { loaded: 2 } });
+    restorer.close();
+  });
+
+  it('retries while the target cannot be read', async () => {
+    const folder = path.join(work, 'not-mounted');
+    fs.writeFileSync(folder, '');
+    const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
+    const take = () => restorer.take(formatRestoreSpec({ target: { folder }, store: '', backup: '' }), null);
+    const failed = await eventually('a failure', () =>
+      Promise.resolve(take().failed === '' ? undefined : take().failed),
+    );
+    expect(isPermanentFailure(failed)).toBe(false);
+    fs.rmSync(folder);
+    fs.cpSync(archives.plaintext.folder, folder, { recursive: true });
+    now += 3_600_000;
+    await eventually('the backup', () => Promise.resolve(take().found ?? undefined));
+    restorer.close();
+  });
+});
+
+describe('command line', () => {
+  function start(program: string, words: string[], environment: NodeJS.ProcessEnv = {}) {
+    const file = path.resolve(import.meta.dirname, '../../..', program);
+    const child = spawn(process.execPath, [file, ...words], { env: { ...process.env, ...environment } });
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += String(part)));
+    return { child, ended: once(child, 'close').then(([code]: unknown[]) => ({ code, output })) };
+  }
+  const kvorum = (...words: string[]) => start('cli/main.js', words).ended;
+  const printing = (code: number, text: string) => ({
+    code,
+    output: expect.stringContaining(text) as unknown,
+  });
+
+  it('fails on a corrupt log archive, and restores the suggested point', async () => {
+    const folder = await damagedCopy(archives.encrypted, 'log segment', damages.truncated);
+    const dataDir = path.join(work, 'restored');
+    const failed = await start('cli/local/restore.js', ['--from', folder, '--data-dir', dataDir]).ended;
+    const [options = 'no suggestion'] = /--backup \S+ --at \S+/.exec(failed.output) ?? [];
+    expect([failed.code, fs.existsSync(dataDir)]).toEqual([1, false]);
+    expect(await kvorum('verify', folder)).toEqual(printing(1, options));
+    expect(await kvorum('verify', folder, '--restore')).toEqual(printing(1, options));
+    const at = new Date(archives.encrypted.files['log segment'].intactMs).toISOString();
+    expect(await kvorum('verify', folder, '--restore', ...options.split(' '))).toEqual(
+      printing(0, `can be restored: the store at ${at}`),
+    );
+  });
+
+  it('keeps decrypted files private, and removes them when it is interrupted', async () => {
+    const folder = recorded.copyOf(archives.encrypted.folder, work);
+    const temporary = fs.mkdtempSync(path.join(work, 'tmp-'));
+    // Verification stalls at a file that it cannot finish reading.
+    const stalled = path.join(folder, archives.encrypted.files.tail.name);
+    fs.rmSync(stalled);
+    await once(spawn('mkfifo', [stalled]), 'close');
+    const { child, ended } = start('cli/main.js', ['verify', folder], { TMPDIR: temporary });
+    const writer = await fs.promises.open(stalled, 'w');
+    const names = recorded.filesIn(temporary);
+    const exposed = names.filter(
+      (name) =>
+        ((fs.statSync(path.join(temporary, name), { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0,
+    );
+    child.kill('SIGINT');
+    await eventually('the cleanup', () =>
+      Promise.resolve(recorded.filesIn(temporary).length === 0 || undefined),
+    ).finally(() => writer.close());
+    expect([names.some((name) => name.endsWith('.sqlite')), exposed, (await ended).code]).toEqual([
+      true,
+      [],
+      130,
+    ]);
+  });
+
+  it('uses the backups of the running cluster in a shared target', async () => {
+    const folder = recorded.copyOf(archives.plaintext.folder, work);
+    const cluster = await recorded.startArchiving(folder);
+    try {
+      const endpoint = ['--endpoint', cluster.workerUrl(0)];
+      await recorded.write(cluster, 'data/page', 'own');
+      await recorded.archived(cluster);
+      const at = ['--at', new Date().toISOString()];
+      await recorded.write(cluster, 'data/page', null);
+      expect(await kvorum('restore', 'data/', ...at, ...endpoint)).toEqual(printing(0, '1 key restored'));
+      expect(await kvorum('history', 'data/first', '--archive', folder, ...endpoint)).toMatchObject({
+        code: 1,
+      });
+      const other = ['--source-cluster', archives.plaintext.clusterId, ...endpoint];
+      expect(await kvorum('history', 'data/first', '--archive', folder, ...other)).toEqual(
+        printing(0, '1 bytes'),
+      );
+    } finally {
+      await cluster.stop();
+    }
+  });
+});

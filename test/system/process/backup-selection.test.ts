@@ -1,0 +1,160 @@
+/** Tests verify and restore on intact targets in unusual states, derived from a recorded archive. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import type { StoredBackup } from '../../../core/backup/choose-backup.js';
+import { encodeRestorePoint } from '../../../core/backup/restore-point.js';
+import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
+import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';
+import { parentTimelineDirectory, type RestorePointFile } from '../../../core/backup/recovery-window.js';
+import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import { BackupCatalog, formatTimestamp } from '../../../backup/read/backup-catalog.js';
+import { listBackups } from '../../../backup/read/backup-reader.js';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
+import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
+import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
+import { ProcessCluster } from './cluster.js';
+import { fixturesOf, unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
+import { newFolder, removeFolder } from '../../integration/storage/folder.js';
+import { preflightRestore } from '../../../backup/verify/restore-preflight.js';
+
+const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';
+let folder: string;
+let recorded: FixtureRecord;
+let target: DirectoryTarget;
+let newest: StoredBackup;
+let marks: RestorePointFile[];
+let lastMark: RestorePointFile;
+
+beforeEach(async () => {
+  folder = newFolder();
+  recorded = unpackFixture(archive, folder);
+  target = new DirectoryTarget(folder);
+  [newest] = (await listBackups(target)) as [StoredBackup];
+  marks = await listRestorePoints(target, parentTimelineDirectory(newest.folder));
+  [lastMark] = marks.slice(-1) as [RestorePointFile];
+});
+afterEach(() => removeFolder(folder));
+
+const latest = { store: '', backup: '' };
+const verify = (options: Partial<VerifyOptions>) =>
+  verifyTarget(target, { ...latest, all: false, workFolder: path.join(folder, 'work'), ...options });
+
+/** Turns the newest backup into one that was taken while partition 0 was unavailable. */
+async function makePartial(): Promise<void> {
+  const manifest: Manifest = {
+    ...newest.manifest,
+    outcome: 'partial',
+    mark: null,
+    partitions: newest.manifest.partitions.filter(({ partition }) => partition !== 0),
+    files: newest.manifest.files.filter(({ name }) => !name.startsWith('p000')),
+  };
+  await target.put(`${newest.folder}/manifest.json`, encodeManifest(manifest));
+}
+
+it('restores a partial backup by name, with its missing partitions empty and writable', async () => {
+  await makePartial();
+  const program = path.resolve(import.meta.dirname, '../../../cli/local/restore.js');
+  const restore = async (dataDir: string) => {
+    const options = ['--from', folder, '--backup', newest.manifest.id, '--data-dir', dataDir];
+    const child = spawn(process.execPath, [program, ...options, '--workers', '1']);
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += String(part)));
+    const [code] = (await once(child, 'close')) as [number];
+    expect({ code, output }).toEqual({
+      code: 0,
+      output: expect.stringContaining('1 of 4 partitions are missing and will be empty: 0') as unknown,
+    });
+  };
+  const cluster = await ProcessCluster.start(['--workers', '1', '--partitions', '4'], null, restore);
+  try {
+    const urlOf = (key: string) => `${cluster.workerUrl(0)}/v1/kv?key=${encodeURIComponent(key)}`;
+    const isLost = (key: string) => partitionOf(Buffer.from(key), 4) === 0;
+    const keys = Object.keys(recorded.backup).filter((key) => recorded.backup[key] !== null);
+    for (const key of keys)
+      expect([key, (await fetch(urlOf(key))).status]).toEqual([key, isLost(key) ? 404 : 200]);
+    expect((await fetch(urlOf(keys.find(isLost) ?? ''), { method: 'PUT', body: 'new' })).ok).toBe(true);
+  } finally {
+    await cluster.stop();
+  }
+}, 240_000);
+
+it('fails verification for a partial backup only if it is selected', async () => {
+  await makePartial();
+  const partial = [expect.stringContaining('is partial')];
+  expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
+  for (const all of [true, false])
+    expect((await verify({ all, backup: newest.manifest.id })).problems).toEqual(partial);
+});
+
+it('warns about a partial backup that is newer than the latest recovery point', async () => {
+  const id = formatBackupId(formatTimestamp(lastMark.wallMs + 300_000));
+  const times = { begunAtMs: lastMark.wallMs + 300_000, endedAtMs: lastMark.wallMs + 301_000 };
+  const empty = { mark: null, partitions: [], files: [] };
+  const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
+  await target.put(
+    `${parentTimelineDirectory(newest.folder)}/backups/${id}/manifest.json`,
+    encodeManifest(manifest),
+  );
+  const warningsOf = async (wanted: object) => {
+    const warnings: string[] = [];
+    const request = formatRestoreSpec({ target: { folder }, ...latest, ...wanted });
+    await preflightRestore(request, (warning) => warnings.push(warning));
+    return warnings.join('\n');
+  };
+  expect(await warningsOf({})).toContain(`the partial backup ${id} is newer`);
+  expect(await warningsOf({ at: lastMark.wallMs })).not.toContain('partial');
+});
+
+it("skips another program's manifest in a directory named backups", async () => {
+  await target.put('other/backups/monday/manifest.json', Buffer.from('{"version":1}'));
+  const warnings = [expect.stringContaining('skipped other/backups/monday')];
+  expect(await verify({})).toMatchObject({ problems: [], warnings });
+});
+
+it('explains restore points that have no base backup yet, and suggests a point that can be restored', async () => {
+  const last = await readRestorePoint(target, lastMark);
+  const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
+  const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [
+    epoch,
+    seq + 9,
+    seq + 9,
+  ]);
+  const afterGap = { ...last, number, first: number, wallMs, sinceMs: wallMs, partitions, files: [] };
+  const timeline = parentTimelineDirectory(newest.folder);
+  const name = `${timeline}/log/${restorePointFileName(number, formatTimestamp(wallMs), 'abcdef')}`;
+  await target.put(name, encodeRestorePoint(afterGap, timeline));
+
+  const catalog = await BackupCatalog.open(target);
+  const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastMark.wallMs)}`;
+  await expect(catalog.selectIntact(latest)).rejects.toThrow(
+    new RegExp(`has no base backup.*${suggestion}$`),
+  );
+  expect((await verify({ backup: newest.manifest.id, at: lastMark.wallMs })).problems).toEqual([]);
+});
+
+/**
+ * Returns the problems that `verify --all` reports if these restore points are deleted after it has listed
+ * them.
+ */
+async function verifyWhileDeleting(deleted: RestorePointFile[]): Promise<string[]> {
+  class ShrinkingTarget extends DirectoryTarget {
+    override async *list(prefix: string) {
+      yield* super.list(prefix);
+      for (const { name } of deleted) await this.delete(name);
+    }
+  }
+  target = new ShrinkingTarget(folder);
+  return (await verify({ all: true })).problems;
+}
+
+it('does not report restore points as lost when retention deletes them during the verification', async () => {
+  expect(await verifyWhileDeleting(marks.slice(0, 5))).toEqual([]);
+});
+
+it('reports any other restore point that disappears during the verification', async () => {
+  const deleted = [...marks.slice(0, 2), ...marks.slice(5, 6)];
+  expect(await verifyWhileDeleting(deleted)).toContainEqual(expect.stringContaining('is missing'));
+});

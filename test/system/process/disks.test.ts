@@ -1,0 +1,112 @@
+/** Tests recovery after all processes are killed, and after a data directory is deleted or rolled back. */
+import { cp, rm } from 'node:fs/promises';
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { checkVersions } from '../../simulation/checkers/version-witness.js';
+import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { Recorder } from './recorder.js';
+
+const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
+const rounds = Number(process.env.KVORUM_TEST_KILL_ROUNDS ?? 2);
+jest.setTimeout(600_000);
+/** Shared by all tests. Each test injects faults and leaves the cluster fully replicated. */
+let running: ProcessCluster;
+let recorder: Recorder;
+let urls: string[];
+
+beforeAll(async () => {
+  // The restart delay leaves time to replace a worker's files while it is down.
+  running = await ProcessCluster.start(['--partitions', '64', '--restart-delay', '3000']);
+  recorder = new Recorder((await running.status()).partitions.total);
+  urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
+});
+
+afterAll(() => running.stop());
+
+function folderOf(worker: string): string {
+  const name = readdirSync(running.folder).find((entry) => entry === worker || entry.endsWith(worker));
+  if (name === undefined) throw new Error(`no folder of ${worker} in ${running.folder}`);
+  return path.join(running.folder, name);
+}
+
+async function writeFor(ms: number): Promise<void> {
+  const until = Date.now() + ms;
+  const stop = () => Date.now() >= until;
+  await Promise.all(Array.from({ length: 8 }, () => recorder.clientLoop(urls, keys, stop)));
+}
+
+/**
+ * Reads every key on every worker and checks the history. The reads follow all writes, so they reveal any
+ * lost write.
+ */
+async function readAll(): Promise<void> {
+  for (const key of keys) for (const url of urls) await recorder.get(url, key);
+  expect(checkVersions(recorder.history)).toBeUndefined();
+}
+
+describe('a multi-process cluster', () => {
+  it("returns the primary's view of a key's placement from any worker", async () => {
+    for (const url of urls) {
+      const seen = await eventually('the view of the primary', async () => {
+        const view = (await (await fetch(`${url}/v1/explain/key-0`)).json()) as {
+          primary: string;
+          reportedBy: string;
+          voters: { lag: number | null }[];
+        };
+        return view.reportedBy === view.primary ? view : undefined;
+      });
+      expect(seen.voters.map(({ lag }) => lag)).toEqual([0, 0, 0]);
+    }
+  });
+
+  it(`keeps every acknowledged write after kill -9 of all processes under load, ${rounds} times`, async () => {
+    for (let round = 0; round < rounds; round += 1) {
+      const load = writeFor(1_100);
+      await sleep(1_000);
+      await running.killAll();
+      await load;
+      await running.launch();
+      await readAll();
+    }
+    expect(recorder.history.filter(({ result }) => result.type === 'applied').length).toBeGreaterThan(
+      50 * rounds,
+    );
+  });
+
+  it('rebuilds a worker whose data directory was deleted', async () => {
+    await writeFor(1_000);
+    const { primary } = await running.explain('key-0');
+    const pid = await running.pidOf(primary);
+    process.kill(pid, 'SIGKILL');
+    await rm(folderOf(primary), { recursive: true });
+    await running.backAfter(primary, pid);
+    await running.fullyReplicated();
+    await readAll();
+  });
+
+  it('quarantines and rebuilds a worker whose data directory was rolled back', async () => {
+    const { primary } = await running.explain('key-0');
+    const folder = folderOf(primary);
+    const copy = `${running.folder}-older`;
+    const first = await running.pidOf(primary);
+    process.kill(first, 'SIGKILL');
+    await cp(folder, copy, { recursive: true });
+    await running.backAfter(primary, first);
+    await running.fullyReplicated();
+    await writeFor(1_000);
+    const second = await running.pidOf(primary);
+    process.kill(second, 'SIGKILL');
+    await rm(folder, { recursive: true });
+    await cp(copy, folder, { recursive: true });
+    await rm(copy, { recursive: true });
+    await eventually('the older files are put aside', () =>
+      Promise.resolve(readdirSync(folder).some((name) => name.includes('disowned')) ? true : undefined),
+    );
+    await running.backAfter(primary, second);
+    await running.fullyReplicated();
+    await readAll();
+    const { workers } = await running.status();
+    expect(workers.find(({ id }) => id === primary)).toMatchObject({ bootCount: 1 });
+  });
+});

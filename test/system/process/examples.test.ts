@@ -1,0 +1,217 @@
+/** Runs each example application as a user would, and kills the primary of its keys while it runs. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
+import { connect, count } from '@kvorum/client';
+import { parse } from 'yaml';
+import { program as kvorum } from '../cli/command.js';
+import { eventually, ProcessCluster } from './cluster.js';
+import { freePorts } from './free-ports.js';
+
+jest.setTimeout(300_000);
+
+const root = path.resolve(import.meta.dirname, '../../../..');
+const running: Program[] = [];
+let cluster: ProcessCluster;
+let urls: string[];
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--partitions', '8', '--restart-delay', '500']);
+  urls = [0, 1, 2, 3].map((index) => cluster.workerUrl(index));
+});
+
+afterEach(() => {
+  for (const program of running.splice(0)) program.end('SIGKILL');
+});
+
+afterAll(() => cluster.stop());
+
+class Program {
+  output = '';
+  readonly ended: Promise<unknown>;
+  private readonly child: ChildProcess;
+
+  constructor(command: readonly string[], environment: Record<string, string> = {}) {
+    const [name = '', ...words] = command;
+    const env = { ...process.env, KVORUM_URL: urls.join(','), ...environment };
+    this.child = spawn(name, words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    for (const stream of [this.child.stdout, this.child.stderr])
+      stream?.setEncoding('utf8').on('data', (text: string) => (this.output += text));
+    this.ended = new Promise((resolve) => this.child.once('close', resolve));
+    running.push(this);
+  }
+
+  end(signal: NodeJS.Signals): void {
+    this.child.kill(signal);
+  }
+
+  /** Returns the rest of each output line that starts with `word`. */
+  lines(word: string): string[] {
+    return [...this.output.matchAll(new RegExp(`^${word} (.+)$`, 'gm'))].map(([, rest = '']) => rest);
+  }
+
+  async says(text: string): Promise<void> {
+    const found = () => Promise.resolve(this.output.includes(text) || undefined);
+    await eventually(() => `${text} in:\n${this.output}`, found);
+  }
+}
+
+function example(name: string, ...words: string[]): Program {
+  return new Program([process.execPath, path.join(root, 'dist/examples', `${name}.js`), ...words]);
+}
+
+/** Starts two instances of an example web server, and returns their URLs once they are ready. */
+async function servers(name: string): Promise<string[]> {
+  const first = await freePorts(2);
+  return Promise.all(
+    [first, first + 1].map(async (port) => {
+      const file = path.join(root, 'dist/examples', `${name}.js`);
+      await new Program([process.execPath, file], { PORT: String(port) }).says('ready');
+      return `http://127.0.0.1:${port}`;
+    }),
+  );
+}
+
+async function killPrimaryOf(key: string): Promise<void> {
+  await cluster.fullyReplicated();
+  const { primary } = await cluster.explain(encodeURIComponent(key));
+  process.kill(await cluster.pidOf(primary), 'SIGKILL');
+}
+
+const textOf = async (url: string, init?: RequestInit) => (await fetch(url, init)).text();
+
+it('session-store: a session survives a failover, works on any server, and is not rewritten by reads', async () => {
+  const [one = '', other = ''] = await servers('session-store');
+  const login = await fetch(`${one}/login/ada`, { method: 'POST' });
+  // The session is stored before the response completes.
+  expect(await login.text()).toBe('welcome\n');
+  const [cookie = ''] = (login.headers.get('set-cookie') ?? '').split(';');
+  const key = `sessions/${/s:(.+)\./.exec(decodeURIComponent(cookie))?.[1] ?? ''}`;
+  const before = await connect(urls).get(key);
+  expect(before?.value).toContain('ada');
+  await killPrimaryOf(key);
+  expect(await textOf(other, { headers: { cookie } })).toBe('ada\n');
+  expect(await textOf(one)).toBe('nobody\n');
+  expect((await connect(urls).get(key))?.version).toBe(before?.version);
+  // The killed worker may not have restarted yet.
+  const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?includeTtl=true`)));
+  expect(Number(reply.headers.get('Kvorum-Expires-In'))).toBeGreaterThan(0);
+});
+
+it('feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
+  const places = await servers('feature-flags');
+  const shown = () => Promise.all(places.map((place) => textOf(`${place}/ada`)));
+  const becomes = (text: string) =>
+    eventually(text, async () => (await shown()).every((found) => found === text) || undefined);
+  expect(await shown()).toEqual(['light\n', 'light\n']);
+  const flags = connect(urls).collection('flags/');
+  await flags.put('dark-mode', '100');
+  await becomes('dark\n');
+  await killPrimaryOf('flags/dark-mode');
+  expect(await shown()).toEqual(['dark\n', 'dark\n']);
+  await flags.put('dark-mode', 'a typing error');
+  await becomes('light\n');
+});
+
+it('rate-limit: the limit is exact during a failover', async () => {
+  const places = await servers('rate-limit');
+  const killed = killPrimaryOf('requests/ada');
+  const asked = Array.from({ length: 150 }, (_, at) => fetch(`${places[at % 2] ?? ''}/ada`));
+  const statuses = (await Promise.all(asked)).map(({ status }) => status);
+  await killed;
+  expect(statuses.filter((status) => status === 200)).toHaveLength(100);
+  expect(statuses.filter((status) => status === 429)).toHaveLength(50);
+});
+
+it('leader-election: there is one leader at a time, and another takes over when it exits', async () => {
+  const copies = [1, 2, 3].map(() => example('leader-election'));
+  const reports = () => copies.flatMap((copy) => copy.lines('report').map(Number));
+  const untilReport = (number: number) =>
+    eventually(
+      () => `report ${number} of ${copies.map(({ output }) => output).join('---\n')}`,
+      () => Promise.resolve(Math.max(0, ...reports()) >= number || undefined),
+    );
+  const leader = () => {
+    const last = String(Math.max(...reports()));
+    return copies.find((copy) => copy.lines('report').includes(last));
+  };
+  await untilReport(2);
+  await killPrimaryOf('{reports}:leader');
+  await untilReport(Math.max(...reports()) + 3);
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+    const last = Math.max(...reports());
+    const ending = leader();
+    ending?.end(signal);
+    await ending?.ended;
+    await untilReport(last + 3);
+    expect(leader()).not.toBe(ending);
+  }
+  const all = reports();
+  expect(new Set(all).size).toBe(all.length);
+});
+
+it('job-queue: no job is lost when a worker and a consumer are killed', async () => {
+  const mails = Array.from({ length: 60 }, (_, number) => `mail ${number}`);
+  const [first, second] = [example('job-queue'), example('job-queue')];
+  const appending = example('job-queue', ...mails);
+  await killPrimaryOf('{mails}/');
+  await eventually(
+    () => `the first sends:\n${first.output}`,
+    () => Promise.resolve(first.lines('sent').length > 0 || undefined),
+  );
+  first.end('SIGKILL');
+  expect(await appending.ended).toBe(0);
+  const left = () => {
+    const sent = new Set([...first.lines('sent'), ...second.lines('sent')]);
+    return mails.filter((mail) => !sent.has(mail));
+  };
+  await eventually(
+    () => `left: ${left().join()}`,
+    () => Promise.resolve(left().length === 0 || undefined),
+  );
+  second.end('SIGTERM');
+  expect(await second.ended).toBe(0);
+  expect(await count(connect(urls), { prefix: '{mails}/' })).toBe(0);
+});
+
+interface Container {
+  command: string[];
+  startupProbe?: { exec: { command: string[] } };
+}
+
+it('config-reload: the files of a pod stay in sync with the keys', async () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pod-'));
+  try {
+    const text = readFileSync(path.join(root, 'client/examples/config-reload/pod.yaml'), 'utf8');
+    const here = text.replaceAll('/tmp/', `${folder}/`).replaceAll(/(?<= )\/config/g, `${folder}/config`);
+    const { spec } = parse(here) as { spec: { initContainers: Container[]; containers: Container[] } };
+    const [sidecar] = spec.initContainers;
+    const [, ...words] = sidecar?.command ?? [];
+    const configs = connect(urls).collection('config/');
+    await configs.put('greeting', 'hello');
+    const watching = new Program([process.execPath, kvorum, ...words]);
+    const whole = sidecar?.startupProbe?.exec.command.at(-1) ?? '';
+    await eventually(
+      () => `all files:\n${watching.output}`,
+      () => Promise.resolve(existsSync(whole) || undefined),
+    );
+    const reading = new Program(spec.containers[0]?.command ?? []);
+    await reading.says('hello\n');
+    await killPrimaryOf('config/greeting');
+    await configs.put('greeting', 'hello again');
+    await reading.says('hello again\n');
+  } finally {
+    for (const program of running) program.end('SIGKILL');
+    rmSync(folder, { recursive: true, force: true });
+  }
+});
+
+it('the README lists every example', () => {
+  const page = readFileSync(path.join(root, 'client/examples/README.md'), 'utf8');
+  const names = readdirSync(path.join(root, 'client/examples')).filter((name) => name.endsWith('.ts'));
+  expect(names.length).toBeGreaterThan(4);
+  for (const name of names)
+    expect(page).toContain(`node dist/client/examples/${name.replace('.ts', '.js')}\n`);
+});

@@ -1,0 +1,49 @@
+/** Tests that a worker restarts and serves its data when its disk is completely full. */
+import { afterEach, expect, jest } from '@jest/globals';
+import { eventually, ProcessCluster } from './cluster.js';
+import { SmallDisks } from './small-disks.js';
+import { itWith } from '../../support/needs.js';
+
+jest.setTimeout(300_000);
+const workers = ['worker-1', 'worker-2', 'worker-3'];
+let cluster: ProcessCluster | null = null;
+
+afterEach(async () => {
+  await cluster?.stop();
+  cluster = null;
+});
+
+itWith('small disks')('starts on a full disk', async () => {
+  const disks = new SmallDisks(workers, 256 * 1024 * 1024);
+  const options = ['--workers', '3', '--partitions', '8', '--restart-delay', '1s'];
+  const running = await ProcessCluster.start(options, disks);
+  cluster = running;
+  const keys = Array.from({ length: 50 }, (_, index) => `/v1/kv/key-${index}`);
+  for (const key of keys) {
+    const { status } = await fetch(`${running.workerUrl(0)}${key}`, {
+      method: 'PUT',
+      body: 'x'.repeat(20_000),
+    });
+    expect(status).toBe(201);
+  }
+  await eventually('every reserve', () =>
+    Promise.resolve(workers.every((worker) => disks.files(worker).has('reserve')) || undefined),
+  );
+  const ended = await Promise.all(workers.map((worker) => running.pidOf(worker)));
+  for (const worker of workers) disks.fill(worker);
+  for (const pid of ended) process.kill(pid, 'SIGKILL');
+  await eventually('all workers again', async () => {
+    const found = (await running.status()).workers;
+    const areNew = found.every(({ pid, state }) => pid !== null && !ended.includes(pid) && state === 'ready');
+    return areNew || undefined;
+  });
+  for (const [index, key] of keys.entries()) {
+    const { status } = await fetch(`${running.workerUrl(index % 3)}${key}`);
+    expect(status).toBe(200);
+  }
+  for (const worker of workers) disks.makeRoom(worker);
+  await eventually('writes', async () => {
+    const { status } = await fetch(`${running.workerUrl(1)}/v1/kv/after`, { method: 'PUT', body: 'x' });
+    return status === 201 || status === 200 || undefined;
+  });
+});

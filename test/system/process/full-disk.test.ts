@@ -1,0 +1,210 @@
+/**
+ * Tests real worker processes on disks that really fill up: writes are rejected with 507, reads continue, and
+ * writes resume automatically when space is freed.
+ */
+import { afterEach, expect, it, jest } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import { checkVersions } from '../../simulation/checkers/version-witness.js';
+import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { Recorder } from './recorder.js';
+import { SmallDisks } from './small-disks.js';
+import { describeWith } from '../../support/needs.js';
+
+const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
+const workers = ['worker-1', 'worker-2', 'worker-3'];
+const diskBytes = 96 * 1024 * 1024;
+const valueBytes = 16 * 1024;
+jest.setTimeout(600_000);
+let cluster: ProcessCluster | null = null;
+
+afterEach(async () => {
+  await cluster?.stop();
+  cluster = null;
+});
+
+interface Scene {
+  running: ProcessCluster;
+  recorder: Recorder;
+  disks: SmallDisks;
+  urls: string[];
+}
+
+async function start(): Promise<Scene> {
+  const disks = new SmallDisks(workers, diskBytes);
+  const options = ['--workers', '3', '--partitions', '16', '--no-restart'];
+  cluster = await ProcessCluster.start(options, disks);
+  const recorder = new Recorder((await cluster.status()).partitions.total, 'x'.repeat(valueBytes));
+  const urls = workers.map((_, index) => cluster?.workerUrl(index) ?? '');
+  return { running: cluster, recorder, disks, urls };
+}
+
+/** Runs `act` under client load, then checks the history of all requests. */
+async function underLoad({ recorder, urls }: Scene, act: () => Promise<void>): Promise<void> {
+  let stopped = false;
+  const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
+  try {
+    await sleep(1_000);
+    await act();
+    await sleep(1_000);
+  } finally {
+    stopped = true;
+    await Promise.all(clients);
+  }
+  expect(checkVersions(recorder.history)).toBeUndefined();
+}
+
+async function putStatuses({ recorder, urls }: Scene): Promise<number[]> {
+  const puts = keys.map((key, index) => recorder.put(urls[index % urls.length] ?? '', key));
+  return (await Promise.all(puts)).map(({ status }) => status);
+}
+
+/** Writes all keys repeatedly until every write of a round returns one of the `wanted` statuses. */
+async function everyPutAnswers(scene: Scene, what: string, wanted: number[]): Promise<void> {
+  let seen: number[] = [];
+  await eventually(
+    () => `${what}: ${seen.join(' ')}`,
+    async () => {
+      seen = await putStatuses(scene);
+      return seen.every((status) => wanted.includes(status)) || undefined;
+    },
+  );
+}
+
+async function readEverything({ recorder, urls }: Scene): Promise<void> {
+  for (const key of keys) {
+    for (const url of urls) {
+      const { type } = await recorder.get(url, key);
+      // Includes the read's error in the assertion output. Concurrent writes fail too, so they are skipped.
+      const failed = recorder.failures.findLast(({ what }) => !what.startsWith('PUT'));
+      const failure = type === 'failed' ? failed?.what : undefined;
+      expect({ key, url, type, failure }).toMatchObject({ type: 'found' });
+    }
+  }
+  expect(checkVersions(recorder.history)).toBeUndefined();
+}
+
+describeWith('small disks')('workers with full disks', () => {
+  it('hands over the primaries of a worker with a full disk, and keeps accepting writes', async () => {
+    const scene = await start();
+    const { running, recorder, disks } = scene;
+    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const before = await running.pids();
+    const { primary } = await running.explain('key-0');
+    let handedOverAt = Infinity;
+    await underLoad(scene, async () => {
+      disks.fill(primary);
+      await eventually('the worker gives its primaries away', async () => {
+        const full = (await running.status()).workers.find(({ id }) => id === primary);
+        return (full?.diskFull === true && full.primaries === 0) || undefined;
+      });
+      handedOverAt = performance.now();
+      await sleep(2_000);
+      disks.makeRoom(primary);
+      await eventually('the worker has room again', async () => {
+        const full = (await running.status()).workers.find(({ id }) => id === primary);
+        return full?.diskFull === false || undefined;
+      });
+    });
+    // Requests that were already in flight may fail later with an unknown outcome.
+    expect(recorder.failures.filter(({ invokedAt }) => invokedAt > handedOverAt)).toEqual([]);
+    await running.fullyReplicated();
+    await readEverything(scene);
+    expect(await running.pids()).toEqual(before);
+  });
+
+  it('rejects writes with 507 and serves reads while all disks are full, then recovers', async () => {
+    const scene = await start();
+    const { running, recorder, disks } = scene;
+    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const before = await running.pids();
+    await underLoad(scene, async () => {
+      // Leaves slightly less than the reserve, which is 5% of a small disk.
+      for (const worker of workers) disks.fill(worker, diskBytes / 21);
+      await everyPutAnswers(scene, 'every write is refused', [507]);
+      for (const worker of workers) disks.fill(worker);
+      for (let round = 0; round < 3; round += 1) await readEverything(scene);
+      expect(await putStatuses(scene)).toEqual(keys.map(() => 507));
+      for (const worker of workers) disks.makeRoom(worker);
+      await everyPutAnswers(scene, 'every write is taken again', [200]);
+    });
+    await running.fullyReplicated();
+    await readEverything(scene);
+    expect(recorder.failures.filter(({ what }) => what === 'PUT 507').length).toBeGreaterThan(keys.length);
+    expect(await running.pids()).toEqual(before);
+  });
+
+  it('loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
+    const scene = await start();
+    const { running, disks } = scene;
+    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const before = await running.pids();
+    await underLoad(scene, async () => {
+      for (let round = 0; round < 2; round += 1) {
+        for (const worker of workers) disks.fill(worker);
+        await everyPutAnswers(scene, 'no write is taken', [503, 504, 507]);
+        for (const worker of workers) disks.makeRoom(worker);
+        await everyPutAnswers(scene, 'every write is taken again', [200]);
+      }
+    });
+    await running.fullyReplicated();
+    await readEverything(scene);
+    expect(await running.pids()).toEqual(before);
+  });
+
+  it('frees space through deletes after clients fill all disks, even while a worker is paused', async () => {
+    const scene = await start();
+    const { running, recorder, urls } = scene;
+    const filled = await fillByWriting(scene);
+    expect(await putStatuses(scene)).toEqual(keys.map(() => 507));
+    const kept = filled.filter((_, index) => index % 4 === 0);
+    const removed = filled.filter((_, index) => index % 4 !== 0);
+    for (const key of removed) await deleted(scene, key);
+    await everyPutAnswers(scene, 'new keys are written', [200, 201]);
+
+    const stopped = await running.pidOf('worker-3');
+    process.kill(stopped, 'SIGSTOP');
+    try {
+      // Writes much more than the log can retain for the paused worker.
+      for (let round = 0; round < 600; round += 1) {
+        await Promise.all(keys.map((key) => recorder.put(urls[round % 2] ?? '', key)));
+      }
+    } finally {
+      process.kill(stopped, 'SIGCONT');
+    }
+    await running.fullyReplicated();
+    await everyPutAnswers(scene, 'writes go on', [200]);
+    for (const key of kept.slice(0, 10)) await deleted(scene, key);
+    for (const key of kept.slice(10))
+      expect(await recorder.get(urls[0] ?? '', key)).toMatchObject({ type: 'found' });
+  });
+});
+
+/** Writes new keys until writes are still rejected after a pause. Returns the keys that were accepted. */
+async function fillByWriting({ recorder, urls }: Scene): Promise<string[]> {
+  const taken: string[] = [];
+  for (let before = -1; taken.length > before;) {
+    before = taken.length;
+    let refused = 0;
+    for (let index = 0; refused < 200; index += 1) {
+      const key = `filling-${before}-${index}`;
+      const { status } = await recorder.put(urls[index % urls.length] ?? '', key);
+      if (status === 201) taken.push(key);
+      refused = status === 507 ? refused + 1 : 0;
+    }
+    // The space estimate for unapplied entries is conservative, so applying them frees some.
+    await sleep(2 * defaultLimits.applyDelayMs);
+  }
+  return taken;
+}
+
+async function deleted({ urls }: Scene, key: string): Promise<void> {
+  let status = 0;
+  await eventually(
+    () => `${key} is deleted: ${status}`,
+    async () => {
+      const reply = await fetch(`${urls[0]}/v1/kv/${key}`, { method: 'DELETE' });
+      status = reply.status;
+      return status === 204 || status === 200 || undefined;
+    },
+  );
+}

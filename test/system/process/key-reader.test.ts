@@ -1,0 +1,58 @@
+/** Tests the child process through which a worker reads keys from a backup. */
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import type { KeyReaderTask } from '../../../backup/read/key-source.js';
+import { KeyReader } from '../../../node/backup/restore/key-reader.js';
+import { newFolder, removeFolder } from '../../integration/storage/folder.js';
+import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
+import { eventually } from './cluster.js';
+
+let target: string;
+let workFolder: string;
+let recorded: FixtureRecord;
+let task: KeyReaderTask;
+let reader: KeyReader;
+
+beforeEach(() => {
+  [target, workFolder] = [newFolder(), newFolder()];
+  recorded = unpackFixture('backup-0.2.0.tar.gz', target);
+  task = { target, store: '', backup: '', atMs: null, prefix: '', from: 0, workFolder };
+  reader = new KeyReader();
+});
+afterEach(async () => {
+  reader.end();
+  await workFolderEmptied();
+  for (const folder of [target, workFolder]) removeFolder(folder);
+});
+
+function workFolderEmptied(): Promise<boolean> {
+  return eventually('the cleanup', () => Promise.resolve(readdirSync(workFolder).length === 0 || undefined));
+}
+
+it('returns the keys of every partition', async () => {
+  const { partitions } = await reader.begin(task);
+  const keys: string[] = [];
+  let done = 0;
+  for (let part = await reader.next(); part !== null; part = await reader.next()) {
+    keys.push(...part.rows.map(({ key }) => key));
+    done = part.done;
+  }
+  expect(done).toBe(partitions);
+  expect(keys.length).toBeGreaterThan(0);
+  expect(keys.filter((key) => (recorded.backup[key] ?? null) === null)).toEqual([]);
+});
+
+it('fails a pending request and deletes its temporary files when it is stopped', async () => {
+  await reader.begin(task);
+  expect(readdirSync(workFolder)).toHaveLength(1);
+  const pending = reader.next();
+  reader.end();
+  await expect(pending).rejects.toMatchObject({ name: 'KeyReaderFailure', mayPass: true });
+  expect(await workFolderEmptied()).toBe(true);
+});
+
+it('reports a permanent failure if the target does not exist', async () => {
+  const failure = { name: 'KeyReaderFailure', mayPass: false };
+  await expect(reader.begin({ ...task, target: path.join(target, 'absent') })).rejects.toMatchObject(failure);
+});

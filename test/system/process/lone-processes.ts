@@ -1,0 +1,140 @@
+/**
+ * Test cluster without a launcher, for tests that remove, copy and restore individual disks. Each process is
+ * started explicitly and is never restarted automatically.
+ */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { cpSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { eventually, type ClusterState } from './cluster.js';
+import { freePorts } from './free-ports.js';
+import { testKeyText } from '../../support/cluster-keys.js';
+
+export const currentBuild = path.resolve(import.meta.dirname, '../../..');
+const peerDistance = 10;
+
+export class LoneProcesses {
+  readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
+  /** The compiled release from which the next process is started. */
+  build = currentBuild;
+  private readonly keyFile = path.join(this.folder, 'cluster.key');
+  private readonly running = new Map<string, ChildProcess>();
+
+  private constructor(
+    private readonly port: number,
+    private readonly workers: number,
+    private readonly clusterId: string,
+  ) {
+    writeFileSync(this.keyFile, testKeyText, { mode: 0o600 });
+  }
+
+  static async create(workers: number, clusterId = 'lone'): Promise<LoneProcesses> {
+    return new LoneProcesses(await freePorts(2 * peerDistance), workers, clusterId);
+  }
+
+  /** Returns the worker's client port. */
+  portOf(worker: number): number {
+    return this.port + worker;
+  }
+
+  peerPortOf(worker: number): number {
+    return this.portOf(worker) + peerDistance;
+  }
+
+  startController(...further: string[]): void {
+    const list = Array.from({ length: this.workers }, (_, index) => {
+      const client = this.port + 1 + index;
+      return `worker-${index + 1}@127.0.0.1:${client + peerDistance}:${client}`;
+    });
+    const settings = ['--port', String(this.port), '--workers', list.join(','), '--partitions', '8'];
+    this.start('controller', 'operator/main.js', [...settings, ...further]);
+  }
+
+  startWorker(number: number, ...further: string[]): void {
+    const port = this.portOf(number);
+    const settings = ['--id', `worker-${number}`, '--port', String(port)];
+    this.start(`worker-${number}`, 'node/main.js', [
+      ...settings,
+      ...['--peer-port', String(this.peerPortOf(number)), ...further],
+    ]);
+  }
+
+  private start(name: string, program: string, settings: string[]): void {
+    const log = openSync(path.join(this.folder, `${name}.log`), 'a');
+    // `--home` is the name of `--deployment-id` that release 0.2.0 also accepts.
+    const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--home', 'here'];
+    const command = [
+      path.join(this.build, program),
+      ...settings,
+      ...shared,
+      '--cluster-key-file',
+      this.keyFile,
+    ];
+    this.running.set(name, spawn(process.execPath, command, { stdio: ['ignore', log, log] }));
+  }
+
+  of(name: string): string {
+    return path.join(this.folder, name);
+  }
+
+  logOf(name: string): string {
+    return readFileSync(path.join(this.folder, `${name}.log`), 'utf8');
+  }
+
+  async kill(name: string): Promise<void> {
+    this.running.get(name)?.kill('SIGKILL');
+    await this.ended(name);
+  }
+
+  async ended(name: string): Promise<void> {
+    const child = this.running.get(name);
+    if (child === undefined) return;
+    await eventually(`${name} has ended`, () =>
+      Promise.resolve(child.exitCode ?? child.signalCode ?? undefined),
+    );
+  }
+
+  /** Copies the data directory of a running process, which is paused during the copy. */
+  snapshot(name: string, as: string): void {
+    const child = this.running.get(name);
+    child?.kill('SIGSTOP');
+    cpSync(this.of(name), this.of(as), { recursive: true });
+    child?.kill('SIGCONT');
+  }
+
+  restore(from: string, name: string): void {
+    rmSync(this.of(name), { recursive: true, force: true });
+    cpSync(this.of(from), this.of(name), { recursive: true });
+  }
+
+  async status(): Promise<ClusterState> {
+    const reply = await fetch(`http://127.0.0.1:${this.port}/v1/status`, {
+      signal: AbortSignal.timeout(2_000),
+    });
+    return (await reply.json()) as ClusterState;
+  }
+
+  async until(what: string, isTrue: (state: ClusterState) => boolean): Promise<void> {
+    await eventually(
+      () => `${what}\n${this.logOf('controller').slice(-4_000)}`,
+      async () => (isTrue(await this.status()) ? true : undefined),
+      120_000,
+    );
+  }
+
+  /**
+   * Reads the key, or writes `value`, and returns the response status and body. Waits for a starting worker.
+   */
+  async request(worker: number, key: string, value?: string): Promise<[number, string]> {
+    const url = `http://127.0.0.1:${this.port + worker}/v1/kv/${key}`;
+    return eventually(`an answer from worker-${worker}`, async () => {
+      const reply = await fetch(url, value === undefined ? {} : { method: 'PUT', body: value });
+      return [reply.status, await reply.text()];
+    });
+  }
+
+  async stop(): Promise<void> {
+    for (const name of this.running.keys()) await this.kill(name);
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Model-based test of the HTTP API: random sequences of requests must have the same outcomes on a real cluster
+ * as in the reference model. Several sequences run concurrently, on disjoint keys in shared partitions.
+ *
+ * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_MODEL_SEED` the seed.
+ */
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import fc from 'fast-check';
+import { ProcessCluster } from './cluster.js';
+import { routes, type Outcome, type Request } from './model/messages.js';
+import { runSequence } from './model/run-sequence.js';
+import { sequences } from './model/steps.js';
+
+const runs = Number(process.env.KVORUM_MODEL_RUNS ?? 64);
+const seed = Number(process.env.KVORUM_MODEL_SEED ?? 1);
+const lanes = 8;
+const timeoutMs = 180_000 + runs * 4_000;
+
+let cluster: ProcessCluster;
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '4']);
+}, 300_000);
+
+afterAll(() => cluster.stop());
+
+it(
+  'every request behaves as in the reference model',
+  async () => {
+    const workerUrls = [0, 1, 2].map((index) => cluster.workerUrl(index));
+    const seen = new Set<string>();
+    const observe = ({ operation }: Request, { status }: Outcome) =>
+      void seen.add(`${operation} ${status < 300 ? 'succeeded' : status}`);
+    let started = 0;
+    const property = fc.asyncProperty(sequences, (steps) =>
+      runSequence(workerUrls, `s${(started += 1)}:`, steps, observe),
+    );
+    const options = {
+      numRuns: Math.ceil(runs / lanes),
+      unbiased: true,
+      includeErrorInReport: true,
+      // Report the smallest counterexample so far before Jest times out.
+      interruptAfterTimeLimit: timeoutMs - 60_000,
+      markInterruptAsFailure: true,
+    };
+    const results = await Promise.allSettled(
+      Array.from({ length: lanes }, (_, lane) =>
+        fc.assert(property, { ...options, seed: seed * lanes + lane }),
+      ),
+    );
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    // Guards against generators that produce only invalid requests, or only valid ones.
+    const required = Object.keys(routes).flatMap((name) => [`${name} succeeded`, `${name} 400`]);
+    expect(required.filter((outcome) => !seen.has(outcome))).toEqual([]);
+  },
+  timeoutMs,
+);

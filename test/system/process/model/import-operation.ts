@@ -1,0 +1,88 @@
+/** The reference model of `/v1/import`. */
+import { applyOnce } from './idempotency.js';
+import { countDefined, tagOf, type Operation, type Request, type Row, type Violations } from './messages.js';
+import type { ReferenceStore } from './reference-store.js';
+import { applyWrite, contentOf, deleteFields, meetsCondition, ownersFirst } from './writes.js';
+import { putFields, requiresAbsence, validateWrite } from './writes.js';
+
+function validate({ query: { partial, onConflict, dryRun }, rows = [], trailer }: Request): Violations {
+  const isValid = (row: Row) => {
+    const fields = [
+      'key',
+      'version',
+      'deleted',
+      ...(row.deleted ? deleteFields : [...putFields, 'expiresAt', 'notBefore']),
+    ];
+    const isConditional = requiresAbsence(row) || countDefined(row.ifMatch, row.ifNoneMatch) > 0;
+    return ![
+      Object.keys(row).some((name) => !fields.includes(name)),
+      row.notBefore !== undefined && tagOf(row.key) === undefined,
+      row.ttl === 'keep' && row.expiresAt !== undefined,
+      onConflict !== undefined && (row.deleted === true || isConditional || row.ttl === 'keep'),
+      ...validateWrite({ ...row, op: 'put' }),
+    ].some(Boolean);
+  };
+  return [
+    dryRun === 'true' && onConflict === undefined && 400,
+    (trailer === undefined ? partial !== 'true' : trailer.rows !== rows.length) && 400,
+    !rows.every(isValid) && 400,
+  ];
+}
+
+/** Imports one row, and returns the name of the counter that it increases. */
+function importRow(
+  row: Row,
+  line: number,
+  { query, idempotencyKey }: Request,
+  store: ReferenceStore,
+): string {
+  const secondsUntil = (time = '') => (Date.parse(time) - Date.now()) / 1_000;
+  const secondsLeft = secondsUntil(row.expiresAt);
+  if (secondsLeft <= 0) return 'expired';
+  const write = { ...row, op: row.deleted ? 'delete' : 'put' };
+  if (row.expiresAt !== undefined && row.owner === undefined)
+    write.ttl = Math.min(Number(row.ttl ?? Infinity), secondsLeft);
+  if (secondsUntil(row.notBefore) > 0) write.delay = secondsUntil(row.notBefore);
+  const current = store.get(row.key);
+  const success = current === undefined ? 'created' : 'replaced';
+  if (query.onConflict !== undefined) {
+    if (current && JSON.stringify(contentOf(current.content)) === JSON.stringify(contentOf(row)))
+      return 'unchanged';
+    if (current && query.onConflict === 'skip') return 'skipped';
+    if (query.dryRun === 'true') return success;
+    return applyWrite(store, write).status === 412 ? 'ownerMissing' : success;
+  }
+  const rowKey = idempotencyKey && `${idempotencyKey} ${line} ${JSON.stringify(row)}`;
+  const { status } = applyOnce(store, { scope: row.key, idempotencyKey: rowKey, identity: '' }, () =>
+    meetsCondition(row, current) ? applyWrite(store, write) : { status: 412 },
+  );
+  if (status !== 412) return success;
+  return row.owner !== undefined && meetsCondition(row, current) ? 'ownerMissing' : 'conflicts';
+}
+
+export const importOperation: Operation = {
+  parameters: ['partial', 'onConflict', 'dryRun', 'missingOwner'],
+  validate,
+  apply(request, store) {
+    const { rows = [], query } = request;
+    const lineOf = (row: Row) => rows.indexOf(row) + 1;
+    const results = ownersFirst(rows).map((row) => ({
+      row,
+      name: importRow(row, lineOf(row), request, store),
+    }));
+    const rowsWith = (name: string) => results.filter((result) => result.name === name).map(({ row }) => row);
+    const counts = (...names: string[]) =>
+      Object.fromEntries(names.map((name) => [name, rowsWith(name).length]));
+    const stored = query.dryRun === 'true' ? 0 : rowsWith('created').length + rowsWith('replaced').length;
+    const toleratesOwnerless = countDefined(query.onConflict, query.missingOwner) > 0;
+    if (!toleratesOwnerless && rowsWith('ownerMissing').some((row) => row.expiresAt === undefined))
+      return { status: 400, applied: stored === 0 ? undefined : 'unknown' };
+    return {
+      status: 200,
+      rows: stored,
+      ...counts('expired', 'conflicts', 'ownerMissing'),
+      ...(query.onConflict === undefined ? {} : counts('created', 'replaced', 'unchanged', 'skipped')),
+      ownerMissingLines: query.missingOwner === undefined ? undefined : rowsWith('ownerMissing').map(lineOf),
+    };
+  },
+};

@@ -1,0 +1,88 @@
+/** Runs the configuration in `docs/nginx.md` with a real nginx in front of the HTTP API. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { RunningApi } from '../../integration/api/running-api.js';
+import { describeWith } from '../../support/needs.js';
+import { eventually } from './cluster.js';
+import { freePorts } from './free-ports.js';
+
+const page = path.resolve(import.meta.dirname, '../../../../docs/nginx.md');
+
+/** Returns a complete configuration. Like the one in Debian, it enables gzip for all servers. */
+function configuration(port: number, workerPort: number): string {
+  const documented = /```nginx\n(.*?)```/s.exec(readFileSync(page, 'utf8'))?.[1] ?? '';
+  const servers = documented.replace('8080', `127.0.0.1:${port}`).replaceAll(/:740\d;/g, `:${workerPort};`);
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (name) => `${name}_temp_path ${name};`,
+  );
+  const http = `access_log off; gzip on; gzip_types *; ${paths.join(' ')} ${servers}`;
+  return `daemon off; pid nginx.pid; events {} http { ${http} }`;
+}
+
+describeWith('nginx')('the documented nginx configuration', () => {
+  const api = new RunningApi({}, { allowedHosts: [] });
+  let directory: string;
+  let nginx: ChildProcess;
+  let origin: string;
+
+  beforeAll(async () => {
+    await api.start();
+    const port = await freePorts(1);
+    origin = `http://127.0.0.1:${port}`;
+    directory = mkdtempSync(path.join(tmpdir(), 'kvorum-nginx-'));
+    // When nginx is started as root, its workers run as another user.
+    chmodSync(directory, 0o755);
+    writeFileSync(path.join(directory, 'nginx.conf'), configuration(port, api.port));
+    nginx = spawn('nginx', ['-p', directory, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'ignore' });
+    await eventually('nginx listens', () => fetch(`${origin}/livez`).catch(() => undefined));
+  });
+
+  afterAll(async () => {
+    if (nginx.kill()) await once(nginx, 'exit');
+    await api.stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it('supports a conditional write from a same-origin page', async () => {
+    const url = `${origin}/v1/kv/a`;
+    await fetch(url, { method: 'PUT', body: 'x'.repeat(10_000) });
+    const read = await fetch(url, { headers: { 'Accept-Encoding': 'gzip' } });
+    const headers = { 'If-Match': read.headers.get('ETag') ?? '', Origin: origin };
+    expect((await fetch(url, { method: 'PUT', body: 'y', headers })).status).toBe(200);
+  });
+
+  it('passes a full batch, and an import that exceeds the limit for other requests', async () => {
+    const row = { key: 'large', value: 'x'.repeat(1_000_000) };
+    const operations = JSON.stringify(Array.from({ length: 8 }, () => ({ op: 'put', ...row })));
+    expect((await fetch(`${origin}/v1/batch`, { method: 'POST', body: operations })).status).toBe(200);
+    const body = `${JSON.stringify(row)}\n`.repeat(18);
+    const imported = await fetch(`${origin}/v1/import?partial=true`, { method: 'PUT', body });
+    expect(await imported.json()).toEqual({ rows: 18 });
+  });
+
+  it('delivers watch events without buffering', async () => {
+    const response = fetch(`${origin}/v1/watch?prefix=`);
+    const { sink } = await eventually('the watch has started', () => Promise.resolve(api.store.watches[0]));
+    sink.live();
+    let text = '';
+    for await (const chunk of (await response).body as AsyncIterable<Uint8Array>) {
+      text += Buffer.from(chunk).toString();
+      if (text.includes('event: synced')) break;
+    }
+    expect(text).toContain('event: synced');
+  });
+
+  it('reports an export that is interrupted as a transfer error', async () => {
+    const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('x') };
+    for (let number = 0; number < 5_000; number += 1) api.store.rows.set(`k${number}`, row);
+    const response = await fetch(`${origin}/v1/export?prefix=k`);
+    api.store.held = [];
+    const failed = expect(response.text()).rejects.toThrow();
+    await api.stop();
+    await failed;
+  });
+});

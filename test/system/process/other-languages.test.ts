@@ -1,0 +1,125 @@
+/** Runs the documented Python, Go and Java code unchanged, and kills the primary of its key while it runs. */
+import { spawn } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
+import { connect } from '@kvorum/client';
+import type { Need } from '../../support/machine.js';
+import { itWith } from '../../support/needs.js';
+import { eventually, ProcessCluster } from './cluster.js';
+
+interface Language {
+  need: Need;
+  /** Commands to run in the code's directory. The program's name is appended to the last one. */
+  commands: string[][];
+  /** Additional files to create, by name. */
+  files?: Record<string, string>;
+  /** Names of the documented example program and of the program that tests the edge cases. */
+  programs: [string, string];
+}
+
+const languages: Record<string, Language> = {
+  python: { need: 'python3', commands: [['python3']], programs: ['greeting.py', 'check.py'] },
+  go: {
+    need: 'go',
+    commands: [['go', 'run', 'kvorum.go']],
+    files: { 'go.mod': 'module greeting\n\ngo 1.21\n' },
+    programs: ['main.go', 'check.go'],
+  },
+  java: {
+    need: 'java',
+    commands: [['javac', '-encoding', 'UTF-8', 'Store.java', 'Greeting.java', 'Check.java'], ['java']],
+    programs: ['Greeting', 'Check'],
+  },
+};
+
+jest.setTimeout(300_000);
+
+const root = path.resolve(import.meta.dirname, '../../../..');
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-languages-'));
+let cluster: ProcessCluster;
+let urls: string[];
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--partitions', '8', '--restart-delay', '500']);
+  urls = [0, 1, 2, 3].map((index) => cluster.workerUrl(index));
+});
+
+afterAll(async () => {
+  rmSync(folder, { recursive: true, force: true });
+  await cluster.stop();
+});
+
+describe.each(Object.entries(languages))('the documented code for %s', (name, language) => {
+  itWith(language.need)('runs, preserves binary values, and survives a worker failure', async () => {
+    const place = path.join(folder, name);
+    mkdirSync(place);
+    writeFiles(name, place, language);
+    const [greeting, check] = language.programs;
+    const [start = [], ...preparing] = [...language.commands].reverse();
+    for (const command of preparing) await run(command, place);
+    expect(await run([...start, greeting], place)).toContain('now it is hello');
+    const store = connect(urls);
+    await store.delete('stop');
+    const output = await run([...start, check], place, async () => {
+      await cluster.fullyReplicated();
+      const { primary } = await cluster.explain('number');
+      const before = (await store.get('number'))?.value;
+      process.kill(await cluster.pidOf(primary), 'SIGKILL');
+      await eventually(
+        'writes go on',
+        async () => (await store.get('number'))?.value !== before || undefined,
+      );
+      await store.put('stop', '');
+    });
+    expect(output).toContain(`last ${(await store.get('number'))?.value ?? 'nothing'}\n`);
+  });
+});
+
+/**
+ * Writes each code block of the document to the file named in the preceding line, and adds the test files.
+ */
+function writeFiles(name: string, place: string, { files = {} }: Language): void {
+  const page = readFileSync(path.join(root, 'docs', `${name}.md`), 'utf8');
+  const blocks = [...page.matchAll(/`([\w.]+)`[^`]*:\n\n```\w+\n(.*?)^```$/gms)];
+  expect(blocks).toHaveLength(2);
+  for (const [, file = '', code = ''] of blocks) {
+    const here = code.replaceAll(
+      /http:\/\/localhost:740(\d)/g,
+      (_, worker) => urls[Number(worker) - 1] ?? '',
+    );
+    writeFileSync(path.join(place, file), here);
+  }
+  for (const [file, text] of Object.entries(files)) writeFileSync(path.join(place, file), text);
+  const check = { python: 'check.py', go: 'check.go', java: 'Check.java' }[name] ?? '';
+  copyFileSync(path.join(root, 'test/system/other-languages', check), path.join(place, check));
+}
+
+/** Runs a program and returns its output. Calls `whenReady` when it prints "ready", and waits for both. */
+async function run(
+  [program = '', ...words]: readonly string[],
+  cwd: string,
+  whenReady: () => Promise<void> = () => Promise.resolve(),
+): Promise<string> {
+  const env = { ...process.env, KVORUM_URL: urls.join(',') };
+  const child = spawn(program, words, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  let output = '';
+  let ready: Promise<void> | undefined;
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+      if (!output.includes('ready')) return;
+      ready ??= whenReady().catch((error: unknown) => {
+        output += String(error);
+        child.kill();
+      });
+    });
+  const code = await new Promise((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', resolve);
+  });
+  await ready;
+  expect(code === 0 ? 'fine' : output).toBe('fine');
+  return output;
+}

@@ -1,0 +1,62 @@
+/** Runs the documented shell commands in interactive bash and zsh against a real cluster. */
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
+import { readRepositoryFile, repositoryRoot, shellBlocks } from '../../support/code-blocks.js';
+import { isHere } from '../../support/machine.js';
+import { itWith } from '../../support/needs.js';
+import { ProcessCluster } from './cluster.js';
+import { typed } from './typed-commands.js';
+
+/** docs/command_line.md is covered by `test/system/cli`, and docs/backup.md by `backup-procedures`. */
+const documents = [
+  'README',
+  'docs/api_spec',
+  'docs/architecture',
+  'docs/monitoring',
+  'docs/one_machine',
+  'docs/security',
+  'docs/what_to_build',
+];
+/** Matches commands that start a service or need more than a local cluster. */
+const elsewhere = /\b(?:npm|kubectl|helm|docker|prometheus|promtool)\b|localhost:(?!740\d)/;
+/** Matches unexpected API errors, which curl prints without failing. */
+const unexpected = /urn:kvorum:error:(?!precondition-failed|key-not-found|out-of-bounds)/;
+
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pasted-'));
+let cluster: ProcessCluster;
+
+jest.setTimeout(300_000);
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--partitions', '8', '--no-restart']);
+});
+
+afterAll(async () => {
+  rmSync(folder, { recursive: true, force: true });
+  await cluster.stop();
+});
+
+describe.each(documents)('the commands in %s.md', (document) => {
+  const blocks = shellBlocks(readRepositoryFile(`${document}.md`))
+    .filter(({ commands }) => !elsewhere.test(commands))
+    .filter(({ commands }) => !commands.includes('sqlite3') || isHere('sqlite3'));
+
+  for (const shell of ['bash', 'zsh'] as const) {
+    itWith(shell, 'curl')(`can be pasted into ${shell}`, async () => {
+      expect(blocks.length).toBeGreaterThan(0);
+      const place = path.join(folder, `${shell}-${path.basename(document)}`);
+      mkdirSync(place);
+      symlinkSync(cluster.folder, path.join(place, 'kvorum-data'));
+      symlinkSync(path.join(repositoryRoot, 'dist'), path.join(place, 'dist'));
+      const environment = { KVORUM_URL: cluster.workerUrl(0) };
+      for (const { line, commands } of blocks) {
+        const { code, output } = await typed({ shell, cwd: place, port: cluster.port, environment }, commands)
+          .ended;
+        const isFine = code === 0 && !unexpected.test(output);
+        expect(isFine ? 'fine' : `line ${line}: code ${code}\n${output}`).toBe('fine');
+      }
+    });
+  }
+});

@@ -1,0 +1,142 @@
+/** Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation. */
+import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { getPriority, tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
+import { EncryptedTarget } from '../../../backup/targets/encrypted-target.js';
+import { openPointInTime } from '../../../backup/read/point-in-time.js';
+import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
+import { eventually, ProcessCluster } from './cluster.js';
+
+jest.setTimeout(300_000);
+
+const withinMs = 120_000;
+let cluster: ProcessCluster;
+let folder: string;
+let target: string;
+let identities: string[] = [];
+
+const optionsFor = (every: string, ...more: string[]) => [
+  ...['--workers', '1', '--partitions', '2', '--backup-target', target],
+  ...['--backup-schedule', '0 0 1 1 *', '--log-archive-interval', every, ...more],
+];
+
+beforeAll(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'kvorum-recovery-point-'));
+  target = path.join(folder, 'target');
+  cluster = await ProcessCluster.start(optionsFor('1s'));
+});
+afterAll(async () => {
+  await cluster.stop();
+  await rm(folder, { recursive: true, force: true });
+});
+
+async function put(key: string): Promise<boolean> {
+  const reply = await fetch(`${cluster.workerUrl(0)}/v1/kv/${key}`, { method: 'PUT', body: 'v' });
+  await reply.text();
+  return reply.ok;
+}
+
+/** Returns the keys at the latest restore point. */
+async function restoredKeys(): Promise<string[]> {
+  const keyed = new EncryptedTarget(new DirectoryTarget(target), { recipients: [], identities });
+  const store = await openPointInTime(keyed, { store: '', backup: '' }, path.join(folder, 'work'));
+  try {
+    const keys: string[] = [];
+    for (const partition of [0, 1]) {
+      const restored = await store.partition(partition);
+      for (const { key } of restored.rows()) keys.push(Buffer.from(key).toString());
+      restored.close();
+    }
+    return keys;
+  } finally {
+    await store.close();
+  }
+}
+
+async function becomesRestorable(...keys: string[]): Promise<void> {
+  const check = async () => {
+    expect(await restoredKeys()).toEqual(expect.arrayContaining(keys));
+    return true;
+  };
+  await eventually(`a restore point with ${keys.join()}`, check, withinMs);
+}
+
+/** Waits until the log archive has a base backup and no backup is running. */
+async function hasBase(): Promise<void> {
+  const check = async () => {
+    const reply = await fetch(`${cluster.controller}/v1/backups`);
+    const { current, recoveryWindow } = (await reply.json()) as Record<string, unknown>;
+    return current === null && recoveryWindow !== null ? restoredKeys() : undefined;
+  };
+  await eventually('a base backup', check, withinMs);
+}
+
+it('archives the log at the priority of the worker', async () => {
+  await hasBase();
+  const pid = (await cluster.status()).workers[0]?.pid ?? 0;
+  const children = (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim().split(' ');
+  const priorities: number[] = [];
+  for (const child of children) {
+    const command = await readFile(`/proc/${child}/cmdline`, 'utf8').catch(() => '');
+    if (command.includes('--role=log-archive')) priorities.push(getPriority(Number(child)));
+  }
+  expect(priorities).toEqual([getPriority(pid)]);
+});
+
+it('includes every acknowledged write in a final restore point on Ctrl-C', async () => {
+  await hasBase();
+  await cluster.interrupt();
+  // No periodic restore point follows the one at the start.
+  await cluster.launch(optionsFor('1h'));
+  await hasBase();
+  const acknowledged: string[] = [];
+  const write = async () => {
+    const key = `key-${acknowledged.length}`;
+    const isWritten = await put(key).catch(() => false);
+    if (isWritten) acknowledged.push(key);
+    return isWritten;
+  };
+  expect(await write()).toBe(true);
+  const stopped = cluster.interrupt();
+  while (await write());
+  expect(await stopped).toBe(0);
+  expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
+});
+
+it('takes a new base backup when the target is emptied', async () => {
+  await cluster.launch(optionsFor('1s'));
+  expect(await put('before-loss')).toBe(true);
+  await becomesRestorable('before-loss');
+  await rename(target, path.join(folder, 'unmounted'));
+  expect(await put('after-loss')).toBe(true);
+  await becomesRestorable('before-loss', 'after-loss');
+});
+
+it('takes a new base backup when only the manifests are deleted', async () => {
+  await hasBase();
+  for (const name of await readdir(target, { recursive: true }))
+    if (name.endsWith('manifest.json')) await rm(path.join(target, name));
+  expect(await put('after-deletion')).toBe(true);
+  await becomesRestorable('before-loss', 'after-deletion');
+});
+
+it('needs only the new private key after the recipients change', async () => {
+  for (const key of ['first-key', 'second-key']) {
+    const { recipient, identity } = await generateAgeKeyPair();
+    await cluster.interrupt();
+    await cluster.launch(optionsFor('1s', '--backup-recipients', recipient));
+    identities = [identity];
+    expect(await put(key)).toBe(true);
+    await becomesRestorable('before-loss', key);
+    // The next round starts from an encrypted base.
+    await eventually('an encrypted backup', async () => {
+      const names = await readdir(target, { recursive: true });
+      const encrypted = names.filter((name) => name.includes('backups') && name.endsWith('.age'));
+      return (
+        encrypted.some((name) => names.includes(path.join(path.dirname(name), 'manifest.json'))) || undefined
+      );
+    });
+  }
+});

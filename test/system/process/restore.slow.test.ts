@@ -1,0 +1,210 @@
+/**
+ * Disaster recovery tests. A cluster is backed up during client writes and then destroyed. The restored
+ * cluster is checked key by key: it must match the state at a single point in time. The backup is encrypted,
+ * and the original cluster never has the private key.
+ */
+import { spawn } from 'node:child_process';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { CutWitness, epochOf } from './cut-witness.js';
+import { pair } from '../../support/age-key-pair.js';
+
+jest.setTimeout(400_000);
+
+const programs = path.resolve(import.meta.dirname, '../../..');
+const shape = ['--workers', '4', '--partitions', '16', '--backup-recipients', pair.recipient];
+let folder = '';
+const started: ProcessCluster[] = [];
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'kvorum-restore-'));
+  await writeFile(path.join(folder, 'key.txt'), pair.identity);
+});
+afterEach(async () => {
+  Reflect.deleteProperty(process.env, decryptionKeyVariable);
+  for (const cluster of started.splice(0)) await cluster.stop();
+  await rm(folder, { recursive: true, force: true });
+});
+
+/** Runs a program and returns its exit code and combined output. */
+function run(program: string, ...options: string[]): Promise<{ code: number | null; said: string }> {
+  return runUntil(null, program, ...options);
+}
+
+/** Runs a program, and kills it as soon as its output matches `word`. */
+function runUntil(
+  word: RegExp | null,
+  program: string,
+  ...options: string[]
+): Promise<{ code: number | null; said: string }> {
+  // Passed explicitly, because Jest gives each test file its own copy of `process.env`.
+  const { env } = process;
+  const child = spawn(process.execPath, [path.join(programs, program), ...options], { stdio: 'pipe', env });
+  let said = '';
+  const hear = (text: unknown) => {
+    said += String(text);
+    if (word?.test(said) === true) child.kill('SIGKILL');
+  };
+  for (const output of [child.stdout, child.stderr]) output.on('data', hear);
+  return new Promise((resolve) => child.once('close', (code) => resolve({ code, said })));
+}
+
+async function start(fill?: (data: string) => Promise<void>, ...options: string[]): Promise<ProcessCluster> {
+  const cluster = await ProcessCluster.start([...shape, ...options], null, fill);
+  started.push(cluster);
+  return cluster;
+}
+
+const backup = (cluster: ProcessCluster) =>
+  run('cli/main.js', 'backup', '--to', path.join(folder, 'backups'), '--controller', cluster.controller);
+
+/** Restores the backup with a command that is killed three times and rerun, then starts the cluster. */
+async function restored(): Promise<ProcessCluster> {
+  return start(async (data) => {
+    const key = ['--backup-identity', path.join(folder, 'key.txt')];
+    const from = ['--from', path.join(folder, 'backups'), '--data-dir', data, '--workers', '4', ...key];
+    for (const word of [/find the backup/, /to be loaded/, /majority/])
+      expect(await runUntil(word, 'cli/local/restore.js', ...from)).toMatchObject({ code: null });
+    const { code, said } = await run('cli/local/restore.js', ...from);
+    expect([code, said]).toEqual([0, expect.stringContaining('holds the store')]);
+  });
+}
+
+async function put(url: string, key: string, value: string, headers = {}): Promise<Response> {
+  const reply = await fetch(`${url}/v1/kv/${key}`, { method: 'PUT', body: value, headers });
+  await reply.arrayBuffer();
+  return reply;
+}
+
+describe('restore after total cluster loss', () => {
+  it('restores a consistent point in time, with new versions', async () => {
+    const lost = await start();
+    const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
+    const [url = ''] = urls;
+    const once = { 'Idempotency-Key': 'once' };
+    await put(url, 'repeated', 'first', once);
+    await put(url, 'repeated', 'second');
+    await put(url, 'ending?ttl=20', 'for a while');
+    const witness = new CutWitness(urls);
+    witness.start();
+    await sleep(2_000);
+    const begunAt = performance.now();
+    const made = await backup(lost);
+    const endedAt = performance.now();
+    await sleep(1_000);
+    await witness.stop();
+    expect(made).toMatchObject({ code: 0 });
+    const watched = await fetch(`${url}/v1/watch?prefix=client&wait=0`);
+    const { cursor } = (await watched.json()) as { cursor: string };
+    const before = await fetch(`${url}/v1/kv/repeated`);
+    await before.arrayBuffer();
+    await lost.stop();
+    const test = ['verify', path.join(folder, 'backups'), '--restore'];
+    const tried = await run('cli/main.js', ...test, '--backup-identity', path.join(folder, 'key.txt'));
+    expect([tried.code, tried.said]).toEqual([0, expect.stringContaining('can be restored')]);
+    const locked = await run('cli/main.js', ...test);
+    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('not restored')]);
+
+    const cluster = await restored();
+    const found = new Map<string, string | null>();
+    for (const key of witness.keys) {
+      const reply = await fetch(`${cluster.workerUrl(found.size % 4)}/v1/kv/${key}`);
+      const value = await reply.text();
+      expect([200, 404]).toContain(reply.status);
+      found.set(key, reply.status === 200 ? value : null);
+      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(witness.highestEpoch);
+    }
+    expect(witness.count).toBeGreaterThan(200);
+    expect([...found.values()].filter((value) => value !== null).length).toBeGreaterThan(20);
+    expect(witness.judge(found, begunAt, endedAt)).toBeUndefined();
+
+    const next = cluster.workerUrl(1);
+    await put(next, 'repeated', 'first', once);
+    expect(await (await fetch(`${next}/v1/kv/repeated`)).text()).toBe('second');
+    const goneOn = await fetch(`${next}/v1/watch?prefix=client&wait=0&since=${cursor}`);
+    expect([goneOn.status, await goneOn.text()]).toEqual([410, expect.stringContaining('history-compacted')]);
+    const etag = before.headers.get('etag') ?? '';
+    expect((await put(next, 'repeated', 'third', { 'If-Match': etag })).status).toBe(412);
+    await eventually('the key ends', async () =>
+      (await fetch(`${next}/v1/kv/ending`)).status === 404 ? true : undefined,
+    );
+  });
+
+  it('restores any point in time from a backup and the log archive', async () => {
+    const to = path.join(folder, 'backups');
+    const lost = await start(undefined, '--backup-target', to, '--log-archive-interval', '1s');
+    const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
+    const [url = ''] = urls;
+    const markedAfter = (wallMs: number) =>
+      eventually('a mark of the log', async () => {
+        const marks = (await readdir(to, { recursive: true })).flatMap(
+          (name) => parseRestorePointFileName(name) ?? [],
+        );
+        return marks.some(({ isoTime }) => Date.parse(isoTime) > wallMs) ? true : undefined;
+      });
+    // The first backup starts automatically.
+    await eventually('a backup', async () => {
+      const reply = await fetch(`${lost.controller}/v1/backups`);
+      const { recent } = (await reply.json()) as { recent: { phase: string }[] };
+      return recent.some(({ phase }) => phase === 'Completed') ? true : undefined;
+    });
+    const witness = new CutWitness(urls);
+    witness.start();
+    await put(url, 'page', 'right');
+    await markedAfter(Date.now());
+    const before = new Date().toISOString();
+    await markedAfter(Date.now());
+    await put(url, 'page', 'wrong');
+    await sleep(1_000);
+    await witness.stop();
+    const stoppedAt = performance.now();
+    await markedAfter(Date.now());
+    await lost.stop();
+    process.env[decryptionKeyVariable] = path.join(folder, 'key.txt');
+
+    const restore = (...more: string[]) =>
+      start(async (data) => {
+        const words = ['--from', to, '--data-dir', data, '--workers', '4', ...more];
+        const { code, said } = await run('cli/local/restore.js', ...words);
+        expect([code, said]).toEqual([0, expect.stringContaining('holds the store')]);
+      });
+    const newest = await restore();
+    const found = new Map<string, string | null>();
+    for (const key of witness.keys) {
+      const reply = await fetch(`${newest.workerUrl(found.size % 4)}/v1/kv/${key}`);
+      const value = await reply.text();
+      found.set(key, reply.status === 200 ? value : null);
+      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(witness.highestEpoch);
+    }
+    expect(witness.judge(found, stoppedAt, Infinity)).toBeUndefined();
+    expect(await (await fetch(`${newest.workerUrl(0)}/v1/kv/page`)).text()).toBe('wrong');
+    await newest.stop();
+
+    const earlier = await restore('--at', before);
+    expect(await (await fetch(`${earlier.workerUrl(0)}/v1/kv/page`)).text()).toBe('right');
+    const history = await run(
+      'cli/main.js',
+      'history',
+      'page',
+      '--archive',
+      to,
+      '--endpoint',
+      earlier.workerUrl(0),
+    );
+    expect(history.said).toContain('5 bytes');
+  });
+
+  it('rejects a data directory that is in use by a cluster, and reports a missing backup', async () => {
+    const cluster = await start();
+    const from = ['--from', path.join(folder, 'nothing')];
+    const refused = await run('cli/local/restore.js', ...from, '--data-dir', cluster.folder);
+    expect(refused).toMatchObject({ code: 2, said: expect.stringContaining('holds a store') });
+    const missing = await run('cli/local/restore.js', ...from, '--data-dir', path.join(folder, 'new'));
+    expect(missing).toMatchObject({ code: 1, said: expect.stringContaining('Nothing was restored') });
+  });
+});

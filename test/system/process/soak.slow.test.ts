@@ -1,0 +1,133 @@
+/**
+ * Runs the workloads and checkers of the simulation against real processes, while workers and the controller
+ * are killed and restarted. `KVORUM_TEST_SOAK_SECONDS` sets the duration.
+ */
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { runtimeFetch } from '../../../client/src/transport/fetch.js';
+import { Random } from '../../simulation/random.js';
+import { findViolations } from '../../support/workloads/checkers/index.js';
+import type { History } from '../../support/workloads/history.js';
+import { prefixes } from '../../support/workloads/keys.js';
+import { Workloads, type Environment, type Mix } from '../../support/workloads/workloads.js';
+import { eventually, ProcessCluster, sleep } from './cluster.js';
+
+const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 60);
+const mix: Mix = {
+  processes: {
+    ...{ watcher: 200, register: 2, cache: 1, session: 4, rateLimit: 1, exporter: 1 },
+    ...{ lock: 3, producer: 1, consumer: 3, claimer: 1, counter: 2, transfer: 2 },
+  },
+  pauseMs: 400,
+};
+const stallProbeMs = 10;
+const now = () => performance.now();
+const random = new Random(Date.now(), 'soak');
+let cluster: ProcessCluster;
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--partitions', '16', '--restart-delay', '1s']);
+}, 300_000);
+
+afterAll(() => cluster.stop());
+
+/** Records each stall of this process as a pause of all applications. Returns a function that stops recording. */
+function recordStalls({ pauses }: History): () => void {
+  let last = now();
+  const timer = setInterval(() => {
+    const [start, end] = [last, now()];
+    if (end - start > 2 * stallProbeMs) pauses.push({ start, end });
+    last = end;
+  }, stallProbeMs);
+  return () => clearInterval(timer);
+}
+
+/** Waits until the controller is connected to the worker. */
+function pidOf(worker: string): Promise<number> {
+  return eventually(`the process of ${worker}`, () => cluster.pidOf(worker));
+}
+
+async function restartGracefully(worker: string): Promise<void> {
+  const pid = await pidOf(worker);
+  process.kill(pid, 'SIGTERM');
+  await cluster.backAfter(worker, pid);
+}
+
+/** Injects faults until `endsAt`, with a rolling restart halfway. Returns the number of kills. */
+async function injectFaults(history: History, workers: string[], endsAt: number): Promise<number> {
+  const disrupt = async (name: string, fault: () => Promise<unknown>) => {
+    const start = now();
+    history.setHealthy(false, start);
+    await fault();
+    await cluster.fullyReplicated();
+    history.setHealthy(true, now());
+    process.stdout.write(`soak test: recovered from ${name} in ${Math.round(now() - start)} ms\n`);
+  };
+  let kills = 0;
+  const killUntil = async (time: number) => {
+    do {
+      await sleep(random.between(1_000, 5_000));
+      const victims = random.shuffled(workers).slice(0, random.pick([1, 1, 1, 2, workers.length]));
+      await disrupt(`a kill of ${victims.join(', ')}`, async () => {
+        const controller = random.chance(0.2) ? await cluster.controllerPid() : undefined;
+        const pids = await Promise.all(victims.map(pidOf));
+        for (const pid of controller === undefined ? pids : [...pids, controller])
+          process.kill(pid, 'SIGKILL');
+        await Promise.all(victims.map((worker, index) => cluster.backAfter(worker, pids[index] ?? 0)));
+      });
+      kills += victims.length;
+    } while (now() < time);
+  };
+  await killUntil(endsAt - durationMs / 2);
+  for (const worker of workers) await disrupt(`a restart of ${worker}`, () => restartGracefully(worker));
+  await killUntil(endsAt);
+  return kills;
+}
+
+it(
+  'passes all checkers under repeated kills and a rolling restart',
+  async () => {
+    const { workers } = await cluster.status();
+    const network = { endpoints: workers.map(({ url }) => url), fetch: runtimeFetch };
+    const environment: Environment = { now, spawn: (_name, main) => main(network) };
+    const workloads = new Workloads(environment, mix, random.fork('workloads'));
+    const { history } = workloads;
+    const stopRecording = recordStalls(history);
+    const longLived = `${prefixes.all}long-lived`;
+    let kills: number;
+    try {
+      history.setHealthy(true, now());
+      await workloads.writeWithTtl(longLived, durationMs / 1_000 + 3_600);
+      workloads.start();
+      kills = await injectFaults(
+        history,
+        workers.map(({ id }) => id),
+        now() + durationMs,
+      );
+      await workloads.stopWriters();
+      await workloads.probeWatchers();
+      await workloads.readTtl(longLived);
+      await workloads.readFinalState();
+    } finally {
+      await Promise.all([workloads.stopWriters(), workloads.stopWatchers()]);
+      stopRecording();
+    }
+
+    const acknowledged = (kind: string) =>
+      history.writes.filter((write) => write.kind === kind && write.outcome === 'applied');
+    const activity = {
+      kills,
+      puts: acknowledged('put').length,
+      renewals: acknowledged('renew').length,
+      increments: acknowledged('increment').length,
+      rangeDeletes: history.rangeDeletes.filter(({ end }) => end < Infinity).length,
+      watchEvents: history.watches.reduce((sum, { events }) => sum + events.length, 0),
+      locks: history.holds.filter(({ confirmed }) => confirmed).length,
+      jobs: history.deliveries.filter(({ finished }) => finished).length,
+    };
+    process.stdout.write(`soak test: ${JSON.stringify(activity)}\n`);
+    expect(findViolations(history, now())).toEqual([]);
+    // An empty history would pass every checker.
+    expect(Object.entries(activity).filter(([, count]) => count === 0)).toEqual([]);
+  },
+  durationMs + 600_000,
+);

@@ -1,0 +1,58 @@
+/** Tests whether a worker admits clients at startup, depending on the access policy on its disk. */
+import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { createAuthorizer } from '../../../node/rest/auth/create-authorizer.js';
+import { RejectedConfiguration } from '../../../node/telemetry/status/rejected-configuration.js';
+import { PolicyFile } from '../../../node/storage/policy-file.js';
+import { createLogger } from '../../../platform/logger.js';
+import { Metrics } from '../../../platform/metrics/metrics.js';
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-gate-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: () => undefined });
+
+function started(
+  waitForAccessPolicy: boolean,
+  kept = new PolicyFile(folder, logger),
+  rejected = new RejectedConfiguration(),
+) {
+  const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
+  const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
+  return createAuthorizer(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
+}
+
+it('allows all clients without a stored policy, unless configured to wait for one', () => {
+  expect([started(false).isOpen, started(true).isClosed]).toEqual([true, true]);
+});
+
+it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
+  'rejects all clients when the stored policy is corrupt: %j',
+  (contents) => {
+    writeFileSync(path.join(folder, 'access.json'), contents);
+    expect(started(false).isClosed).toBe(true);
+  },
+);
+
+it.each([
+  ['is not JSON', 'x', 'no JSON'],
+  ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
+  ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
+])('reports a distributed policy that %s until a valid one arrives', async (_what, text, reason) => {
+  const [kept, rejected] = [new PolicyFile(folder, logger), new RejectedConfiguration()];
+  started(true, kept, rejected);
+  const deliver = async (version: number, body: string) => {
+    const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };
+    if (await new Promise<boolean>((resolve) => kept.keep(copy, resolve))) kept.adopt(copy);
+  };
+  await deliver(1, text);
+  expect(rejected.current()).toEqual([{ kind: 'access_policy', reason: expect.stringContaining(reason) }]);
+  await deliver(2, '{}');
+  expect(rejected.current()).toEqual([]);
+});

@@ -1,0 +1,30 @@
+import { expect, it } from '@jest/globals';
+import { ImportEvictedError, ImportLimiter } from '../../../node/rest/routes/import-limiter.js';
+
+/** A request body that stalls after its first piece. */
+async function* body(bytes: number): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(bytes);
+  await new Promise(() => undefined);
+}
+
+it('evicts a stalled import when all slots are taken, but none that is sending data', async () => {
+  let now = 0;
+  const places = new ImportLimiter(() => now);
+  const ends: Promise<unknown>[] = [];
+  const leave: (() => void)[] = [];
+  for (let at = 0; at < 8; at += 1) {
+    const place = places.take();
+    if (place === null) throw new Error('no place');
+    const pieces = place.pieces(body(at === 3 ? 10 : 10_000_000));
+    await pieces.next();
+    ends.push(pieces.next());
+    leave.push(place.leave);
+  }
+  expect(places.take()).toBeNull();
+  now = 10_000;
+  expect(places.take()).not.toBeNull();
+  await expect(ends[3]).rejects.toBeInstanceOf(ImportEvictedError);
+  expect(places.take()).toBeNull();
+  leave[0]?.();
+  expect(places.take()).not.toBeNull();
+});

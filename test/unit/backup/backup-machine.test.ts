@@ -1,0 +1,204 @@
+import { afterEach, describe, expect, it } from '@jest/globals';
+import {
+  BackupMachine,
+  type BackupMachineOptions,
+  type ConsistentCutProvider,
+} from '../../../core/backup/backup-machine.js';
+import { listSourceCandidates, assignBackupSources } from '../../../core/backup/source-selection.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { ArchivingWorker, deliver, factsOf, ringAcross, StoredPositions } from './archiving-workers.js';
+
+afterEach(() => enableAllRules());
+
+const ids = ['a', 'b', 'c', 'd'];
+const partitionCount = 12;
+const record = ringAcross(ids, partitionCount);
+
+/** Returns a deterministic pseudorandom generator of integers below a given limit. */
+function numbers(seed: number): (below: number) => number {
+  let state = seed;
+  return (below) => {
+    state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
+    return (state >> 8) % below;
+  };
+}
+
+class Story {
+  readonly facts = factsOf(record, ids);
+  readonly target = new StoredPositions();
+  readonly workers = new Map(ids.map((id) => [id, new ArchivingWorker(id, this.target)]));
+  readonly run: BackupMachine;
+  now = 0;
+  /** Current log position of every partition. */
+  seq = 100;
+  markRefused = '';
+
+  constructor(change: Partial<BackupMachineOptions> = {}) {
+    const mark: ConsistentCutProvider = {
+      begin: () => undefined,
+      tick: () => (this.markRefused === '' ? this.takeMark() : { refused: this.markRefused }),
+    };
+    this.run = new BackupMachine(
+      {
+        ...{
+          id: '2026-12-18T03-17-02Z',
+          run: 'run',
+          target: '{}',
+          folder: 'c/life',
+          release: '0',
+          clusterId: 'c',
+        },
+        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, mark, ...change },
+      },
+      partitionCount,
+      0,
+    );
+  }
+
+  private takeMark() {
+    const positions = record.partitions.map((_, partition) => ({ partition, epoch: 5, seq: this.seq }));
+    return { wallMs: this.now, positions };
+  }
+
+  tick(passedMs = 250): void {
+    this.now += passedMs;
+    deliver(this.workers, this.run.tick(this.now, this.now, this.facts));
+  }
+
+  /** Lets the worker execute one command and delivers its reports to the controller. */
+  work(worker: ArchivingWorker): void {
+    worker.work(this.seq);
+    this.hear(worker);
+  }
+
+  private hear(worker: ArchivingWorker): void {
+    for (const report of worker.reports.splice(0)) this.run.reported(worker.id, report, this.now, this.now);
+  }
+
+  withoutTarget(forMs: number): void {
+    const until = this.now + forMs;
+    while (this.now < until) {
+      this.tick(1_000);
+      for (const worker of this.workers.values()) {
+        worker.fail();
+        this.hear(worker);
+      }
+    }
+  }
+
+  lose(id: WorkerId): void {
+    this.workers.get(id)?.forget();
+    this.run.disconnected(id, this.now);
+  }
+
+  /**
+   * Runs the backup for up to 100 steps and returns its phase. `ticks` is the number of controller ticks per
+   * step.
+   */
+  toItsEnd(ticks = 1): string {
+    for (let step = 0; step < 100 && !this.run.isOver; step += 1) {
+      for (let tick = 0; tick < ticks; tick += 1) this.tick();
+      for (const worker of this.workers.values()) this.work(worker);
+    }
+    return this.run.progress().phase;
+  }
+}
+
+describe('backup source selection', () => {
+  it('spreads partitions evenly over in-sync followers and uses no primary', () => {
+    const facts = factsOf(record, ids);
+    const partitions = record.partitions.map((_, partition) => partition);
+    const candidates = new Map(
+      partitions.map((partition) => [partition, listSourceCandidates(facts, partition, false)]),
+    );
+    const shares = assignBackupSources(candidates, new Map());
+    expect([...shares.values()].map((share) => share.length)).toEqual([3, 3, 3, 3]);
+    for (const [worker, share] of shares)
+      for (const partition of share) expect(record.partitions[partition]?.primary.id).not.toBe(worker);
+  });
+
+  it('falls back to the primary, and never uses a lagging follower', () => {
+    const facts = factsOf(record, ids);
+    const report = facts.workers.get('a')?.replicas.get(0);
+    for (const follower of report?.followers ?? []) follower.caughtUp = false;
+    expect(listSourceCandidates(facts, 0, false)).toEqual([[], ['a']]);
+    const primary = facts.workers.get('a');
+    if (primary !== undefined) primary.runId = '';
+    expect(listSourceCandidates(facts, 0, false).flat()).toEqual([]);
+  });
+});
+
+describe('a backup', () => {
+  it('succeeds when every partition is stored up to the consistent cut', () => {
+    const story = new Story();
+    expect(story.toItsEnd()).toBe('Completed');
+    expect(story.target.fault(partitionCount)).toBe('');
+    expect(story.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
+  });
+
+  it('never succeeds while incomplete, regardless of worker failures', () => {
+    let good = 0;
+    for (let seed = 1; seed <= 400; seed += 1) {
+      const next = numbers(seed);
+      const story = new Story();
+      const everybody = [...story.workers.values()];
+      for (let step = 0; step < 400 && !story.run.isOver; step += 1) {
+        story.seq += next(3);
+        if (next(4) === 0) story.tick();
+        const worker = everybody[next(everybody.length)];
+        if (worker === undefined) continue;
+        if (next(25) === 0) story.lose(worker.id);
+        else story.work(worker);
+      }
+      if (story.run.progress().phase !== 'Completed') continue;
+      good += 1;
+      expect([seed, story.target.fault(partitionCount)]).toEqual([seed, '']);
+    }
+    expect(good).toBeGreaterThan(100);
+  });
+
+  it('succeeds while incomplete when manifest-after-files is disabled', () => {
+    const patient = new Story();
+    expect(patient.toItsEnd(5)).toBe('Completed');
+    expect(patient.target.fault(partitionCount)).toBe('');
+    disableRule('manifest-after-files');
+    const story = new Story();
+    expect(story.toItsEnd(5)).toBe('Completed');
+    expect(story.target.fault(partitionCount)).not.toBe('');
+  });
+
+  it('is partial if no consistent cut can be taken', () => {
+    const story = new Story();
+    story.markRefused = 'partition 3 has no primary';
+    expect(story.toItsEnd()).toBe('Partial');
+    expect(story.target.manifest).toMatchObject({ outcome: 'partial', mark: null });
+    expect(story.run.progress().reason).toContain('partition 3');
+  });
+
+  it('survives a ten-minute outage of the target', () => {
+    const story = new Story();
+    story.withoutTarget(600_000);
+    expect(story.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
+    story.tick(60_000);
+    expect(story.toItsEnd()).toBe('Completed');
+    expect(story.target.fault(partitionCount)).toBe('');
+  });
+
+  it('fails if the target stays unreachable', () => {
+    const story = new Story();
+    story.withoutTarget(3_600_000);
+    expect(story.run.progress()).toMatchObject({ phase: 'Failed' });
+    expect(story.run.progress().reason).toContain('away');
+  });
+
+  it('fails permanently once its deadline has passed', () => {
+    const story = new Story({ deadline: 1_000 });
+    story.tick();
+    story.tick(1_000);
+    expect(story.run.progress()).toMatchObject({ phase: 'Failed' });
+    for (const worker of story.workers.values()) story.work(worker);
+    expect(story.toItsEnd()).toBe('Failed');
+    expect(story.target.manifest).toBeNull();
+  });
+});

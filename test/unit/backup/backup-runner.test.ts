@@ -1,0 +1,65 @@
+/**
+ * Tests the commands that the controller sends to list and prune backups, and which backups affect the
+ * reported health.
+ */
+import { expect, it } from '@jest/globals';
+import { backupCommandCodec, type BackupCommand } from '../../../core/backup/backup-message.js';
+import { parseRetentionCounts } from '../../../core/backup/retention.js';
+import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
+import { BackupRunner } from '../../../operator/backup/backup-runner.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
+import { ManualTimers } from '../../support/manual-timers.js';
+import { factsOf, ringAcross } from './archiving-workers.js';
+
+const ids = ['a', 'b', 'c'];
+const target = { folder: '/backups' };
+
+function start(keepMs: number) {
+  const clock = new ManualTimers(Date.UTC(2026, 0, 1));
+  const facts = factsOf(ringAcross(ids, 3), ids);
+  const measured = new BackupStats();
+  const sent: (BackupCommand & { worker: string })[] = [];
+  const backups = new BackupRunner({
+    ...{ clusterId: 'c', home: '', release: '0', clock, measured },
+    view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
+    takeMark: () => undefined,
+    send: (worker, order) =>
+      sent.push({ worker, ...decode(backupCommandCodec, encode(backupCommandCodec, order)) }),
+    note: () => undefined,
+  });
+  backups.configure({ target, keepMs });
+  return { backups, clock, facts, measured, sent };
+}
+
+it('sends prune commands only to upgraded workers', () => {
+  const { backups, facts, sent } = start(1_000);
+  const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
+  backups.survey(target, keep, () => undefined);
+  Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.rpo' });
+  backups.survey(target, keep, () => undefined);
+  expect(sent).toMatchObject([
+    { worker: 'a', type: 'survey', keep: null, logMs: null },
+    { worker: 'c', type: 'prune', keep, logMs: 1_000 },
+  ]);
+});
+
+it.each([
+  ['/elsewhere', false],
+  ['/backups/', true],
+])('a backup to %s affects the health of the configured target: %s', (folder, affects) => {
+  const { backups, measured } = start(1_000);
+  backups.begin({ target: { folder }, withinMs: 1_000, keepUntilMs: 0 });
+  backups.stop();
+  expect(measured.ended.failed).toBe(1);
+  expect(measured.failure !== '').toBe(affects);
+});
+
+it('lists the target periodically if the log is not archived', () => {
+  const { backups, clock, sent } = start(0);
+  backups.survey(target, null, () => undefined);
+  clock.advance(600_000);
+  backups.tick();
+  backups.tick();
+  expect(sent.filter(({ type }) => type === 'survey')).toHaveLength(2);
+});

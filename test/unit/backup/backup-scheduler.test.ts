@@ -1,0 +1,99 @@
+/** Tests scheduled backups of a single-host cluster. */
+import { expect, it } from '@jest/globals';
+import type { BackupSummary } from '../../../core/backup/backup-message.js';
+import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-machine.js';
+import { parseRetentionCounts, type RetentionCounts } from '../../../core/backup/retention.js';
+import { BackupScheduler } from '../../../operator/backup/backup-scheduler.js';
+import { BackupStats } from '../../../operator/metrics/backup-stats.js';
+import { ManualTimers } from '../../support/manual-timers.js';
+
+const startMs = Date.UTC(2026, 0, 1, 3, 0);
+const minuteMs = 60_000;
+const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as BackupSummary;
+
+it('starts backups when due, prunes only after a success, and reports an overdue backup', () => {
+  const timers = new ManualTimers(startMs);
+  const begunAt: number[] = [];
+  const surveys: (RetentionCounts | null)[] = [];
+  let phase: BackupPhase = 'Running';
+  const backups = {
+    isIdle: true,
+    begin() {
+      begunAt.push(Math.floor(timers.now() / minuteMs));
+      phase = 'Running';
+      return { id: String(begunAt.length) };
+    },
+    progress: () => ({ phase, endedAtMs: phase === 'Running' ? 0 : 1 }) as BackupProgress,
+    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
+      surveys.push(keep);
+      const before = [madeAt(startMs - 43 * minuteMs)];
+      done({ type: 'surveyed', run: '', reason: '', backups: before, expired: [] } as never);
+    },
+  };
+  const measured = new BackupStats();
+  const keep = parseRetentionCounts('last=2');
+  const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
+  new BackupScheduler(schedule, backups, timers, measured).start();
+  timers.advance(16 * minuteMs);
+  expect(begunAt).toEqual([]);
+  expect(surveys).toEqual([null]);
+  timers.advance(2 * minuteMs);
+  expect(begunAt).toEqual([17]);
+  phase = 'Failed';
+  timers.advance(minuteMs);
+  expect(surveys).toEqual([null, null]);
+  timers.advance(60 * minuteMs);
+  expect(begunAt).toEqual([17, 77]);
+  expect(measured.lateMs(timers.wall())).toBeGreaterThan(0);
+  phase = 'Completed';
+  timers.advance(minuteMs);
+  expect(surveys).toEqual([null, null, keep]);
+  measured.over({ phase, markMs: timers.wall(), bytes: 1 } as BackupProgress);
+  expect(measured.lateMs(timers.wall() + minuteMs)).toBe(0);
+});
+
+it.each([
+  ['the last scheduled backup was missed', [madeAt(startMs - 2 * 86_400_000)], 1],
+  ['there is no backup yet', [], 1],
+  ['the latest backup is up to date', [madeAt(startMs - 3_600_000)], 0],
+])('starts a catch-up backup at startup only if needed: %s', (_why, backups, expected) => {
+  const timers = new ManualTimers(startMs);
+  let begun = 0;
+  const made = {
+    isIdle: true,
+    begin: () => ({ id: String((begun += 1)) }),
+    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
+    survey: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
+      done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
+  };
+  const schedule = { target: { folder: '/x' }, times: '0 2 * * *', keep: parseRetentionCounts('last=2') };
+  new BackupScheduler(schedule, made, timers, new BackupStats()).start();
+  timers.advance(10 * minuteMs);
+  expect(begun).toBe(expected);
+});
+
+it.each([
+  ['a listing is still in progress when the backup completes', [20 * minuteMs, 0], ['', ''], 1],
+  ['the first attempt fails', [0, 0, 0], ['', 'AccessDenied', ''], 2],
+])('applies retention after a successful backup when %s', (_when, delaysMs, failures, attempts) => {
+  const timers = new ManualTimers(startMs);
+  const surveys: (RetentionCounts | null)[] = [];
+  const backups = {
+    isIdle: true,
+    begin: () => ({ id: '1' }),
+    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
+    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
+      const index = surveys.push(keep) - 1;
+      const survey = {
+        reason: failures[index] ?? '',
+        backups: [madeAt(timers.wall() + (delaysMs[index] ?? 0))],
+      };
+      timers.after(delaysMs[index] ?? 0, () => done(survey as never));
+    },
+  };
+  const keep = parseRetentionCounts('last=2');
+  const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
+  new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
+  timers.advance(30 * minuteMs);
+  expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
+});

@@ -1,0 +1,148 @@
+import { describe, expect, it } from '@jest/globals';
+import {
+  writePauseExpiredReason,
+  maxWritePauseMs,
+  writePauseMs,
+  type CutPosition,
+} from '../../../core/backup/consistent-cut.js';
+import { ConsistentCutCoordinator } from '../../../core/backup/consistent-cut-coordinator.js';
+import type { ConsistentCutRequest } from '../../../core/backup/consistent-cut-message.js';
+import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
+
+/** Builds a ring of two partitions with different primaries. */
+function ringOfTwo(): RingRecord {
+  const partitions = ['a', 'b'].map((id) => {
+    const primary = { id, storeId: `store-${id}`, bootCount: 1 };
+    return { epoch: 3, attempt: 3, primary, voters: [{ id, storeId: `store-${id}` }], learners: [] };
+  });
+  const counters = { version: 9, epochCounter: 3, partitionCount: 2, replicationFactor: 1 };
+  return { formatVersion: 2, clusterId: 'test', ...counters, members: {}, partitions };
+}
+
+class Scene {
+  readonly sent: (ConsistentCutRequest & { to: string })[] = [];
+  runId = 'run';
+  readonly marks = new ConsistentCutCoordinator({
+    record: ringOfTwo,
+    runIdOf: () => this.runId,
+    send: (to, request) => {
+      if (request.type === 'mark') this.sent.push({ to, requestId: request.requestId, step: request.step });
+    },
+  });
+
+  constructor() {
+    this.marks.tell(1_000);
+    this.marks.begin(0);
+    this.marks.tick(0);
+  }
+
+  answer(from: string, step: 'held' | 'vouched', positions: CutPosition[], refused = '', now = 1): void {
+    const requestId = this.sent.at(-1)?.requestId ?? 0;
+    this.marks.answered(from, { requestId, step, refused, positions }, now);
+  }
+
+  steps(): string[] {
+    return this.sent.splice(0).map(({ to, step }) => `${to} ${step}`);
+  }
+}
+
+const ofA = [{ partition: 0, epoch: 3, seq: 7 }];
+const ofB = [{ partition: 1, epoch: 3, seq: 5 }];
+
+describe('a consistent cut', () => {
+  it('resumes writes once all primaries have paused, and completes once all have confirmed', () => {
+    const scene = new Scene();
+    expect(scene.steps()).toEqual(['a hold', 'b hold']);
+    scene.marks.tell(2_000);
+    const requestId = 1;
+    scene.marks.answered('b', { requestId, step: 'held', refused: '', positions: ofB }, 1);
+    expect(scene.steps()).toEqual([]);
+    scene.marks.answered('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
+    expect(scene.sent).toHaveLength(2);
+    scene.answer('a', 'vouched', ofA);
+    expect(scene.marks.tick(3)).toBe('waiting');
+    scene.answer('b', 'vouched', ofB);
+    expect(scene.marks.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
+  });
+
+  it('is retried with a new request ID if a primary does not confirm', () => {
+    const scene = new Scene();
+    scene.answer('a', 'held', ofA);
+    scene.answer('b', 'held', ofB);
+    scene.answer('a', 'vouched', ofA, 'it lost its place');
+    expect(scene.marks.tick(5)).toBe('waiting');
+    const before = scene.sent.length;
+    scene.marks.tick(500);
+    expect(scene.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
+  });
+
+  it('is invalid if the response to a duplicated request has a different position', () => {
+    const scene = new Scene();
+    scene.answer('a', 'held', ofA);
+    scene.answer('b', 'held', ofB);
+    scene.answer('a', 'vouched', [{ partition: 0, epoch: 3, seq: 8 }]);
+    scene.answer('b', 'vouched', ofB);
+    expect(scene.marks.tick(5)).toBe('waiting');
+  });
+
+  it('resumes writes on all primaries when one does not respond', () => {
+    const scene = new Scene();
+    scene.answer('a', 'held', ofA);
+    scene.steps();
+    scene.marks.tick(maxWritePauseMs);
+    expect(scene.steps()).toEqual(['a letGo', 'b letGo']);
+  });
+
+  it('eventually fails with a reason', () => {
+    const scene = new Scene();
+    scene.runId = '';
+    scene.marks.begin(0);
+    let outcome = scene.marks.tick(0);
+    for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100) outcome = scene.marks.tick(now);
+    expect(outcome).toEqual({ refused: 'a has not sent a heartbeat' });
+  });
+});
+
+/** Takes a consistent cut over slow links. Returns the outcome and the pause limit of each attempt. */
+function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') {
+  const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
+  const pauses = new Map<number, { from: number; limitMs: number }>();
+  let now = 0;
+  const marks = new ConsistentCutCoordinator({
+    record: ringOfTwo,
+    runIdOf: () => runId,
+    send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
+  });
+  marks.begin(now);
+  for (; marks.tick(now) === 'waiting'; now += 10) {
+    for (const { to, request } of inFlight.splice(0, inFlight.filter(({ at }) => at <= now).length)) {
+      if (to === silent || (request.type !== 'mark' && request.type !== 'longHold')) continue;
+      const { requestId } = request;
+      const isHold = request.type === 'longHold' || request.step === 'hold';
+      if (isHold)
+        pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : writePauseMs });
+      const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
+      const refused = now - from > limitMs ? writePauseExpiredReason : '';
+      const positions = to === 'a' ? ofA : ofB;
+      marks.answered(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
+    }
+  }
+  return { outcome: marks.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
+}
+
+describe('the write pause', () => {
+  it.each([60, 300, 1_500])('grows to fit a round trip of %i ms', (roundTripMs) => {
+    const { outcome, limits } = takeOverSlowLinks(roundTripMs);
+    expect(outcome).toMatchObject({ positions: [...ofA, ...ofB] });
+    expect(limits).toHaveLength(2);
+  });
+
+  it('stays short while a worker does not respond', () => {
+    expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
+  });
+
+  it('stays short for workers that predate longer pauses', () => {
+    expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
+  });
+});

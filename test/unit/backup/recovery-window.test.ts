@@ -1,0 +1,122 @@
+import { afterEach, describe, expect, it } from '@jest/globals';
+import type { StoredBackup } from '../../../core/backup/choose-backup.js';
+import type { RestorePoint } from '../../../core/backup/restore-point.js';
+import type { Manifest } from '../../../core/backup/manifest.js';
+import {
+  formatRecoveryPoint,
+  recoveryPointAt,
+  lastRecoveryPointBefore,
+  parseRecoveryPoint,
+  listRecoveryWindows,
+  type ContiguousLogRange,
+} from '../../../core/backup/recovery-window.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+
+afterEach(() => enableAllRules());
+
+/**
+ * Builds a backup at time `at` of a cluster with two partitions, each of which gains one entry per time unit.
+ */
+function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'): StoredBackup {
+  const partitions = [0, 1].map((partition) => ({ partition, epoch: 5, seq: at }));
+  const about = { outcome: 'good', partitionCount: 2, highestEpoch: 9, mark: { wallMs: at } };
+  const manifest = { ...about, partitions, ...change } as Manifest;
+  return { folder: `${life}/backups/${at}`, manifest };
+}
+
+/**
+ * Builds a contiguous log range with restore points at `instants`. Partition 0 lacks the entries up to
+ * `sinceSeq`.
+ */
+function stretch(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
+  const marks = instants.map((wallMs) => {
+    return { name: `shop/life/log/marks/${wallMs}.json`, number: wallMs, wallMs };
+  });
+  const last = instants.at(-1) ?? 0;
+  const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
+  return { folder: 'shop/life', marks, last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint };
+}
+
+const newestAfter = (base: StoredBackup, log: ContiguousLogRange[]) =>
+  lastRecoveryPointBefore([base], log, Infinity);
+
+const stretches = [stretch(30, 35, 40, 50), stretch(5, 10, 15, 20)];
+const backups = [backup(45), backup(33), backup(25), backup(12)];
+
+describe('the recovery window', () => {
+  it('spans from each backup to the last restore point that its log range reaches', () => {
+    expect(listRecoveryWindows(backups, stretches)).toEqual([
+      { fromMs: 12, toMs: 20 },
+      { fromMs: 25, toMs: 25 },
+      { fromMs: 33, toMs: 50 },
+    ]);
+  });
+
+  it('provides the last restorable point before a time that is not restorable', () => {
+    const before = (wallMs: number) => lastRecoveryPointBefore(backups, stretches, wallMs)?.wallMs;
+    expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
+  });
+
+  it('resolves a time to the latest backup and the latest restore point before it', () => {
+    const at = (wallMs: number) => {
+      const found = recoveryPointAt(backups, stretches, wallMs);
+      return found === null ? null : [found.backup.manifest.mark?.wallMs, found.mark?.wallMs, found.wallMs];
+    };
+    expect(at(44)).toEqual([33, 40, 40]);
+    expect(at(49)).toEqual([45, undefined, 45]);
+    expect(at(50)).toEqual([45, 50, 50]);
+    expect(at(34)).toEqual([33, undefined, 33]);
+    expect(at(25)).toEqual([25, undefined, 25]);
+    for (const outside of [11, 22, 30, 51]) expect(at(outside)).toBeNull();
+  });
+
+  it('uses the earlier log range if the backup also leads to a later one', () => {
+    const overlapping = [stretch(5, 35, 40), stretch(5, 10, 15, 20)];
+    const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.mark?.wallMs;
+    expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
+  });
+
+  it('extends from the latest backup to the end of its log range', () => {
+    const newest = newestAfter(backup(45), stretches);
+    expect(newest).toMatchObject({ wallMs: 50, mark: { wallMs: 50 } });
+    expect(newestAfter(backup(25), stretches)).toMatchObject({ wallMs: 25, mark: null });
+    expect(newestAfter(backup(60), stretches)).toMatchObject({ wallMs: 60, mark: null });
+  });
+
+  it('excludes the log after a backup once retention has pruned its start', () => {
+    const { last, ...pruned } = stretch(0, 35, 40, 50);
+    expect(
+      listRecoveryWindows([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }]),
+    ).toEqual([
+      { fromMs: 12, toMs: 12 },
+      { fromMs: 38, toMs: 50 },
+    ]);
+  });
+
+  it('never spans a log gap, accepted data loss, or another cluster incarnation', () => {
+    const others = [
+      backup(25),
+      backup(45, { highestEpoch: 7 }),
+      backup(45, {}, 'shop/other'),
+      backup(45, { outcome: 'partial' }),
+    ];
+    const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)])?.mark?.wallMs);
+    expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
+    disableRule('replay-without-gaps');
+    expect(marksAfter()).toEqual([50, 50, undefined, undefined]);
+  });
+});
+
+it('serializes a recovery target so that all workers resolve the same one', () => {
+  const { folder } = backup(12);
+  const name = 'shop/life/log/marks/15.json';
+  const mark = { name, number: 15, wallMs: 15 };
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark }))).toEqual({
+    folder,
+    mark: name,
+  });
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark: null }))).toEqual({
+    folder,
+    mark: null,
+  });
+});

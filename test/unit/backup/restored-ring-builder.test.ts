@@ -1,0 +1,172 @@
+import { afterEach, describe, expect, it } from '@jest/globals';
+import type { RestoreRequest, RestoreState } from '../../../core/backup/restore-message.js';
+import { RestoredRingBuilder, type RestoreStep } from '../../../core/control/ring/restored-ring-builder.js';
+import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
+import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { Scene } from '../control/planner-scene.js';
+
+afterEach(enableAllRules);
+
+const wall = 1_800_000_000_000;
+const found = {
+  folder: 'shop/life/backups/2026-12-18T03-17-02Z',
+  partitionCount: 8,
+  highestEpoch: 1_000,
+  instantMs: wall - 90_000,
+  endedAtMs: wall - 80_000,
+};
+const shape = { clusterId: 'test', partitionCount: 256, replicationFactor: 3 };
+
+/** A restore into four empty workers whose responses are scripted by the test. */
+class Beginning {
+  readonly scene = new Scene();
+  readonly orders = new Map<string, RestoreRequest>();
+  private now = 0;
+  readonly ring = this.newController();
+
+  newController(): RestoredRingBuilder {
+    return new RestoredRingBuilder('{}', shape, this.scene.workers, (effect) => {
+      if (effect.type === 'send' && effect.request.type === 'restore')
+        this.orders.set(effect.worker, effect.request);
+    });
+  }
+
+  constructor() {
+    for (const facts of this.scene.workers.all()) {
+      facts.replicas.clear();
+      facts.runId = `run of ${facts.id}`;
+    }
+  }
+
+  step(ring = this.ring, wallNow = wall): RestoreStep {
+    this.now += 1_000;
+    return ring.step(this.now, wallNow);
+  }
+
+  /** Responds to the latest request on behalf of every worker. */
+  answer(state: (id: string, request: RestoreRequest) => Partial<RestoreState>, ring = this.ring): void {
+    for (const [id, request] of this.orders) {
+      const { requestId } = request;
+      ring.answered(id, { requestId, failed: '', found, made: null, ...state(id, request) });
+    }
+  }
+
+  /**
+   * Reports that every worker has loaded its assigned partitions. Only the workers selected by `isWhole` also
+   * report the ID of their new local store.
+   */
+  load(ring = this.ring, isWhole: (id: string) => boolean = () => true): void {
+    this.answer((id, { order }) => {
+      if (order === null) return {};
+      const { epoch, partitions } = order;
+      const storeId = isWhole(id) ? `restored ${id}` : '';
+      return { made: { epoch, partitions, loaded: partitions.length, storeId } };
+    }, ring);
+  }
+}
+
+function waited(step: RestoreStep): string {
+  return step.type === 'wait' ? step.awaited : 'nothing';
+}
+
+describe('restoring a cluster from a backup', () => {
+  it('creates the ring from the restored local stores once all are complete', () => {
+    const beginning = new Beginning();
+    beginning.step();
+    beginning.answer(() => ({}));
+    expect(waited(beginning.step())).toMatch(/2026-12-18T03-17-02Z to be loaded, 0 %/);
+    beginning.load(undefined, (id) => id !== 'b');
+    expect(waited(beginning.step())).toMatch(/100 %/);
+    beginning.load();
+    const step = beginning.step();
+    if (step.type !== 'create') throw new Error(step.awaited);
+    const { record } = step;
+    expect(parseRing(formatRing(record))).toMatchObject({
+      partitionCount: 8,
+      clusterId: 'test',
+    });
+    for (const [partition, { voters, epoch }] of record.partitions.entries()) {
+      expect(voters).toHaveLength(3);
+      expect(epoch).toBe(wallClockToEpoch(wall) + 1_024);
+      for (const { id, storeId } of voters) {
+        expect(storeId).toBe(`restored ${id}`);
+        expect(beginning.orders.get(id)?.order?.partitions).toContain(partition);
+      }
+    }
+  });
+
+  it('continues a restore that another controller started', () => {
+    const beginning = new Beginning();
+    beginning.step();
+    beginning.answer(() => ({}));
+    beginning.step();
+    const before = beginning.orders.get('a')?.order;
+    const next = beginning.newController();
+    beginning.step(next);
+    const made = { epoch: before?.epoch ?? 0, partitions: before?.partitions ?? [], loaded: 1, storeId: '' };
+    beginning.answer((id) => (id === 'a' ? { made } : {}), next);
+    beginning.step(next, wall + 60_000);
+    expect(beginning.orders.get('a')?.order).toEqual(before);
+  });
+
+  it('restarts a restore that is days old, as the lost cluster may have used its epoch since', () => {
+    const beginning = new Beginning();
+    beginning.step();
+    const made = { epoch: wallClockToEpoch(wall - 2 * 86_400_000), partitions: [0], loaded: 1, storeId: '' };
+    beginning.answer(() => ({ made }));
+    beginning.step();
+    expect(beginning.orders.get('a')?.order?.epoch).toBe(wallClockToEpoch(wall) + 1_024);
+  });
+
+  it('continues with the newer restore if two controllers started concurrently', () => {
+    const beginning = new Beginning();
+    const { ring } = beginning;
+    const other = beginning.newController();
+    for (const [each, clock] of [
+      [ring, wall],
+      [other, wall + 1_000],
+    ] as const) {
+      beginning.step(each);
+      beginning.answer(() => ({}), each);
+      beginning.step(each, clock);
+    }
+    const newer = beginning.orders.get('a')?.order;
+    const partitions = newer?.partitions ?? [];
+    const made = { epoch: newer?.epoch ?? 0, partitions, loaded: 0, storeId: '' };
+    beginning.answer((id) => (id === 'a' ? { made } : {}), ring);
+    beginning.step(ring);
+    expect(beginning.orders.get('b')?.order?.epoch).toBe(made.epoch);
+    expect(made.epoch).toBeGreaterThan(wallClockToEpoch(wall) + 1_024);
+  });
+
+  it('waits for every worker to report that it is empty', () => {
+    const beginning = new Beginning();
+    beginning.scene.dead('c', 1);
+    expect(waited(beginning.step())).toBe('c to say what they hold');
+    expect(beginning.orders.size).toBe(0);
+  });
+
+  it('reports a worker that cannot read the backup, and a clock that is behind', () => {
+    const beginning = new Beginning();
+    beginning.step();
+    beginning.answer((id) => (id === 'b' ? { failed: 'There is no folder /backups.' } : {}));
+    const step = beginning.step();
+    expect(waited(step)).toMatch(/b reports: There is no folder/);
+    expect(step).toMatchObject({
+      failure: { message: expect.stringMatching(/^There is no folder/), permanent: false },
+    });
+    beginning.answer(() => ({}));
+    expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/a clock that is right/);
+  });
+
+  it('creates a ring of empty local stores when restored-before-ring is disabled', () => {
+    disableRule('restored-before-ring');
+    const beginning = new Beginning();
+    beginning.step();
+    beginning.answer(() => ({}));
+    const step = beginning.step();
+    expect(step).toMatchObject({ type: 'create' });
+    if (step.type === 'create') expect(step.record.partitions[0]?.voters[0]?.storeId).toMatch(/^s[a-d]$/);
+  });
+});

@@ -1,0 +1,49 @@
+import { describe, expect, it } from '@jest/globals';
+import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  formatExpiryRecord,
+  parseExpiryRecord,
+} from '../../../core/protocol/model/expiry.js';
+import { claimKey } from '../../../core/protocol/model/queue.js';
+import {
+  decodeTransactionResult,
+  encodeTransactionResult,
+} from '../../../core/protocol/model/transaction.js';
+
+const key = new TextEncoder().encode('session');
+const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
+
+describe('restoring into a new epoch', () => {
+  it('rewrites the version in the expiry records of keys, dependent keys and job claims', () => {
+    const value = rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
+    expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
+    const owned = { ...deadline, owner: 'user-1 x' };
+    expect(
+      parseExpiryRecord(rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
+    ).toMatchObject({
+      owner: 'user-1 x',
+      version: { epoch: 80 },
+    });
+    expect(
+      parseExpiryRecord(rewriteValueEpoch(claimKey(key), formatExpiryRecord(deadline), 80)).version.epoch,
+    ).toBe(80);
+  });
+
+  it('leaves all other values unchanged', () => {
+    const value = formatExpiryRecord(deadline);
+    for (const other of [key, expiryIndexKey(5_000, key)])
+      expect(rewriteValueEpoch(other, value, 80)).toBe(value);
+  });
+
+  it('rewrites the versions in stored transaction results', () => {
+    const row = { key, version: { epoch: 3, seq: 9 }, contentType: '', value: key };
+    const result = { outcome: 'done' as const, numbers: [4], rows: [row, { ...row, version: null }] };
+    const renewed = decodeTransactionResult(rewriteResultEpoch(encodeTransactionResult(result), 80));
+    expect(renewed.rows.map(({ version }) => version)).toEqual([{ epoch: 80, seq: 9 }, null]);
+    expect(renewed.numbers).toEqual([4]);
+    const unreadable = Uint8Array.of(1, 2, 3);
+    expect(rewriteResultEpoch(unreadable, 80)).toBe(unreadable);
+  });
+});

@@ -1,0 +1,71 @@
+/**
+ * Tests how a controller classifies an unknown local store: a new one may vote, but one that has served in
+ * another cluster may not.
+ */
+import { expect, it } from '@jest/globals';
+import type { ControlEffect } from '../../../core/control/control-event.js';
+import { LocalStoreRegistry } from '../../../core/control/workers/local-store-registry.js';
+import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import { report, Scene } from './planner-scene.js';
+
+/**
+ * Returns the verdict sent to worker `c`, whose local store is not the one in the ring, or null if none is
+ * sent. The cluster's epochs are all above `epochsAbove`.
+ */
+function answerTo(
+  change: (scene: Scene) => void,
+  epochsAbove = 5,
+): { doubt: string; isOfAnotherCluster: boolean } | null {
+  const scene = new Scene((made) => {
+    made.wiped('c');
+    change(made);
+  });
+  const told: ControlEffect[] = [];
+  const register = new LocalStoreRegistry('controller', 'here', scene.workers, (effect) => told.push(effect));
+  const identity = { storeId: 'new-c', bootCount: 1, runId: 'run-c', home: 'here', position: 1, runs: [] };
+  const store: WorkerReportOf<'store'> = {
+    type: 'store',
+    ...identity,
+    votes: false,
+    doubt: '',
+    hasDiskPressure: false,
+    putAside: [],
+  };
+  register.beginLife([], epochsAbove);
+  scene.facts('c').store = { report: store, heardAt: 0 };
+  register.compare(scene.view().record, 1);
+  const [answer] = told.flatMap((effect) =>
+    effect.type === 'send' && effect.request.type === 'compared' ? [effect.request] : [],
+  );
+  return answer === undefined ? null : { doubt: answer.doubt, isOfAnotherCluster: answer.isOfAnotherCluster };
+}
+
+const served = (scene: Scene) => scene.facts('c').replicas.set(0, report(false));
+
+it('allows a new local store to vote', () => {
+  expect(answerTo(() => undefined)).toEqual({ doubt: '', isOfAnotherCluster: false });
+});
+
+it('attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
+  expect(answerTo(served)).toEqual({
+    doubt: 'it was left over from an earlier cluster',
+    isOfAnotherCluster: true,
+  });
+});
+
+it('accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
+  expect(answerTo(served, 4)).toEqual({ doubt: '', isOfAnotherCluster: false });
+});
+
+it('sends no verdict until all replicas of the local store are reported', () => {
+  expect(answerTo((scene) => (scene.facts('c').complete = false))).toBeNull();
+});
+
+it('sends no verdict while the ring may be outdated and lack recently added voters', () => {
+  const alone = (scene: Scene) => {
+    served(scene);
+    scene.dead('b', 1_000);
+    scene.facts('b').compared = false;
+  };
+  expect(answerTo(alone)).toBeNull();
+});

@@ -1,0 +1,137 @@
+/**
+ * Tests when the controller lets a worker delete data permanently. Each command requires a quorum of the
+ * other replicas, and quarantined files may hold the only copy of some data.
+ */
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { planStorageCleanup } from '../../../core/control/planning/plan-storage-cleanup.js';
+import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { Scene } from './planner-scene.js';
+
+const oldest = { number: 3, bytes: 1_000, isKept: false };
+
+function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'store'> {
+  const identity = { storeId: 'sc', bootCount: 1, runId: 'run-c', home: '', position: 1, runs: [] };
+  return {
+    type: 'store',
+    ...identity,
+    votes: true,
+    doubt: '',
+    hasDiskPressure: true,
+    putAside: [oldest, { number: 4, bytes: 1_000, isKept: false }],
+    ...change,
+  };
+}
+
+/** Returns the planned commands when worker `c` is low on disk space and has two quarantined local stores. */
+function ordersFor(change: (scene: Scene) => void = () => undefined, report = storeReport({})) {
+  const scene = new Scene(change);
+  Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, heardAt: 0 } });
+  return planStorageCleanup(scene.view());
+}
+
+const deletion = { type: 'deletePutAside', storeId: 'sc', runId: 'run-c', number: 3 };
+
+describe('quarantined local stores', () => {
+  it('are deleted one at a time, oldest first, while other replicas have all the data', () => {
+    expect(ordersFor()).toEqual([{ worker: 'c', request: deletion }]);
+  });
+
+  it('are deleted before the replicas on that worker are rebuilt, which may need the space', () => {
+    const orders = ordersFor((scene) => {
+      scene.partition.voters[2] = { id: 'c', storeId: 'lost' };
+      scene.facts('c').replicas.clear();
+    });
+    expect(orders).toEqual([{ worker: 'c', request: deletion }]);
+  });
+
+  it.each<[string, (scene: Scene) => void]>([
+    ['another replica is down', (scene) => scene.dead('b', 1_000)],
+    ['another replica has a new disk', (scene) => scene.wiped('b')],
+    [
+      'no primary is serving',
+      (scene) => Object.assign(scene.facts('a').replicas.get(0) ?? {}, { serving: false }),
+    ],
+    [
+      'another replica has corrupt rows',
+      (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { corrupt: true }),
+    ],
+    ['they may hold data that is missing after an accepted loss', (scene) => (scene.hasLoss = true)],
+    ['the promises of another replica are not known yet', (scene) => (scene.facts('b').compared = false)],
+    ['another local store is untrusted', (scene) => (scene.facts('b').doubt = 'an older image')],
+    [
+      'another replica is not synced yet',
+      (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
+    ],
+  ])('are kept while %s', (_why, change) => {
+    expect(ordersFor(change).filter(({ worker }) => worker === 'c')).toEqual([]);
+  });
+
+  it('are kept while there is enough free space', () => {
+    const report = storeReport({ hasDiskPressure: false });
+    expect(ordersFor(undefined, report)).toEqual([]);
+    disableRule('quarantine-retained');
+    expect(ordersFor(undefined, report)).toHaveLength(1);
+  });
+
+  it('are retained permanently if they may hold the only copy of some data', () => {
+    const putAside = [{ number: 1, bytes: 1_000, isKept: true }, oldest];
+    expect(ordersFor(undefined, storeReport({ putAside }))).toEqual([{ worker: 'c', request: deletion }]);
+    expect(ordersFor(undefined, storeReport({ putAside: putAside.slice(0, 1) }))).toEqual([]);
+  });
+});
+
+describe('replicas that were removed from the ring', () => {
+  it.each([
+    ['has entries', { lastSeq: 1 }, 1],
+    ['lost its log but still has rows', { syncedEpoch: 0, lastSeq: 0, corrupt: true }, 1],
+    ['never had data', { syncedEpoch: 0, lastSeq: 0 }, 0],
+  ])(
+    'are deleted only if they have data and the voters are in sync: a replica that %s',
+    (_which, report, orders) => {
+      const leave = (scene: Scene) => {
+        scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
+        Object.assign(scene.facts('c').replicas.get(0) ?? {}, report);
+      };
+      expect(ordersFor(leave, storeReport({ putAside: [] }))).toHaveLength(orders);
+      const alone = (scene: Scene) => {
+        leave(scene);
+        scene.dead('b', 1_000);
+      };
+      expect(ordersFor(alone, storeReport({ putAside: [] }))).toEqual([]);
+    },
+  );
+
+  it('are kept until their local store is validated, because it may belong to another cluster', () => {
+    const leave = (scene: Scene) => (scene.partition.voters[2] = { id: 'c', storeId: 'its own' });
+    expect(ordersFor(leave, storeReport({ votes: false }))).toEqual([]);
+    expect(ordersFor(leave, storeReport({ votes: true, hasDiskPressure: false }))).toHaveLength(1);
+  });
+});
+
+describe('an untrusted local store', () => {
+  const report = storeReport({ votes: false, putAside: [] });
+  const doubted = (scene: Scene) => (scene.facts('c').doubt = 'an older image');
+  const apart = (scene: Scene) => {
+    doubted(scene);
+    scene.dead('b', 1_000);
+  };
+
+  it('is quarantined only while other replicas have all the data', () => {
+    const order = { type: 'giveUp', storeId: 'sc', runId: 'run-c', reason: 'an older image' };
+    expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
+    expect(ordersFor(apart, report)).toEqual([]);
+    disableRule('discard-needs-quorum');
+    expect(ordersFor(apart, report)).toHaveLength(1);
+  });
+
+  it('is kept while an unsafe recovery is pending, because it may have the most data', () => {
+    const begins = (scene: Scene) => {
+      doubted(scene);
+      Object.assign(scene.partition, { epoch: 0 });
+    };
+    expect(ordersFor(begins, report)).toEqual([]);
+  });
+});
+
+afterEach(enableAllRules);

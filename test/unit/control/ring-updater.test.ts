@@ -1,0 +1,84 @@
+/** Tests when a controller trusts the persisted ring that it has loaded. */
+import { expect, it } from '@jest/globals';
+import { RingUpdater } from '../../../core/control/ring/ring-updater.js';
+import { defaultLimits } from '../../../core/limits.js';
+import { Scene } from './planner-scene.js';
+
+function setUp() {
+  const scene = new Scene();
+  const { record, workers } = scene.view();
+  const notes = { life: '', epochsAbove: 0, homes: [], stores: [] };
+  const keeper = {
+    inherit: () => undefined,
+    notes: () => notes,
+    beginLife: () => undefined,
+    saved: () => undefined,
+    isProof: () => true,
+  };
+  let token = 0;
+  let stored = record;
+  const document = new RingUpdater('cluster', defaultLimits, keeper, (effect) => {
+    if (effect.type === 'load' || effect.type === 'swap') ({ token } = effect);
+    if (effect.type === 'swap') stored = effect.record;
+  });
+  const read = (now: number) => {
+    document.reload(now);
+    document.pump(now);
+    document.loaded(token, { status: 'loaded', record: stored, notes, revision: '1' }, now + 1);
+  };
+  const [worker] = workers.all();
+  if (worker === undefined) throw new Error('nobody is there');
+  read(0);
+  document.sawReplicas(worker, 1);
+  return { document, record, worker, workers, read, stored: () => stored, token: () => token };
+}
+
+it('keeps distrusting an outdated ring, however often it is reloaded', () => {
+  const { document, record, worker, read, stored, token } = setUp();
+  // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
+  document.epochs.tell(1, Date.UTC(2027, 0));
+  const allocated = document.epochs.next(record.epochCounter);
+  document.queue({
+    apply: (current) => ({ ...current, version: current.version + 1, epochCounter: allocated }),
+    done: () => undefined,
+  });
+  document.pump(2);
+  document.swapped(token(), { status: 'swapped', revision: '2' }, 3);
+  expect(document.trusted).toBe(true);
+  document.sawPromises(worker, 0, [{ promisedEpoch: record.epochCounter + 1 }], 4);
+  for (let now = 1_000; now <= 12_000; now += 1_000) {
+    read(now);
+    expect(document.trusted).toBe(false);
+  }
+  expect(document.outdated).toEqual(stored());
+});
+
+it('does not consider the ring outdated when only one worker reports an out-of-range epoch', () => {
+  const { document, record, worker, workers, read } = setUp();
+  document.epochs.tell(1, Date.UTC(2026, 1));
+  const tell = (id: string, promisedEpoch: number) => {
+    const teller = workers.get(id);
+    if (teller !== undefined) document.sawPromises(teller, 0, [{ promisedEpoch }], 4);
+    return document.trusted;
+  };
+  const later = record.epochCounter + 2 ** 30;
+  expect(tell(worker.id, Number.MAX_SAFE_INTEGER)).toBe(true);
+  expect(tell(worker.id, later)).toBe(true);
+  read(1_000);
+  expect([document.trusted, document.seen.epoch < later]).toEqual([true, true]);
+  // Two workers are trusted, because the controller's own clock may be the wrong one.
+  const [, other] = workers.all();
+  expect(tell(other?.id ?? '', Number.MAX_SAFE_INTEGER)).toBe(true);
+  expect(tell(other?.id ?? '', later)).toBe(false);
+});
+
+it('does not consider the ring outdated on the report of a worker whose run ID is unknown', () => {
+  const { document, record, worker } = setUp();
+  const runId = worker.runId;
+  worker.runId = '';
+  document.sawHighestPromise(worker, record.epochCounter + 1, 4);
+  expect(document.trusted).toBe(true);
+  worker.runId = runId === '' ? 'a run' : runId;
+  document.sawHighestPromise(worker, record.epochCounter + 1, 4);
+  expect(document.trusted).toBe(false);
+});

@@ -1,0 +1,164 @@
+/**
+ * Tests unsafe recovery. A partition that has lost a majority of its voters restarts from the remaining data
+ * only when an administrator supplies the confirmation code for that specific loss.
+ */
+import { describe, expect, it } from '@jest/globals';
+import { findUnconfirmedDataLoss } from '../../../core/control/planning/unsafe-recovery.js';
+import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
+import { expectFull, expectIntact, settledCluster } from './expectations.js';
+import type { FakeCluster } from './fake-cluster.js';
+import { report, Scene } from './planner-scene.js';
+
+const small = { partitionCount: 8, workers: 4 };
+const lostWorkers = ['w1', 'w2'];
+
+function loss(cluster: FakeCluster) {
+  return cluster.controllers.get('c1')?.status().unconfirmedDataLoss ?? null;
+}
+
+/** Returns the partitions that have a voter on both of the lost disks. */
+function hit(cluster: FakeCluster): number[] {
+  const partitions = cluster.document?.partitions ?? [];
+  return [...partitions.keys()].filter((partition) =>
+    lostWorkers.every((id) => partitions[partition]?.voters.some((voter) => voter.id === id)),
+  );
+}
+
+function withTwoDisksGone(): { cluster: FakeCluster; partitions: number[] } {
+  const cluster = settledCluster(small);
+  cluster.writeAll();
+  const partitions = hit(cluster);
+  for (const id of lostWorkers) cluster.worker(id).kill();
+  for (const id of lostWorkers) cluster.worker(id).start({ wiped: true });
+  return { cluster, partitions };
+}
+
+describe('after two of three disks are lost', () => {
+  it('the status reports the affected partitions and workers, and the confirmation code', () => {
+    const { cluster, partitions } = withTwoDisksGone();
+    expect(partitions.length).toBeGreaterThan(0);
+    cluster.run(2_000);
+    expect(loss(cluster)).toBeNull();
+    cluster.run(15_000);
+    expect(loss(cluster)?.partitions).toEqual(partitions);
+    expect(loss(cluster)?.emptyPartitions).toEqual([]);
+    expect(loss(cluster)?.message).toContain('w1, w2 on new disks');
+    expect(cluster.controllers.get('c1')?.status().waitingFor).toContain(loss(cluster)?.token);
+  });
+
+  it('the loss is not accepted with a wrong code', () => {
+    const { cluster, partitions } = withTwoDisksGone();
+    cluster.acceptedLoss = '0000-0000';
+    cluster.run(60_000);
+    expect(loss(cluster)?.partitions).toEqual(partitions);
+  });
+
+  it('the code restarts only the affected partitions, from the data on the third disk', () => {
+    const { cluster, partitions } = withTwoDisksGone();
+    const before = structuredClone(cluster.document?.partitions ?? []);
+    const kept = partitions.map((partition) => {
+      const survivor = before[partition]?.voters.find(({ id }) => !lostWorkers.includes(id));
+      return [...cluster.worker(survivor?.id ?? '').replica(partition).log];
+    });
+    cluster.run(20_000);
+    cluster.acceptedLoss = loss(cluster)?.token ?? '';
+    cluster.run(30_000);
+    expect(loss(cluster)).toBeNull();
+    expectFull(cluster);
+    const accepted = cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted');
+    expect(accepted.map(({ fields }) => fields.count)).toEqual([partitions.length]);
+    expectIntact(cluster);
+    partitions.forEach((partition, index) => {
+      const { primary } = cluster.document?.partitions[partition] ?? { primary: { id: '' } };
+      expect(cluster.worker(primary.id).replica(partition).log.slice(0, -1)).toEqual(kept[index]);
+    });
+  });
+
+  it('the code becomes invalid as soon as one of the disks returns', () => {
+    const cluster = settledCluster(small);
+    const { storeId, store, replicas, ring } = cluster.worker('w1');
+    for (const id of lostWorkers) cluster.worker(id).kill();
+    for (const id of lostWorkers) cluster.worker(id).start({ wiped: true });
+    cluster.run(20_000);
+    const code = loss(cluster)?.token ?? '';
+    cluster.worker('w1').kill();
+    Object.assign(cluster.worker('w1'), { storeId, store, replicas, ring });
+    cluster.worker('w1').start();
+    cluster.run(100);
+    cluster.acceptedLoss = code;
+    cluster.run(30_000);
+    expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
+    expectFull(cluster);
+  });
+});
+
+it('offers no confirmation code until the replacement delay has passed', () => {
+  const cluster = settledCluster({ ...small, limits: { replacementDelayMs: 60_000 } });
+  for (const id of lostWorkers) cluster.worker(id).kill();
+  cluster.run(50_000);
+  expect(loss(cluster)).toBeNull();
+  cluster.run(20_000);
+  expect(loss(cluster)?.message).toContain('w1, w2 away: if their disks exist, bring them back instead');
+});
+
+it.each([
+  ['', false],
+  [', even under a controller that never saw the old disks', true],
+])('reports that partitions with no remaining disk will restart empty%s', (_when, isNew) => {
+  const cluster = settledCluster({ partitionCount: 4, workers: 3 });
+  cluster.writeAll();
+  for (const id of ['w0', 'w1', 'w2']) cluster.worker(id).kill();
+  if (isNew) cluster.stopController();
+  for (const id of ['w0', 'w1', 'w2']) cluster.worker(id).start({ wiped: true });
+  if (isNew) cluster.startController();
+  cluster.run(20_000);
+  expect(loss(cluster)?.emptyPartitions).toEqual([0, 1, 2, 3]);
+  cluster.acceptedLoss = loss(cluster)?.token ?? '';
+  cluster.run(30_000);
+  expectFull(cluster);
+});
+
+it('derives a different code for each combination of disks, log positions and epoch', () => {
+  const others: ((scene: Scene) => void)[] = [
+    () => undefined,
+    ({ partition }) => (partition.epoch += 1),
+    (scene) => (scene.facts('a').storeId = 'yet another'),
+    (scene) => (scene.facts('c').storeId = 'new-c'),
+    (scene) => scene.facts('c').replicas.set(0, { ...report(false), lastSeq: 11 }),
+    (scene) => scene.facts('c').replicas.set(0, { ...report(false), syncedEpoch: 4 }),
+  ];
+  const codes = others.map((change) => {
+    const scene = new Scene((changed) => {
+      for (const id of ['a', 'b']) changed.wiped(id);
+      changed.unserved = 'its primary has another store';
+      change(changed);
+    });
+    return findUnconfirmedDataLoss(scene.view())?.code;
+  });
+  expect(codes).not.toContain(undefined);
+  expect(new Set(codes).size).toBe(others.length);
+});
+
+describe('the surviving data of a partition', () => {
+  /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
+  function allWiped(change: Partial<WorkerRecord> = {}) {
+    const scene = new Scene((changed) => {
+      for (const id of ['a', 'b', 'c']) changed.wiped(id);
+      changed.partition.learners.push({ id: 'd', storeId: 'sd' });
+      changed.facts('d').replicas.set(0, { ...report(false), syncedEpoch: 5, lastSeq: 40 });
+      changed.unserved = 'its primary has another store';
+      Object.assign(changed.facts('d'), change);
+    });
+    return findUnconfirmedDataLoss(scene.view())?.partitions[0];
+  }
+
+  it('can come from a learner, so the partition does not restart empty', () => {
+    expect(allWiped()).toMatchObject({ isEmpty: false, voters: [{ id: 'd', storeId: 'sd' }] });
+  });
+
+  it('never comes from a clone of the cluster', () => {
+    expect(
+      allWiped({ doubt: 'it belongs to a copy of this cluster', isOfAnotherCluster: true })?.isEmpty,
+    ).toBe(true);
+  });
+});

@@ -1,0 +1,37 @@
+import { expect, it } from '@jest/globals';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import { decode, u32 } from '../../../core/protocol/wire/wire.js';
+import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
+
+function asked() {
+  const sent: PeerMessage[] = [];
+  const send = (_peer: string, message: PeerMessage) => void sent.push(message);
+  const clock = { now: () => 0, wall: () => 0 };
+  const questions = new PeerRpc({ clock, send, isConnected: () => true });
+  questions.answer('number', (body, answer) => {
+    decode(u32, body);
+    answer(body);
+  });
+  questions.answer('change', () => undefined);
+  const ask = (id: number, kind: string, body: Uint8Array) =>
+    questions.message('b', { type: 'ask', id, kind, body, deadlineMs: 1_000 });
+  const results = () => sent.map((message) => (message.type === 'answer' ? message.result : message.type));
+  return { ask, results };
+}
+
+it('responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
+  const { ask, results } = asked();
+  for (let id = 0; id < 1_000; id += 1) ask(id, 'number', new Uint8Array(3));
+  ask(1_000, 'number', new Uint8Array(4));
+  expect(new Set(results().slice(0, 1_000))).toEqual(new Set(['unknownKind']));
+  expect(results()[1_000]).toBe('answered');
+});
+
+it('limits pending RPCs separately for each kind', () => {
+  const { ask, results } = asked();
+  for (let id = 0; id < 1_000; id += 1) ask(id, 'change', new Uint8Array(0));
+  ask(1_000, 'number', new Uint8Array(4));
+  expect(new Set(results().slice(0, -1))).toEqual(new Set(['overloaded']));
+  expect(results().length).toBeLessThan(1_000);
+  expect(results().at(-1)).toBe('answered');
+});

@@ -1,0 +1,239 @@
+/**
+ * Tests key listing across workers: regardless of where keys are stored, the concatenated pages equal the
+ * sorted list of keys.
+ */
+import { describe, expect, it } from '@jest/globals';
+import fc from 'fast-check';
+import { defaultLimits } from '../../../core/limits.js';
+import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
+import { remainingRange, rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import { Gateway } from '../../../node/cluster/coordinator/gateway.js';
+import type { LocalReplicas } from '../../../node/ports.js';
+import type { ModelRow } from '../../simulation/storage/model-table.js';
+import { readModelRange } from '../../simulation/storage/model-range.js';
+import '../../support/property-seed.js';
+import { ringOf } from '../../support/ring-of.js';
+
+const bytes = (text: string) => new TextEncoder().encode(text);
+const workers = ['a', 'b', 'c'];
+const partitionCount = 8;
+
+/** Workers with in-memory partitions, connected through the real wire encoding. */
+class Cluster {
+  now = 1_000;
+  readonly gateways = new Map<WorkerId, Gateway>();
+  readonly refusing = new Set<WorkerId>();
+  readonly silent = new Set<WorkerId>();
+  private readonly partitions = new Map<number, Map<string, ModelRow>>();
+  private readonly work: (() => void)[] = [];
+  private readonly ring: RingRecord;
+
+  constructor(keys: readonly string[], valueBytes = 3) {
+    const base = ringOf(1, 3, 'a');
+    const record = base.partitions[0];
+    if (record === undefined) throw new Error('a ring has partitions');
+    this.ring = {
+      ...base,
+      partitionCount,
+      partitions: Array.from({ length: partitionCount }, (_, partition) => ({
+        ...record,
+        primary: { ...record.primary, id: workers[partition % workers.length] ?? 'a' },
+      })),
+    };
+    for (const [index, name] of keys.entries()) this.put(name, index + 1, valueBytes);
+    for (const id of workers) this.gateways.set(id, this.gateway(id));
+  }
+
+  put(name: string, seq: number, valueBytes = 3): void {
+    const partition = partitionOf(bytes(name), partitionCount);
+    const rows = this.partitions.get(partition) ?? new Map<string, ModelRow>();
+    this.partitions.set(partition, rows);
+    const value = new Uint8Array(valueBytes).fill(120);
+    const row = { key: bytes(name), epoch: 1, seq, contentType: '', value, corrupt: false };
+    rows.set(Buffer.from(name).toString('latin1'), row);
+  }
+
+  private gateway(id: WorkerId): Gateway {
+    return new Gateway({
+      id,
+      limits: defaultLimits,
+      clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now },
+      local: this.replicas(id),
+      send: (peer, message) => this.send(id, peer, message),
+      isConnected: () => true,
+      defer: (run) => this.work.push(run),
+      checksum: () => 0,
+    });
+  }
+
+  private replicas(id: WorkerId): LocalReplicas {
+    const isPrimary = (partition: number) =>
+      this.ring.partitions[partition]?.primary.id === id && !this.refusing.has(id);
+    const moved = { type: 'notApplied', reason: 'moved', detail: 'not here' } as const;
+    return {
+      ring: () => this.ring,
+      write: () => undefined,
+      readChanges: () => undefined,
+      readPast: () => undefined,
+      awaitCommit: () => undefined,
+      logTime: () => null,
+      read: (partition, _epoch, { key }, done) => {
+        const row = this.partitions.get(partition)?.get(Buffer.from(key).toString('latin1'));
+        if (!isPrimary(partition)) return done(moved);
+        if (row === undefined) return done({ type: 'missing', partition, staleMs: null });
+        const { epoch, seq, contentType, value } = row;
+        const found = { version: { epoch, seq }, contentType, value };
+        done({ type: 'found', row: found, valueBytes: value.length, partition, staleMs: null });
+      },
+      readRange: (partition, _epoch, read, done) => {
+        const found = readModelRange(this.partitions.get(partition) ?? new Map(), 0, read);
+        // Some partitions respond asynchronously, like a primary that must confirm the read with its
+        // followers.
+        const answer = () =>
+          done(isPrimary(partition) && found !== 'corrupt' ? { type: 'found', ...found } : moved);
+        if (partition % 2 === 0) answer();
+        else this.work.push(answer);
+      },
+    };
+  }
+
+  private send(from: WorkerId, to: WorkerId, message: PeerMessage): void {
+    if (this.silent.has(to)) return;
+    const frame = encode(peerFrameCodec, [message]);
+    this.work.push(() => {
+      for (const received of decode(peerFrameCodec, frame))
+        this.gateways.get(to)?.peerMessage(from, received);
+      // Overwrite the buffer, as a real connection does when it reads the next frame.
+      frame.fill(0);
+    });
+  }
+
+  /** Runs all pending work and advances time by `ms`. */
+  pass(ms = 0): void {
+    const end = this.now + ms;
+    do {
+      for (let run = this.work.shift(); run !== undefined; run = this.work.shift()) run();
+      this.now += 50;
+      for (const gateway of this.gateways.values()) gateway.tick();
+    } while (this.now < end || this.work.length > 0);
+  }
+
+  ask(changes: Partial<RangeQuery> & { text?: string } = {}): RangeResult {
+    const { text = '', ...others } = changes;
+    const prefix = bytes(text);
+    const query: RangeQuery = {
+      range: rangeOfPrefix(prefix),
+      prefix,
+      delimiter: new Uint8Array(0),
+      wanted: 'keys',
+      isReverse: false,
+      limit: 1_000,
+      bytesMax: 1_000_000,
+      consistency: 'linearizable',
+      ...others,
+    };
+    const results: RangeResult[] = [];
+    this.gateways.get('a')?.list(query, (result) => results.push(result));
+    this.pass(defaultLimits.requestDeadlineMs + 1_000);
+    expect(results).toHaveLength(1);
+    return results[0] ?? { type: 'notApplied', reason: 'unavailable', detail: 'no result' };
+  }
+}
+
+function namesOf(result: RangeResult): string[] {
+  if (result.type !== 'found') throw new Error(JSON.stringify(result));
+  return result.rows.map(({ key }) => Buffer.from(key).toString());
+}
+
+/** Reference implementation of delimiter grouping: collapses sorted keys to one level below `prefix`. */
+function levelOf(sorted: readonly string[], prefix: string, delimiter: string): string[] {
+  const names = sorted.map((name) => {
+    const at = delimiter === '' ? -1 : name.indexOf(delimiter, prefix.length);
+    return at < 0 ? name : name.slice(0, at + delimiter.length);
+  });
+  return names.filter((name, at) => name !== names[at - 1]);
+}
+
+const name = fc.stringMatching(/^[ab/{}é]{1,7}$/);
+
+describe('a listing across all partitions', () => {
+  it('pages through the sorted keys in both directions, with delimiters and values', () => {
+    const wanted = fc.constantFrom('keys' as const, 'values' as const);
+    const options = fc.record({
+      prefix: fc.constantFrom('', 'a', 'a/', '{a}', 'é'),
+      delimiter: fc.constantFrom('', '/'),
+      limit: fc.integer({ min: 1, max: 9 }),
+      bytesMax: fc.constantFrom(1, 20, 1_000_000),
+      isReverse: fc.boolean(),
+      wanted,
+    });
+    fc.assert(
+      fc.property(fc.uniqueArray(name, { maxLength: 60 }), options, (keys, asked) => {
+        const { prefix, delimiter, isReverse, ...others } = asked;
+        const cluster = new Cluster(keys);
+        const sorted = keys
+          .filter((key) => key.startsWith(prefix))
+          .sort((one, other) => Buffer.compare(Buffer.from(one), Buffer.from(other)));
+        const expected = levelOf(sorted, prefix, delimiter);
+        if (isReverse) expected.reverse();
+        const seen: string[] = [];
+        let range = rangeOfPrefix(bytes(prefix));
+        for (let pages = 0; pages <= expected.length; pages += 1) {
+          const query = { ...others, isReverse, range, delimiter: bytes(delimiter) };
+          const result = cluster.ask({ text: prefix, ...query });
+          seen.push(...namesOf(result));
+          if (result.type !== 'found' || result.next === null) break;
+          expect(result.rows.length).toBeGreaterThan(0);
+          range = remainingRange(range, result.next, isReverse);
+        }
+        expect(seen).toEqual(expected);
+      }),
+      { numRuns: 150 },
+    );
+  });
+
+  it('fills the page when more keys remain', () => {
+    const keys = Array.from({ length: 500 }, (_, index) => `key-${index}`);
+    const result = new Cluster(keys).ask({ limit: 100 });
+    expect(namesOf(result)).toEqual([...keys].sort().slice(0, 100));
+  });
+
+  it('counts keys without returning them', () => {
+    const keys = Array.from({ length: 300 }, (_, index) => `${index % 2}/${index}`);
+    expect(new Cluster(keys).ask({ text: '1/', wanted: 'count' })).toMatchObject({ count: 150, rows: [] });
+  });
+});
+
+describe('a listing with an unavailable worker', () => {
+  const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
+
+  it('fails with the reason instead of omitting keys', () => {
+    const cluster = new Cluster(keys);
+    cluster.refusing.add('b');
+    expect(cluster.ask()).toEqual({ type: 'notApplied', reason: 'moved', detail: 'not here' });
+    cluster.refusing.clear();
+    cluster.silent.add('c');
+    expect(cluster.ask()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
+  });
+
+  it('is retried and succeeds when the worker recovers', () => {
+    const cluster = new Cluster(keys);
+    cluster.refusing.add('b');
+    const results: RangeResult[] = [];
+    const query = { prefix: bytes(''), delimiter: bytes(''), wanted: 'keys', isReverse: false } as const;
+    const rest = { limit: 1_000, bytesMax: 1_000, consistency: 'linearizable' } as const;
+    cluster.gateways.get('a')?.list({ range: rangeOfPrefix(bytes('')), ...query, ...rest }, (result) => {
+      results.push(result);
+    });
+    cluster.pass(1_000);
+    expect(results).toEqual([]);
+    cluster.refusing.clear();
+    cluster.pass(1_000);
+    expect(results.map(namesOf)).toEqual([[...keys].sort()]);
+  });
+});

@@ -1,0 +1,39 @@
+/**
+ * Tests writes after a long process pause. They may be retries that waited during the pause and whose
+ * idempotency records have since expired.
+ */
+import { expect, it } from '@jest/globals';
+import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { ringOf } from '../../support/ring-of.js';
+import { found, get, JoinedWorkers, put } from './joined-workers.js';
+
+it('rejects writes but serves reads right after a long pause, before and after the first tick', () => {
+  const workers = new JoinedWorkers();
+  workers.publish(ringOf(1, 4, 'a'));
+  const { coordinator, replicas } = workers.a;
+  const written: WriteOutcome[] = [];
+  const write = () => coordinator.write(put(), (outcome) => written.push(outcome));
+  workers.pass(1_000);
+  workers.now += workers.limits.idempotencyMinTtlMs / 6 - 1_000;
+  write();
+  expect(replicas.writes.splice(0).length).toBe(1);
+  workers.pass(100);
+
+  workers.now += workers.limits.idempotencyMinTtlMs;
+  write();
+  coordinator.tick();
+  write();
+  workers.pass(500);
+  write();
+  expect(replicas.writes).toEqual([]);
+  const refusal = { type: 'notApplied', reason: 'unavailable' };
+  expect(written.filter(({ type }) => type === 'notApplied')).toMatchObject([refusal, refusal, refusal]);
+  const answers: unknown[] = [];
+  coordinator.read(get(), (outcome) => answers.push(outcome));
+  replicas.takeRead().done(found);
+  expect(answers).toEqual([found]);
+
+  workers.pass(500);
+  write();
+  expect(replicas.writes.length).toBe(1);
+});

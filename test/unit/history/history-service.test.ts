@@ -1,0 +1,146 @@
+/** Tests version history reads: which voters are queried, and how the log is scanned. */
+import { expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
+import type { HistoryQuery, HistoryResult, HistoryRead } from '../../../core/protocol/messages/history.js';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import { partitionOf } from '../../../core/ring/hash.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
+import { HistoryService } from '../../../node/cluster/history/history-service.js';
+import type { LocalReplicas } from '../../../node/ports.js';
+
+const bytes = (text: string) => new Uint8Array(Buffer.from(text));
+
+function entryOf(seq: number, key: string, value: string): Entry {
+  const rest = { contentType: '', idempotencyKey: '', digest: 0, logTime: 0, created: false };
+  const version = { epoch: 1, seq };
+  return encodeEntry({ kind: 'put', version, key: bytes(key), value: bytes(value), ...rest }, () => 0);
+}
+
+/** Three voters that share one log, each compacted up to its own position. `a` is the primary. */
+class Voters {
+  now = 0;
+  readonly reads: HistoryRead[] = [];
+  readonly away = new Set<WorkerId>();
+  private readonly questions = new Map<WorkerId, PeerRpc>();
+  private readonly histories = new Map<WorkerId, HistoryService>();
+
+  constructor(
+    private readonly entries: readonly Entry[],
+    private readonly baseSeqs: Record<WorkerId, number>,
+  ) {
+    const clock = { now: () => this.now, wall: () => 0 };
+    for (const id of Object.keys(baseSeqs)) {
+      const isConnected = (peer: WorkerId) => !this.away.has(peer);
+      const send = (peer: WorkerId, message: PeerMessage) => this.questions.get(peer)?.message(id, message);
+      const questions = new PeerRpc({ clock, isConnected, send });
+      this.questions.set(id, questions);
+      const options = { id, clock, isConnected, questions, local: this.replicaOf(id) };
+      this.histories.set(id, new HistoryService(options, defaultLimits));
+    }
+  }
+
+  private replicaOf(id: WorkerId): LocalReplicas {
+    const lastSeq = this.entries.length;
+    const voters = Object.keys(this.baseSeqs).map((voter) => ({ id: voter }));
+    return {
+      ring: () => ({ partitionCount: 1, partitions: [{ epoch: 1, primary: { id: 'a' }, voters }] }),
+      readChanges: (_partition: number, _epoch: number, _read: unknown, done: (outcome: object) => void) =>
+        done(
+          id === 'a'
+            ? { type: 'found', entries: [], through: { epoch: 1, seq: lastSeq } }
+            : { type: 'notApplied', reason: 'moved', detail: 'not here' },
+        ),
+      readPast: (_partition: number, read: HistoryRead, done: (outcome: object) => void) => {
+        this.reads.push(read);
+        const baseSeq = this.baseSeqs[id] ?? 0;
+        const first = Math.max(read.fromSeq, baseSeq + 1);
+        const found = this.entries.slice(first - 1, Math.max(first - 1, read.throughSeq));
+        let size = 0;
+        const fitting = found.filter((entry) => (size += entry.bytes.length) <= read.bytesMax);
+        done({ type: 'found', entries: fitting.length > 0 ? fitting : found.slice(0, 1), baseSeq, lastSeq });
+      },
+    } as unknown as LocalReplicas;
+  }
+
+  ask(id: WorkerId, query: Partial<HistoryQuery>): HistoryResult | undefined {
+    let result: HistoryResult | undefined;
+    const plain = { key: bytes('k'), version: null, throughSeq: 0, limit: 10, hasValues: true };
+    this.histories.get(id)?.read({ ...plain, ...query }, (found) => (result = found));
+    for (let step = 0; result === undefined && step < 1_000; step += 1) {
+      this.now += 50;
+      for (const questions of this.questions.values()) questions.tick();
+      for (const histories of this.histories.values()) histories.tick();
+    }
+    return result;
+  }
+}
+
+const log = [entryOf(1, 'k', 'one'), entryOf(2, 'other', 'x'), entryOf(3, 'k', 'two')];
+const version = (seq: number, epoch = 1) => ({ version: { epoch, seq } });
+const value = (result: HistoryResult | undefined) =>
+  result?.type === 'found'
+    ? result.changes.map((change) => Buffer.from(change.value).toString())
+    : result?.type;
+
+it('fetches a value from another voter when the primary has compacted it', () => {
+  const voters = new Voters(log, { a: 2, b: 0, c: 2 });
+  for (const id of ['a', 'b', 'c']) {
+    expect(value(voters.ask(id, version(1)))).toEqual(['one']);
+    expect(value(voters.ask(id, version(3)))).toEqual(['two']);
+    expect(value(voters.ask(id, version(2)))).toEqual([]);
+  }
+  voters.away.add('b');
+  expect(value(voters.ask('c', version(1)))).toBe('gone');
+});
+
+it('requires the primary to establish that a version was never written', () => {
+  const voters = new Voters(log, { a: 0, b: 0, c: 0 });
+  expect(value(voters.ask('b', version(99)))).toEqual([]);
+  expect(value(voters.ask('b', version(3, 7)))).toEqual([]);
+  voters.away.add('a');
+  expect(value(voters.ask('b', version(99)))).toBe('notApplied');
+});
+
+it('pages back to the start of the log with bounded reads, regardless of entry size', () => {
+  const large = 'x'.repeat(300_000);
+  const entries = Array.from({ length: 3_000 }, (_, at) =>
+    entryOf(at + 1, at % 100 === 0 ? 'k' : 'other', at > 1_000 && at < 1_020 ? large : String(at)),
+  );
+  const voters = new Voters(entries, { a: 500, b: 0, c: 0 });
+  const told: string[] = [];
+  for (let throughSeq = 0; ;) {
+    const page = voters.ask('b', { throughSeq, limit: 4 });
+    if (page?.type !== 'found') throw new Error(page?.type);
+    told.push(...(value(page) as string[]));
+    if (page.nextSeq === 0) break;
+    throughSeq = page.nextSeq;
+  }
+  expect(told).toEqual(Array.from({ length: 25 }, (_, at) => String(2_900 - at * 100)));
+  expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
+});
+
+it('reads the expiry record of a key from the partition of that key', () => {
+  const partitionCount = 256;
+  const asked: number[] = [];
+  const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };
+  const local = {
+    ring: () => ({ partitionCount, partitions: Array.from({ length: partitionCount }, () => record) }),
+    readPast: (partition: number) => asked.push(partition),
+  } as unknown as LocalReplicas;
+  const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
+  const questions = new PeerRpc({ ...options, send: () => undefined });
+  const histories = new HistoryService({ ...options, id: 'a', questions, local }, defaultLimits);
+  const key = bytes('session');
+  const query = {
+    key: expiryRecordKey(key),
+    version: { epoch: 1, seq: 1 },
+    throughSeq: 0,
+    limit: 1,
+    hasValues: false,
+  };
+  histories.read(query, () => undefined);
+  expect(asked).toEqual([partitionOf(key, partitionCount)]);
+});

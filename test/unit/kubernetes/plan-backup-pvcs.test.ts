@@ -1,0 +1,56 @@
+/** Tests which pod serves a backup PVC, and for how long. */
+import { describe, expect, it } from '@jest/globals';
+import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
+import { planBackupPvcServers } from '../../../operator/kubernetes/plans/plan-backup-pvcs.js';
+import { observed, type Sketch } from './observed.js';
+
+const workers = [{}, {}, {}, {}];
+const claimed = (name: string) => ({ target: { persistentVolumeClaim: { claimName: name } } });
+
+/** Returns the PVC name and replica count of each planned server StatefulSet, by StatefulSet name. */
+function served(sketch: Partial<Sketch>, change: object = {}): Record<string, string> {
+  const objects = planBackupPvcServers({ ...observed({ workers, ...sketch }), ...change });
+  const found: Record<string, string> = {};
+  for (const { body, name } of objects.filter(({ resource }) => resource === 'statefulsets')) {
+    const { spec } = body as StatefulSet;
+    const volume = spec?.template?.spec?.volumes?.find((one) => one.name === 'backups');
+    found[name] = `${volume?.persistentVolumeClaim?.claimName} ${spec?.replicas}`;
+  }
+  return found;
+}
+
+function serverOf(name: string, claimName: string): StatefulSet {
+  const volumes = [{ name: 'backups', persistentVolumeClaim: { claimName } }];
+  return { metadata: { name }, spec: { replicas: 1, template: { spec: { volumes } } } };
+}
+
+describe('a backup PVC', () => {
+  it('is served by one pod while the spec references it', () => {
+    expect(served({})).toEqual({});
+    expect(served({ spec: { backup: claimed('nightly') } })).toEqual({ 'kv-backups': 'nightly 1' });
+    const left = [serverOf('kv-backups', 'nightly')];
+    expect(served({ claimServers: left })).toEqual({ 'kv-backups': 'nightly 0' });
+  });
+
+  it('that is a restore source is served until the cluster has a ring', () => {
+    const sketch = { spec: { restore: claimed('old') }, noRing: true };
+    expect(served(sketch)).toEqual({ 'kv-restored': 'old 1' });
+    const claimServers = [serverOf('kv-restored', 'old')];
+    expect(served({ spec: sketch.spec, claimServers })).toEqual({ 'kv-restored': 'old 0' });
+    // A newly started operator does not know yet whether a ring exists.
+    expect(served({ ...sketch, claimServers }, { controller: null })).toEqual({});
+  });
+
+  it('has a single pod if it is both the restore source and the backup target', () => {
+    const spec = { restore: claimed('all'), backup: claimed('all') };
+    expect(served({ spec, noRing: true })).toEqual({ 'kv-backups': 'all 1' });
+  });
+
+  it('is exposed by a Service of the same name that selects only its pod', () => {
+    const [service, set] = planBackupPvcServers(observed({ workers, spec: { backup: claimed('nightly') } }));
+    expect(service).toMatchObject({ resource: 'services', name: 'kv-backups' });
+    const { selector } = (service?.body as { spec: { selector: object } }).spec;
+    expect(set?.body).toMatchObject({ spec: { template: { metadata: { labels: selector } } } });
+    expect(selector).toMatchObject({ 'app.kubernetes.io/component': 'backups' });
+  });
+});

@@ -1,0 +1,67 @@
+/**
+ * Checks that pods of dead workers are marked not ready, unless the operator itself is more likely to be
+ * partitioned.
+ */
+import { describe, expect, it } from '@jest/globals';
+import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
+import { observed, type Sketch } from './observed.js';
+
+const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).withdrawals.map(({ pod }) => pod);
+
+describe('marking pods not ready', () => {
+  it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
+    const { withdrawals } = planCluster(observed({ workers: [{}, { state: 'unreachable' }, {}, {}] }));
+    expect(withdrawals).toEqual([
+      {
+        pod: 'kv-worker-1',
+        resourceVersion: '101',
+        conditions: [
+          { type: 'PodScheduled', status: 'True' },
+          {
+            type: 'Ready',
+            status: 'False',
+            reason: 'KvorumWorkerLost',
+            message: 'The Kvorum operator cannot reach this worker',
+            lastTransitionTime: '2026-01-01T01:00:00Z',
+          },
+        ],
+      },
+    ]);
+  });
+
+  it('marks several dead workers, as long as half of all workers are reachable', () => {
+    expect(withdrawn({ workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, {}] })).toHaveLength(
+      2,
+    );
+    expect(
+      withdrawn({
+        workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, { state: 'suspected' }],
+      }),
+    ).toEqual([]);
+  });
+
+  it('skips pods that are already not ready or are terminating', () => {
+    const lost = (pod: 'withdrawn' | 'unready' | 'terminating') => ({ state: 'unreachable', pod }) as const;
+    expect(withdrawn({ workers: [{}, {}, {}, lost('withdrawn')] })).toEqual([]);
+    expect(withdrawn({ workers: [{}, {}, {}, lost('unready')] })).toEqual([]);
+    expect(withdrawn({ workers: [{}, {}, {}, lost('terminating')] })).toEqual([]);
+  });
+
+  it('waits until the controller has had time to receive heartbeats from all workers', () => {
+    expect(withdrawn({ workers: [{}, { state: 'unreachable' }, {}, {}], settled: false })).toEqual([]);
+  });
+
+  it('continues while the cluster is paused, as failover does', () => {
+    expect(
+      withdrawn({ spec: { paused: true }, workers: [{}, { state: 'unreachable' }, {}, {}] }),
+    ).toHaveLength(1);
+  });
+
+  it('does not make an outdated pod eligible for immediate deletion', () => {
+    const steps = (pod: 'withdrawn' | 'unready') =>
+      planCluster(observed({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] })).rollout
+        .steps;
+    expect(steps('unready').map(({ type }) => type)).toEqual(['deletePod']);
+    expect(steps('withdrawn').map(({ type }) => type)).not.toContain('deletePod');
+  });
+});

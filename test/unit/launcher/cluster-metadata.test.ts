@@ -1,0 +1,75 @@
+/**
+ * Tests which settings the launcher keeps from the previous start, and which it derives again from the worker
+ * count.
+ */
+import { describe, expect, it } from '@jest/globals';
+import {
+  resolveTopology,
+  type ClusterMetadata,
+  type DataDirectoryState,
+  type RequestedTopology,
+} from '../../../cli/local/cluster-metadata.js';
+
+function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<RequestedTopology>, hasData = true) {
+  const known: ClusterMetadata = {
+    formatVersion: 1,
+    clusterId: 'c',
+    partitions: 256,
+    replicationFactor: 3,
+    replicationFactorChosen: false,
+  };
+  const facts: DataDirectoryState = {
+    folder: 'here',
+    found: found === null ? null : { ...known, ...found },
+    hasData: found !== null && hasData,
+    partitionsDefault: 256,
+    newId: () => 'new',
+  };
+  const agreement = resolveTopology(facts, {
+    partitions: null,
+    replicationFactor: null,
+    workers: 4,
+    ...wanted,
+  });
+  return agreement.type === 'agreed' ? agreement.note : agreement.reason;
+}
+
+describe('the replication factor of a data directory', () => {
+  it('follows the worker count up to three, and is recorded as a default', () => {
+    const factor = (workers: number) => agreed(null, { workers });
+    expect(factor(1)).toMatchObject({ replicationFactor: 1, replicationFactorChosen: false });
+    expect(factor(2)).toMatchObject({ replicationFactor: 2, replicationFactorChosen: false });
+    expect(factor(9)).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
+  });
+
+  it('grows with the workers if the user did not set it', () => {
+    for (const replicationFactor of [1, 2]) {
+      const note = agreed({ replicationFactor }, {});
+      expect(note).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
+    }
+  });
+
+  it('keeps an explicit value until the user sets another', () => {
+    const chosen = agreed(null, { replicationFactor: 2 });
+    expect(chosen).toMatchObject({ replicationFactor: 2, replicationFactorChosen: true });
+    expect(agreed(chosen as ClusterMetadata, {})).toEqual(chosen);
+    expect(agreed(chosen as ClusterMetadata, { replicationFactor: 0 })).toMatchObject({
+      ...{ replicationFactor: 3, replicationFactorChosen: false },
+    });
+  });
+
+  it('rejects a start with fewer workers than replicas', () => {
+    expect(agreed({}, { workers: 2 })).toMatch(/^here holds 3 replicas, --workers gives only 2 workers/);
+    expect(agreed({}, { replicationFactor: 5 })).toMatch(/^--replication-factor asks for 5 replicas/);
+    expect(agreed({}, { workers: 2, replicationFactor: 2 })).toMatchObject({ replicationFactor: 2 });
+  });
+});
+
+describe('the partition count of a data directory', () => {
+  it('is fixed once data exists, but not by a start that wrote none', () => {
+    expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
+    expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(/8 partitions, which cannot become 16/);
+    expect(agreed({ partitions: 8 }, { partitions: 16 }, false)).toMatchObject({ partitions: 16 });
+    expect(agreed({ partitions: 8 }, {}, false)).toMatchObject({ partitions: 256, clusterId: 'c' });
+  });
+});

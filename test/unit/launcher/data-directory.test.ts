@@ -1,0 +1,123 @@
+/**
+ * Tests the cluster settings that the launcher derives from a data directory when the user specifies none.
+ */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import {
+  checkRestore,
+  DataDirectory,
+  recordRestoreSource,
+  type RequestedCluster,
+} from '../../../cli/local/data-directory.js';
+import { directoryDigests } from '../../support/directory-digests.js';
+
+const nothingSaid: RequestedCluster = { workers: null, partitions: null, replicationFactor: null };
+let folder = '';
+
+beforeEach(() => {
+  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-folder-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function opened(wanted: Partial<RequestedCluster> = {}) {
+  const data = DataDirectory.open(folder, { ...nothingSaid, ...wanted }, { partitions: 256, workers: 4 });
+  data.close();
+  return { workers: data.workers, ...data.note };
+}
+
+function makeWorkers(count: number): void {
+  for (let number = 1; number <= count; number += 1) mkdirSync(path.join(folder, `worker-${number}`));
+}
+
+describe('the data directory of a restore', () => {
+  const makeRing = () => {
+    mkdirSync(path.join(folder, 'controller'));
+    writeFileSync(path.join(folder, 'controller', 'ring.json'), '{}');
+  };
+
+  it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
+    recordRestoreSource(folder, 'one');
+    makeWorkers(4);
+    expect(() => checkRestore(folder, 'another')).toThrow('begun from another backup');
+    makeRing();
+    expect(() => checkRestore(folder, 'one')).not.toThrow();
+    const data = DataDirectory.open(folder, nothingSaid, { partitions: 256, workers: 4 });
+    data.restored();
+    data.close();
+    expect(() => checkRestore(folder, 'one')).toThrow('holds a store: choose a new folder');
+  });
+});
+
+describe('a data directory', () => {
+  it('starts every worker that has data, and at least the default number', () => {
+    expect(opened()).toMatchObject({ workers: 4, replicationFactor: 3 });
+    makeWorkers(1);
+    expect(opened()).toMatchObject({ workers: 4 });
+    for (const number of [2, 3, 4, 5, 6]) mkdirSync(path.join(folder, `worker-${number}`));
+    expect(opened()).toMatchObject({ workers: 6 });
+    expect(opened({ workers: 5 })).toMatchObject({ workers: 5 });
+  });
+
+  it('fixes its partition count only once it has data', () => {
+    const { clusterId } = opened({ partitions: 8 });
+    expect(opened({ partitions: 16 })).toMatchObject({ partitions: 16, clusterId });
+    makeWorkers(3);
+    expect(() => opened({ partitions: 8 })).toThrow(
+      'holds a cluster of 16 partitions, which cannot become 8',
+    );
+    expect(opened()).toMatchObject({ partitions: 16 });
+  });
+
+  it('rewrites cluster.json only when its content changes', () => {
+    const written = () => statSync(path.join(folder, 'cluster.json')).ino;
+    opened();
+    const first = written();
+    opened();
+    expect(written()).toBe(first);
+    opened({ partitions: 8 });
+    expect(written()).not.toBe(first);
+  });
+
+  it.each([null, '', '{ "formatVersion'])(
+    'recovers its settings from the ring when cluster.json is %j',
+    (left) => {
+      const { clusterId } = opened({ partitions: 8 });
+      makeWorkers(3);
+      mkdirSync(path.join(folder, 'controller'));
+      const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
+      writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
+      const note = path.join(folder, 'cluster.json');
+      if (left === null) rmSync(note);
+      else writeFileSync(note, left);
+      expect(opened()).toMatchObject({ clusterId, partitions: 8, replicationFactor: 3 });
+      expect(JSON.parse(readFileSync(note, 'utf8'))).toMatchObject({ clusterId });
+    },
+  );
+
+  it('is rejected if cluster.json is corrupt and there is no ring', () => {
+    writeFileSync(path.join(folder, 'cluster.json'), '');
+    expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
+  });
+
+  it('keeps a replication factor above the default if only the ring records it', () => {
+    makeWorkers(5);
+    mkdirSync(path.join(folder, 'controller'));
+    const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };
+    writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
+    expect(opened()).toMatchObject({ replicationFactor: 5, replicationFactorChosen: true });
+  });
+
+  it.each([
+    ['cluster.json', { formatVersion: 1, clusterId: 'c', partitions: 256, replicationFactor: 2 }],
+    ['controller/ring.json', { ring: { formatVersion: 1 } }],
+    ['controller/ring.json', { ring: { formatVersion: 2 } }],
+  ])('is rejected unchanged if %s predates data format 2: %j', (name, content) => {
+    mkdirSync(path.join(folder, 'controller'));
+    writeFileSync(path.join(folder, name), JSON.stringify(content));
+    const before = directoryDigests(folder);
+    expect(() => opened()).toThrow(new RegExp(`${name} predates data format 2.*Run release 0.2.0`));
+    expect(directoryDigests(folder)).toEqual(before);
+  });
+});

@@ -1,0 +1,36 @@
+import { describe, expect, it } from '@jest/globals';
+import { checkScaleDown } from '../../../cli/local/scale-down-check.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { ringOf } from '../../support/ring-of.js';
+
+/** Builds a ring with one partition for each list of worker numbers. */
+function ringOn(...partitions: number[][]): RingRecord {
+  const ring = ringOf(1, 5, 'worker-1');
+  const [first] = ring.partitions;
+  if (first === undefined) throw new Error('a ring has partitions');
+  const votersOf = (numbers: number[]) =>
+    numbers.map((number) => ({ id: `worker-${number}`, storeId: `store-${number}` }));
+  return {
+    ...ring,
+    partitionCount: partitions.length,
+    partitions: partitions.map((numbers) => ({ ...first, voters: votersOf(numbers) })),
+  };
+}
+
+const firstThree = ['worker-1', 'worker-2', 'worker-3'];
+
+describe('a start with fewer workers', () => {
+  it('is allowed while every partition keeps a majority of its voters', () => {
+    expect(checkScaleDown(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
+  });
+
+  it('lists the workers without which partitions would be unavailable', () => {
+    const said = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
+    expect(said).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
+  });
+
+  it('never omits one of two replicas, or the only replica', () => {
+    expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('leaves out worker-4');
+    expect(checkScaleDown(ringOn([4]), firstThree)).toContain('leaves out worker-4');
+  });
+});

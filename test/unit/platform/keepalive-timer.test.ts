@@ -1,0 +1,12 @@
+import { expect, it } from '@jest/globals';
+import { KeepaliveTimer } from '../../../platform/stream/keepalive-timer.js';
+
+it('checks connections as often as peers expect, even with a very long local timeout', async () => {
+  const checks = new KeepaliveTimer(3_600_000, () => performance.now());
+  const checked = await new Promise<string>((resolve) => {
+    const stream = { check: () => resolve('checked') };
+    checks.add(stream);
+  });
+  // An interval derived only from the configured timeout would be twenty minutes.
+  expect(checked).toBe('checked');
+});

@@ -1,0 +1,125 @@
+/**
+ * Tests how a worker handles out-of-range epochs, and messages from a non-member that has the cluster key.
+ */
+import { describe, expect, it } from '@jest/globals';
+import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { ScriptedWorker } from './harness.js';
+
+const runId = 'run-9';
+const stranger = { id: 'x', storeId: 'store-x', bootCount: 1, runId };
+
+function settled(): { a: ScriptedWorker; ring: RingRecord } {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.worker.peerConnected(stranger);
+  a.settle();
+  a.sent.length = 0;
+  const ring = a.worker.ring();
+  if (ring === null) throw new Error('it was published');
+  return { a, ring };
+}
+
+function changed(ring: RingRecord, change: Partial<RingRecord> = {}): PeerMessage {
+  return { type: 'ring', payload: encodeRing({ ...ring, version: ring.version + 10, ...change }) };
+}
+
+describe('a worker that is not a ring member', () => {
+  const orders: [string, (a: ScriptedWorker, ring: RingRecord) => PeerMessage][] = [
+    ['a newer ring', (_a, ring) => changed(ring)],
+    [
+      'a newer boot of the local store',
+      () => ({ type: 'remembered', storeId: 'store-a', bootCount: 9, runId }),
+    ],
+    [
+      'a suspected stale disk',
+      () => ({ type: 'compared', storeId: 'store-a', runId: 'run', doubt: 'older' }),
+    ],
+    ['lost entries', () => ({ type: 'lostEntries', partition: 0, epoch: 2, seq: 99 })],
+    ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],
+  ];
+
+  it.each(orders)('does not disturb the primary by reporting %s', (_what, wordOf) => {
+    const { a, ring } = settled();
+    a.from('x', wordOf(a, ring), wordOf(a, ring));
+    a.settle();
+    a.pass(100);
+    expect([a.worker.ring()?.version, a.replica.promisedEpoch]).toEqual([ring.version, 2]);
+    expect(a.replica.leader?.active).toBe(true);
+    expect(a.worker.measured.strangersIgnored).toBe(2);
+  });
+
+  it('is trusted once it is added to the ring', () => {
+    const { a, ring } = settled();
+    const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', state: 'active' } as const;
+    a.from('b', changed(ring, { members: { ...ring.members, x: place } }));
+    a.from('x', changed(ring, { version: ring.version + 20 }));
+    expect(a.worker.ring()?.version).toBe(ring.version + 20);
+  });
+
+  it('is sent the ring, and may supply the initial ring to a worker that has none', () => {
+    const { a, ring } = settled();
+    a.from('x', { type: 'ringVersion', version: 0 });
+    expect(a.take('x', 'ring')).toHaveLength(1);
+    const fresh = new ScriptedWorker();
+    fresh.worker.peerConnected(stranger);
+    fresh.from('x', changed(ring));
+    expect(fresh.worker.ring()?.version).toBe(ring.version + 10);
+  });
+});
+
+describe('an out-of-range epoch', () => {
+  const impossible = Number.MAX_SAFE_INTEGER;
+
+  it('is rejected in a fence request, with the reason reported to the controller', () => {
+    const { a } = settled();
+    const head = { type: 'fence', requestId: 7, ringVersion: impossible } as const;
+    a.worker.controllerRequest('controller', { ...head, epoch: impossible, partitions: [0] });
+    a.settle();
+    expect(a.fenced.at(-1)).toMatchObject({
+      requestId: 7,
+      refused: 'such an epoch is impossible',
+      items: [],
+    });
+    expect([a.replica.promisedEpoch, a.worker.measured.impossibleEpochs]).toEqual([2, 1]);
+  });
+
+  it('is rejected from a leader and in a ring', () => {
+    const { a, ring } = settled();
+    a.from('b', a.appendMessage({ epoch: impossible, previousSeq: 0, commitSeq: 0 }));
+    a.from('b', changed(ring, { epochCounter: impossible }));
+    const payload = encodeRing({ ...ring, version: impossible });
+    a.worker.controllerRequest('controller', { type: 'ring', payload });
+    a.settle();
+    expect([a.replica.promisedEpoch, a.worker.ring()?.version]).toEqual([2, ring.version]);
+    expect(a.worker.measured.impossibleEpochs).toBe(3);
+  });
+
+  it('has an equivalent for boot counts: a peer with an out-of-range count is ignored', () => {
+    const { a } = settled();
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, runId: 'run' });
+    a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
+    expect(a.replica.promisedEpoch).toBe(2);
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, runId: 'run 2' });
+    a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
+    expect(a.replica.promisedEpoch).toBe(3);
+  });
+
+  it('is accepted once a ring from the controller includes it, regardless of the local clock', () => {
+    const { a, ring } = settled();
+    // The local clock shows February 2026, while the rest of the cluster is in December.
+    a.suspendedMs = Date.UTC(2026, 1, 1) - 1_700_000_000_000;
+    const later = 500_000_000;
+    const fence = () => {
+      const head = { type: 'fence', requestId: 7, ringVersion: impossible } as const;
+      a.worker.controllerRequest('controller', { ...head, epoch: later, partitions: [0] });
+      a.settle();
+      return a.replica.promisedEpoch;
+    };
+    expect(fence()).toBe(2);
+    const payload = encodeRing({ ...ring, version: later, epochCounter: later });
+    a.worker.controllerRequest('controller', { type: 'ring', payload });
+    expect(fence()).toBe(later);
+  });
+});

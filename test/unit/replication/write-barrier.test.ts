@@ -1,0 +1,125 @@
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { maxWritePauseMs, writePauseMs, cutConfirmTimeoutMs } from '../../../core/backup/consistent-cut.js';
+import { defaultLimits } from '../../../core/limits.js';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { ScriptedWorker } from './harness.js';
+
+afterEach(enableAllRules);
+
+const { readLeaseDurationMs: leaseMs } = defaultLimits;
+
+function ask(a: ScriptedWorker, step: 'hold' | 'letGo', requestId = 1): void {
+  a.worker.controllerRequest('controller', { type: 'mark', requestId, step });
+  if (step === 'letGo') a.pass(defaultLimits.tickIntervalMs);
+}
+
+/** Creates a primary with a read lease from `b`, one committed entry, and writes paused. */
+function holding(): ScriptedWorker {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.write('before');
+  a.settle();
+  a.from('b', { ...a.ackMessage(2, 1), leaseMs });
+  ask(a, 'hold');
+  return a;
+}
+
+const position = { partition: 0, epoch: 2, seq: 1 };
+
+describe('a primary that takes part in a consistent cut', () => {
+  it('appends no writes until it is released, then confirms the position it reported', () => {
+    const a = holding();
+    expect(a.marks).toEqual([
+      { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
+    ]);
+    const outcomes = a.write('meanwhile');
+    a.settle();
+    expect(a.replica.log.lastSeq).toBe(1);
+    ask(a, 'letGo');
+    a.settle();
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
+    a.from('b', a.ackMessage(2, 2));
+    expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 2 } }]);
+  });
+
+  it('serves reads while writes are paused', () => {
+    expect(holding().ask('before')).toMatchObject([{ type: 'found' }]);
+  });
+
+  it('resumes writes after a timeout, and then does not confirm the cut', () => {
+    const a = holding();
+    a.write('meanwhile');
+    a.pass(writePauseMs + defaultLimits.tickIntervalMs);
+    expect(a.replica.log.lastSeq).toBe(2);
+    ask(a, 'letGo');
+    a.settle();
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
+  });
+
+  it('pauses writes for longer on request, up to a maximum', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    a.worker.controllerRequest('controller', { type: 'longHold', requestId: 1, holdMs: 60_000 });
+    a.write('meanwhile');
+    a.pass(maxWritePauseMs / 2);
+    expect(a.replica.log.lastSeq).toBe(0);
+    a.from('b', a.ackMessage(2, 0));
+    a.pass(maxWritePauseMs / 2 + defaultLimits.tickIntervalMs);
+    ask(a, 'letGo');
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
+  });
+
+  it('does not confirm the cut when it could not serve a linearizable read', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    ask(a, 'hold');
+    ask(a, 'letGo');
+    a.settle();
+    expect(a.marks).toHaveLength(1);
+    a.pass(cutConfirmTimeoutMs + defaultLimits.tickIntervalMs);
+    a.settle();
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas answer' });
+  });
+
+  it('confirms the cut only once the reported position is committed', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    a.from('b', { ...a.ackMessage(2, 0), leaseMs });
+    a.write('in flight');
+    a.settle();
+    ask(a, 'hold');
+    ask(a, 'letGo');
+    a.settle();
+    expect(a.marks).toHaveLength(1);
+    a.from('b', { ...a.ackMessage(2, 1), leaseMs });
+    a.pass(defaultLimits.tickIntervalMs);
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
+  });
+
+  it('rejects a second cut while one is in progress', () => {
+    const a = holding();
+    ask(a, 'hold', 2);
+    expect(a.marks.at(-1)).toMatchObject({ requestId: 2, step: 'held' });
+    expect(a.marks.at(-1)?.refused).not.toBe('');
+  });
+
+  it('confirms the cut without a read lease when cut-needs-lease is disabled', () => {
+    disableRule('cut-needs-lease');
+    const a = new ScriptedWorker();
+    a.serve(2);
+    ask(a, 'hold');
+    ask(a, 'letGo');
+    a.settle();
+    a.pass(defaultLimits.tickIntervalMs);
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
+  });
+
+  it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
+    disableRule('cut-needs-write-pause');
+    const a = holding();
+    a.pass(writePauseMs + defaultLimits.tickIntervalMs);
+    ask(a, 'letGo');
+    a.settle();
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
+  });
+});

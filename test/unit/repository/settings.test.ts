@@ -1,0 +1,42 @@
+/** Checks that docs/settings.md lists only existing settings, and documents the minimum of each limit. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from '@jest/globals';
+import { launcherSettings } from '../../../cli/local/config.js';
+import { workerSettings } from '../../../node/config.js';
+import { controllerSettings } from '../../../operator/config.js';
+import { kubernetesSettings } from '../../../operator/kubernetes/settings.js';
+import { limitSettings } from '../../../platform/configuration/limit-settings.js';
+import { flagNames } from '../../../platform/configuration/setting-name.js';
+
+const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/settings.md'), 'utf8');
+const all = { ...launcherSettings, ...workerSettings, ...controllerSettings, ...kubernetesSettings };
+const flags = new Set(Object.keys(all).flatMap((key) => flagNames(key)));
+
+it('mentions only existing settings', () => {
+  const named = [...page.matchAll(/`(--[a-z-]+)`/g)].map(([, flag = '']) => flag);
+  expect(named.length).toBeGreaterThan(20);
+  expect(named.filter((flag) => flag !== '--config' && !flags.has(flag))).toEqual([]);
+});
+
+it('documents the minimum of each limit that has one', () => {
+  for (const [key, setting] of Object.entries(limitSettings)) {
+    const refusal = refusalOf(() => setting.parse('0'));
+    const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(refusal);
+    if (least?.[1] === '1') continue;
+    const row = page.split('\n').find((line) => flagNames(key).some((flag) => line.includes(`\`${flag}\``)));
+    const amount = Number(least?.[1]).toLocaleString('en');
+    const isTold =
+      row?.includes(`${amount} at least`) === true || row?.includes(`${amount} ${least?.[2]} at least`);
+    expect([key, isTold]).toEqual([key, true]);
+  }
+});
+
+function refusalOf(run: () => unknown): string {
+  try {
+    run();
+    return '';
+  } catch (error) {
+    return error instanceof Error ? error.message : '';
+  }
+}

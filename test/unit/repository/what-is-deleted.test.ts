@@ -1,0 +1,36 @@
+/**
+ * Checks that docs/what-is-deleted.md lists every source file that deletes or renames persistent data, and
+ * that everything it lists exists.
+ */
+import { readFileSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from '@jest/globals';
+import { safetyRules } from '../../../core/safety-rules.js';
+
+const root = path.resolve(import.meta.dirname, '../../../..');
+const page = readFileSync(path.join(root, 'docs/what-is-deleted.md'), 'utf8');
+const sources = ['core', 'backup', 'node', 'operator', 'cli/local', 'platform'].flatMap((folder) =>
+  readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => path.join(folder, name)),
+);
+const calls = /\b(rm|rmSync|unlink|unlinkSync|rename|renameSync|truncate|truncateSync)\(/;
+const deletion = new RegExp(`${calls.source}|DELETE FROM|DROP TABLE|method: 'DELETE'`);
+
+function quoted(pattern: RegExp): string[] {
+  return [...page.matchAll(pattern)].map(([, name = '']) => name);
+}
+
+it('lists every source file that deletes data', () => {
+  const named = new Set(quoted(/`([\w/-]+\.ts)`/g).map((name) => path.basename(name)));
+  const deleting = sources.filter((name) => deletion.test(readFileSync(path.join(root, name), 'utf8')));
+  expect(deleting.length).toBeGreaterThan(10);
+  expect(deleting.filter((name) => !named.has(path.basename(name)))).toEqual([]);
+});
+
+it('mentions only existing files and safety rules', () => {
+  const isThere = (name: string) => sources.some((source) => source === name || source.endsWith(`/${name}`));
+  expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isThere(name))).toEqual([]);
+  const rules = quoted(/`([a-z]+(?:-[a-z]+)+)`/g);
+  expect(rules.filter((name) => !(name in safetyRules))).toEqual([]);
+});

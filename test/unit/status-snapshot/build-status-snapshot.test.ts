@@ -1,0 +1,172 @@
+/** Tests the status snapshot of one partition in each state that an administrator needs to distinguish. */
+import { describe, expect, it } from '@jest/globals';
+import {
+  buildStatusSnapshot,
+  type ControlSnapshot,
+} from '../../../core/control/status/build-status-snapshot.js';
+import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import { defaultLimits } from '../../../core/limits.js';
+import { parsePartition } from '../../../core/status-snapshot/partition-encoding.js';
+import { report, Scene } from '../control/planner-scene.js';
+
+const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
+
+function sightOf(scene: Scene, change: Partial<ControllerView> = {}): ControllerView {
+  const view = scene.view();
+  const { now, record, workers } = view;
+  return {
+    now,
+    shape,
+    record,
+    isAbsent: false,
+    view,
+    workers,
+    life: '',
+    branch: 0,
+    halted: '',
+    awaited: '',
+    loss: null,
+    batches: [],
+    ...change,
+  };
+}
+
+function seen(change?: (scene: Scene) => void): ControlSnapshot {
+  return buildStatusSnapshot(sightOf(new Scene(change)));
+}
+
+function stateOf(snapshot: ControlSnapshot): string {
+  return parsePartition(snapshot.partitions[0] ?? '').state;
+}
+
+describe('the snapshot of a partition', () => {
+  it('is fully replicated in a healthy cluster', () => {
+    const snapshot = seen();
+    expect(parsePartition(snapshot.partitions[0] ?? '')).toEqual({
+      ...{ state: 'full', moving: false, epoch: 5, primary: 0, voters: [0, 1, 2], learners: [] },
+    });
+    expect(snapshot.head).toMatchObject({
+      condition: 'healthy',
+      message: 'fully replicated',
+      waitingFor: null,
+    });
+    expect(snapshot.works).toEqual([]);
+    expect(snapshot.ages).toEqual([0, 0, 0, 0]);
+  });
+
+  it('is leaderless from the loss of its primary to the end of the failover', () => {
+    const snapshot = seen((scene) => scene.dead('a', 1_000));
+    expect(stateOf(snapshot)).toBe('leaderless');
+    expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: 'failing over 1 partition' });
+    expect(snapshot.workers.map(({ state }) => state)).toEqual(['unreachable', 'ready', 'ready', 'ready']);
+  });
+
+  it('is not leaderless before a new primary has had time to report that it is serving', () => {
+    const quiet = (aboutToServe: boolean, isLost = false) =>
+      seen((scene) => {
+        scene.facts('a').replicas.set(0, report(false));
+        scene.aboutToServe = aboutToServe;
+        if (isLost) scene.dead('a', 1);
+      });
+    expect([quiet(true), quiet(false), quiet(true, true)].map(stateOf)).toEqual([
+      ...['full', 'leaderless', 'leaderless'],
+    ]);
+  });
+
+  it('is under-replicated while a follower is down, and shows the time until replacement', () => {
+    const snapshot = seen((scene) => scene.dead('b', 10_000));
+    expect(stateOf(snapshot)).toBe('under');
+    expect(snapshot.head.condition).toBe('repairing');
+    const remainingMs = defaultLimits.replacementDelayMs - 10_000;
+    expect(snapshot.works).toMatchObject([
+      { kind: 'absence', worker: 'b', partitions: 1, elapsedMs: 10_000, remainingMs },
+    ]);
+  });
+
+  it('shows no replacement time when no worker can replace a dead one', () => {
+    const snapshot = seen((scene) => {
+      scene.dead('b', 10_000);
+      scene.dead('d', 10_000);
+    });
+    expect(snapshot.works).toMatchObject([{ kind: 'absence', worker: 'b', remainingMs: null }]);
+  });
+
+  it('is without quorum when a majority of its voters is down', () => {
+    const snapshot = seen((scene) => {
+      scene.dead('a', 1);
+      scene.dead('b', 1);
+    });
+    expect(stateOf(snapshot)).toBe('noQuorum');
+    expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: '1 partition without quorum' });
+  });
+
+  it('is without quorum when enough voters are up but none can be the leader', () => {
+    const snapshot = seen((scene) => {
+      scene.dead('a', 20_000);
+      scene.unserved = 'their disks lost what they had acknowledged';
+    });
+    expect(stateOf(snapshot)).toBe('noQuorum');
+    expect(snapshot.head).toMatchObject({
+      ...{ condition: 'unavailable', message: '1 partition without quorum' },
+      waitingFor: 'a primary of partition 0: their disks lost what they had acknowledged',
+    });
+  });
+
+  it('is flagged with fewer than three replicas, even if that is the configured number', () => {
+    const snapshot = seen((scene) => {
+      scene.replicationFactor = 2;
+      scene.partition.voters.pop();
+    });
+    expect(stateOf(snapshot)).toBe('few');
+    expect(snapshot.head).toMatchObject({
+      ...{ condition: 'lowReplicationFactor', message: 'only 2 copies of each partition', waitingFor: null },
+    });
+  });
+
+  it('raises no alarm before the workers have reported to a new controller', () => {
+    const snapshot = seen((scene) => {
+      for (const facts of scene.workers.all()) Object.assign(facts, { liveness: 'unknown', storeId: '' });
+    });
+    expect(stateOf(snapshot)).toBe('unheard');
+    expect(snapshot.head).toMatchObject({ condition: 'starting', message: 'listening' });
+    expect(snapshot.ages).toEqual([null, null, null, null]);
+    const partly = seen((scene) => {
+      Object.assign(scene.facts('a'), { complete: false, replicas: new Map() });
+    });
+    expect(stateOf(partly)).toBe('unheard');
+  });
+
+  it('shows snapshot transfer progress and replication lag', () => {
+    const snapshot = seen((scene) => {
+      scene.learner('d', 'sd', false);
+      const followers = scene.facts('a').replicas.get(0)?.followers ?? [];
+      for (const entry of followers) entry.lag = entry.id === 'd' ? 400 : 2;
+    });
+    expect(parsePartition(snapshot.partitions[0] ?? '')).toMatchObject({ moving: true, learners: [3] });
+    expect(snapshot.works).toMatchObject([
+      { kind: 'copy', worker: 'd', partitions: 1, done: 0, lagEntries: 400 },
+    ]);
+    expect(snapshot.workers).toMatchObject([
+      { id: 'a', primaries: 1, replicas: 1, lagEntries: 0 },
+      { id: 'b', behind: 0, lagEntries: 2 },
+      { id: 'c', behind: 0, lagEntries: 2 },
+      { id: 'd', behind: 1, lagEntries: 400, replicas: 0, learners: 1 },
+    ]);
+  });
+});
+
+describe('the snapshot without a ring', () => {
+  it('reports what the controller is waiting for, or why it has halted', () => {
+    const scene = new Scene();
+    const bare = { record: null, view: null };
+    const waiting = buildStatusSnapshot(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));
+    expect(waiting.head).toMatchObject({ condition: 'starting', waitingFor: 'a majority of the workers' });
+    expect(waiting.partitions).toEqual([]);
+    expect(waiting.workers).toHaveLength(4);
+    const stopped = buildStatusSnapshot(
+      sightOf(scene, { ...bare, halted: 'the document is older than the workers' }),
+    );
+    expect(stopped.head).toMatchObject({ condition: 'stopped', message: 'halted' });
+    expect(stopped.head.waitingFor).toBe('the document is older than the workers');
+  });
+});

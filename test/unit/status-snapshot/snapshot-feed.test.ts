@@ -1,0 +1,212 @@
+/** Tests `SnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
+import { describe, expect, it } from '@jest/globals';
+import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import { latencyBucketIndex, timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
+import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
+import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
+import { EventLog } from '../../../operator/events/event-log.js';
+import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { parseActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
+import { Scene } from '../control/planner-scene.js';
+import { ManualTimers } from '../../support/manual-timers.js';
+
+function setUp() {
+  const timers = new ManualTimers();
+  const scene = new Scene();
+  const log = new EventLog(
+    () => timers.wall(),
+    () => feed.sendSoon(),
+  );
+  const looks = { count: 0, blind: false, active: 'me' };
+  const controllerView = (): ControllerView | null => {
+    looks.count += 1;
+    if (looks.blind) return null;
+    const view = scene.view();
+    const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
+    const { now, record, workers } = view;
+    return {
+      now,
+      shape,
+      record,
+      isAbsent: false,
+      view,
+      workers,
+      life: '',
+      branch: 0,
+      halted: '',
+      awaited: '',
+      loss: null,
+      batches: [],
+    };
+  };
+  const source = {
+    controller: 'me',
+    heartbeatTimeoutMs: 1_500,
+    controllerView,
+    active: () => looks.active,
+    events: () => log.all(),
+  };
+  const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
+  const feed: SnapshotFeed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
+  const snapshot = () => JSON.parse(feed.state()) as ClusterSnapshot;
+  return { timers, scene, log, looks, feed, snapshot };
+}
+
+describe('SnapshotFeed', () => {
+  it('takes snapshots only while it has subscribers', () => {
+    const { timers, looks, feed } = setUp();
+    timers.advance(60_000);
+    expect(looks.count).toBe(0);
+    const end = feed.watch(() => undefined);
+    timers.advance(2_000);
+    expect(looks.count).toBeGreaterThan(4);
+    end();
+    timers.advance(20_000);
+    const { count } = looks;
+    expect(feed.isAwake).toBe(false);
+    timers.advance(600_000);
+    expect(looks.count).toBe(count);
+    expect(timers.count).toBe(0);
+  });
+
+  it('provides the deltas from an earlier snapshot to the latest', () => {
+    const { timers, scene, log, feed, snapshot } = setUp();
+    feed.watch(() => undefined);
+    const first = feed.newest;
+    const before = snapshot();
+    scene.dead('a', 100);
+    log.add('Warning', 'WorkerUnreachable', 'a is unreachable');
+    timers.advance(50);
+    expect(snapshot().head.condition).toBe('unavailable');
+    expect(snapshot().events.map(({ text }) => text)).toEqual(['a is unreachable']);
+    scene.dead('b', 100);
+    timers.advance(2_000);
+    const changes = feed.changesAfter(first) ?? [];
+    expect(changes.length).toBeGreaterThan(1);
+    const rebuilt = changes.reduce(
+      (known, { text }) => applySnapshotDelta(known, JSON.parse(text) as SnapshotDelta),
+      before,
+    );
+    expect(rebuilt).toEqual({ ...snapshot(), at: rebuilt.at });
+    expect(feed.changesAfter(feed.newest)).toEqual([]);
+  });
+
+  it('emits a delta periodically even if nothing changes', () => {
+    const { timers, looks, feed } = setUp();
+    looks.blind = true;
+    feed.watch(() => undefined);
+    const first = feed.newest;
+    timers.advance(21_000);
+    const changes = feed.changesAfter(first) ?? [];
+    expect(changes.length).toBeGreaterThanOrEqual(4);
+    expect(changes.length).toBeLessThanOrEqual(6);
+  });
+
+  it('cannot resume from an evicted or foreign ID, or one from before an idle period', () => {
+    const { timers, feed, log } = setUp();
+    const end = feed.watch(() => undefined);
+    const first = feed.newest;
+    for (let index = 0; index < 300; index += 1) {
+      log.add('Normal', 'R', `event ${index}`);
+      timers.advance(300);
+    }
+    expect(feed.changesAfter(first)).toBeNull();
+    const recent = feed.newest;
+    for (const id of ['', 'other-3', 'stream-', 'stream-x', 'stream-999999', 'stream--1']) {
+      expect(feed.changesAfter(id)).toBeNull();
+    }
+    end();
+    timers.advance(20_000);
+    feed.watch(() => undefined);
+    expect(feed.changesAfter(recent)).toBeNull();
+  });
+
+  it('reports the active operator while on standby, and what it waits for while starting', () => {
+    const { timers, looks, feed, snapshot } = setUp();
+    looks.blind = true;
+    looks.active = 'the other';
+    feed.watch(() => undefined);
+    expect(snapshot().head).toMatchObject({ condition: 'standby', active: 'the other', controller: 'me' });
+    looks.active = 'me';
+    timers.advance(300);
+    expect(snapshot().head).toMatchObject({ condition: 'starting', waitingFor: 'the KvorumCluster object' });
+    looks.blind = false;
+    timers.advance(300);
+    expect(snapshot().head).toMatchObject({ condition: 'healthy', active: 'me' });
+  });
+});
+
+describe('recent worker activity', () => {
+  const answer = (run: string, slot: number, writes: number) => ({
+    worker: 'a',
+    bootId: run,
+    slotMs,
+    slots: [{ slot, failed: 1, counts: [[latencyBucketIndex(2), writes]] }],
+    disk: { usedBytes: 10, freeBytes: 90 },
+  });
+
+  it('is summed over workers and boots, and retained when a worker disappears', async () => {
+    const timers = new ManualTimers();
+    const slot = timeSlotAt(timers.wall());
+    const answers = new Map<string, unknown>([
+      ['http://a', answer('run-1', slot, 40)],
+      ['http://b', answer('run-2', slot, 60)],
+    ]);
+    const asked: string[] = [];
+    const activities = new ActivityPoller((url, since) => {
+      asked.push(`${url} ${since}`);
+      const told = answers.get(url);
+      return told === undefined ? Promise.reject(new Error('gone')) : Promise.resolve(told);
+    }, timers);
+    const workers = [
+      { id: 'a', url: 'http://a' },
+      { id: 'b', url: 'http://b' },
+      { id: 'c', url: 'http://c' },
+      { id: 'd', url: '' },
+    ];
+    await activities.refresh(workers);
+    expect(asked.sort()).toEqual(['http://a 0', 'http://b 0', 'http://c 0']);
+    expect(activities.slots()).toMatchObject([{ slot, writes: 100, failed: 2 }]);
+    expect(activities.disk('a')).toEqual({ used: 10, free: 90 });
+    expect(activities.disk('c')).toBeNull();
+    expect(activities.writesPerSecond('b')).toBeGreaterThan(0);
+    answers.set('http://a', answer('run-3', slot, 5));
+    answers.delete('http://b');
+    timers.advance(15_000);
+    await activities.refresh(workers);
+    expect(asked).toContain(`http://a ${slot - 1}`);
+    expect(activities.slots()).toMatchObject([{ slot, writes: 105 }]);
+    expect(activities.disk('b')).toBeNull();
+    timers.advance(3_600_000);
+    await activities.refresh([]);
+    expect(activities.slots()).toEqual([]);
+  });
+
+  it('is accepted from a worker of release 0.2.0', () => {
+    const { bootId, ...others } = answer('boot', 7, 1);
+    expect(parseActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
+  });
+
+  it('is rejected if it is malformed', () => {
+    const good = answer('run', 7, 1);
+    expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
+    expect(parseActivity({ ...good, disk: null })).toMatchObject({ disk: null });
+    const slots = (change: object) => ({ ...good, slots: [{ ...good.slots[0], ...change }] });
+    const wrong: unknown[] = [
+      null,
+      'text',
+      [],
+      {},
+      { ...good, bootId: 5 },
+      { ...good, slotMs: 1 },
+      { ...good, slots: {} },
+      { ...good, slots: Array.from({ length: 1_000 }, () => good.slots[0]) },
+      slots({ slot: -1 }),
+      slots({ failed: 'many' }),
+      slots({ counts: [[1_000, 1]] }),
+      slots({ counts: [[1, 0.5]] }),
+      slots({ counts: [7] }),
+    ];
+    for (const value of wrong) expect(parseActivity(value)).toBeNull();
+  });
+});

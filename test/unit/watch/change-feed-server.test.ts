@@ -1,0 +1,54 @@
+import { expect, it } from '@jest/globals';
+import {
+  changesResponseCodec,
+  type ChangesOutcome,
+  type PartitionChanges,
+  type ChangesRead,
+} from '../../../core/protocol/messages/change-feed-message.js';
+import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
+import { encode } from '../../../core/protocol/wire/wire.js';
+import type { LocalReplicas } from '../../../node/ports.js';
+import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server.js';
+
+it('keeps each response within the message size limit, and eventually returns all changes', () => {
+  const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
+  const readChanges = (_partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
+    (done as (outcome: ChangesOutcome) => void)({
+      type: 'found',
+      entries: after?.seq === 0 ? [entry] : [],
+      through: { epoch: 1, seq: 1 },
+    });
+  const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
+  const answers = new ChangeFeedServer(local, { now: () => 0, wall: () => 0 }, () => undefined);
+  const seqs = new Map(Array.from({ length: 128 }, (_, partition) => [partition, 0]));
+  for (let asked = 0; asked < 128 && [...seqs.values()].includes(0); asked += 1) {
+    const partitions = [...seqs].map(([partition, seq]) => ({
+      partition,
+      epoch: 1,
+      after: { epoch: 1, seq },
+    }));
+    const told: PartitionChanges[] = [];
+    answers.answer({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => told.push(...parts));
+    expect(encode(changesResponseCodec, { parts: told, ringVersion: 1 }).length).toBeLessThan(
+      messageBytesMax,
+    );
+    for (const { partition, through } of told) seqs.set(partition, through.seq);
+  }
+  expect([...seqs.values()]).not.toContain(0);
+});
+
+it('does not withhold the positions of healthy partitions while another partition has no quorum', () => {
+  const readChanges = (partition: number, _epoch: number, _read: ChangesRead, done: unknown) => {
+    const outcome: ChangesOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
+    if (partition === 1) (done as (outcome: ChangesOutcome) => void)(outcome);
+  };
+  const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
+  let now = 0;
+  const answers = new ChangeFeedServer(local, { now: () => now, wall: () => 0 }, () => undefined);
+  const partitions = [0, 1].map((partition) => ({ partition, epoch: 1, after: null }));
+  const received: PartitionChanges[] = [];
+  answers.answer({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
+  now = 1_000;
+  answers.tick();
+  expect(received).toMatchObject([{ partition: 1, state: 'found' }]);
+});

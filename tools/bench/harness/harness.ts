@@ -1,0 +1,48 @@
+/** Owns the resources of one scenario run: a temporary directory, a port range and the server processes. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { formatRow, type Row } from '../report/table.js';
+import { ProcessGroup } from './process-group.js';
+
+export class Harness {
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
+  private readonly groups: ProcessGroup[] = [];
+
+  /**
+   * @param port - The first of 40 free ports.
+   * @param log - Receives progress messages.
+   */
+  constructor(
+    readonly port: number,
+    readonly log: (line: string) => void,
+  ) {}
+
+  /** Logs a row as a progress message and returns it. */
+  logRow<Logged extends Row>(row: Logged): Logged {
+    this.log(`  ${formatRow(row)}`);
+    return row;
+  }
+
+  /** Returns the path of `name` in the temporary directory. */
+  path(name: string): string {
+    return path.join(this.directory, name);
+  }
+
+  /** Creates a process group that `close` stops. */
+  createProcessGroup(stopSignal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): ProcessGroup {
+    const group = new ProcessGroup(stopSignal);
+    this.groups.push(group);
+    return group;
+  }
+
+  /** Stops all processes and removes their data. */
+  async close(): Promise<void> {
+    await Promise.all(this.groups.map((group) => group.stop()));
+    this.removeDirectory();
+  }
+
+  removeDirectory(): void {
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+}

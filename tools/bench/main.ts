@@ -1,0 +1,88 @@
+/** Entry point of `npm run bench`. Each scenario is a subcommand. See README.md. */
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { writeFileSync } from 'node:fs';
+import { Harness } from './harness/harness.js';
+import { integer, text, type OptionSpec, type OptionValues, type Scenario } from './harness/scenario.js';
+import { writeSection } from './report/document.js';
+import { describeHost, hostWarnings } from './report/host.js';
+import { renderCharts } from './report/svg.js';
+import { formatTables, hasMissedTarget } from './report/table.js';
+import { api } from './scenarios/api.js';
+import { backup } from './scenarios/backup.js';
+import { bulkLoad } from './scenarios/bulk-load.js';
+import { idempotency } from './scenarios/idempotency.js';
+import { misbehavingClients } from './scenarios/misbehaving-clients.js';
+import { profile } from './scenarios/profile.js';
+import { scalability } from './scenarios/scalability.js';
+import { scan } from './scenarios/scan.js';
+import { stalledWatchers } from './scenarios/stalled-watchers.js';
+import { sustained } from './scenarios/sustained.js';
+import { throughput } from './scenarios/throughput.js';
+
+const scenarios: Scenario[] = [
+  throughput,
+  api,
+  idempotency,
+  sustained,
+  bulkLoad,
+  scalability,
+  scan,
+  backup,
+  stalledWatchers,
+  misbehavingClients,
+  profile,
+];
+
+const commonOptions = {
+  port: integer('first of the 40 ports that the servers may use', 17_400),
+  json: text('write the results as JSON to this file'),
+  svg: text('write the charts to this file'),
+  markdown: text('insert or update the results in this Markdown file'),
+};
+
+/** Runs a scenario and writes its report. Exits with code 1 if a target was missed. */
+async function run(scenario: Scenario, options: OptionValues<typeof commonOptions>): Promise<void> {
+  const host = describeHost();
+  console.log([host, ...hostWarnings()].join('\n'));
+  const harness = new Harness(options.port, console.log);
+  process.once('exit', () => harness.removeDirectory());
+  const report = await scenario.run(options, harness).finally(() => harness.close());
+  const tables = formatTables(report.tables);
+  const svg = report.charts === undefined ? null : renderCharts(report.charts);
+  console.log(`\n${tables}`);
+  if (options.json !== '')
+    writeFileSync(options.json, `${JSON.stringify({ host, options, ...report }, null, 1)}\n`);
+  if (options.svg !== '' && svg !== null) writeFileSync(options.svg, svg);
+  if (options.svg !== '' && svg === null) console.log(`warning: ${scenario.name} has no charts to write`);
+  if (options.markdown !== '')
+    writeSection(options.markdown, { name: scenario.name, text: `${host}\n\n${tables}`, svg });
+  process.exit(hasMissedTarget(report.tables) ? 1 : 0);
+}
+
+function toCommanderOption(name: string, { help, defaultText, parse }: OptionSpec<unknown>): Option {
+  const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+  if (defaultText === null) return new Option(flag, help).default(false);
+  return new Option(`${flag} <value>`, help)
+    .default(parse(defaultText), defaultText || 'none')
+    .argParser((value) => {
+      try {
+        return parse(value);
+      } catch (error) {
+        throw new InvalidArgumentError((error as Error).message);
+      }
+    });
+}
+
+const program = new Command('npm run bench --')
+  .description('Benchmarks a cluster of real processes on this host.')
+  .showHelpAfterError();
+for (const scenario of scenarios) {
+  const command = program.command(scenario.name).description(scenario.summary);
+  for (const [name, spec] of Object.entries({ ...scenario.options, ...commonOptions }))
+    command.addOption(toCommanderOption(name, spec));
+  command.action((options: OptionValues<typeof commonOptions>) => run(scenario, options));
+}
+// Exit through `process.exit`, so that the exit handlers kill the servers and remove their data.
+process.once('SIGINT', () => process.exit(130));
+process.once('SIGTERM', () => process.exit(143));
+await program.parseAsync();

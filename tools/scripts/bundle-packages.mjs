@@ -1,0 +1,42 @@
+// Container image build step. Bundles the used parts of dependencies into dist/packages, so that the image
+// needs only the SQLite binding from node_modules. The compiled sources remain as tested, except for
+// rewritten import paths.
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { bundle } from './package-bundle.mjs';
+
+const compiled = path.resolve('dist');
+const target = path.join(compiled, 'packages');
+const packageImport = /^import (\{[^}]+\}|\w+) from "([^."][^"]*)";$/gm;
+const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite3';
+
+/** Imported names by package. */
+const used = new Map();
+for (const name of readdirSync(compiled, { recursive: true })) {
+  // Code in ui/ runs in the browser, which is served the original packages.
+  if (!name.endsWith('.js') || name.startsWith('ui/')) continue;
+  const file = path.join(compiled, name);
+  const text = readFileSync(file, 'utf8');
+  const moved = text.replace(packageImport, (line, what, from) => {
+    if (!isBundled(from)) return line;
+    const names = what.startsWith('{') ? what.replace(/\sas\s\w+|[{}\s]/g, '').split(',') : ['default'];
+    used.set(from, new Set([...(used.get(from) ?? []), ...names.filter((one) => one !== '')]));
+    return `import ${what} from '${path.relative(path.dirname(file), bundleOf(from))}';`;
+  });
+  if (moved !== text) writeFileSync(file, moved);
+}
+
+function bundleOf(name) {
+  return path.join(target, `${name.replace('@', '').replaceAll('/', '-')}.js`);
+}
+
+mkdirSync(target);
+for (const [name, names] of used) {
+  writeFileSync(bundleOf(name), `export { ${[...names].join(', ')} } from '${name}';\n`);
+}
+const licences = await bundle({
+  entryPoints: [...used.keys()].map(bundleOf),
+  outdir: target,
+  allowOverwrite: true,
+});
+writeFileSync(path.join(target, 'LICENSES'), licences);

@@ -1,0 +1,44 @@
+// Static checks: types, lint, formatting, unused code, documentation and generated files.
+//   npm run check               runs all checks
+//   npm run check -- types      runs only the named checks
+//   npm run check -- --fix      also applies the fixes of ESLint and Prettier
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import { checkDocuments } from './lint/documents.mjs';
+import { checkStyle } from './lint/style.mjs';
+
+const root = path.resolve(import.meta.dirname, '../..');
+const { values, positionals } = parseArgs({ options: { fix: { type: 'boolean' } }, allowPositionals: true });
+const lintOptions = ['--max-warnings', '0', ...(values.fix ? ['--fix'] : [])];
+const formatOptions = [values.fix ? '--write' : '--check', '--log-level', 'warn'];
+
+const checks = {
+  types: () => run('node_modules/typescript/bin/tsc', '--build'),
+  lint: () => run('node_modules/eslint/bin/eslint.js', '.', ...lintOptions),
+  format: () => run('node_modules/prettier/bin/prettier.cjs', '.', ...formatOptions),
+  unused: () => run('node_modules/knip/bin/knip.js', '--no-progress'),
+  style: () => report(checkStyle(root)),
+  documents: () => report(checkDocuments(root)),
+  generated: () => run('tools/scripts/generate.mjs', '--check'),
+};
+
+const unknown = positionals.find((name) => !Object.hasOwn(checks, name));
+if (unknown !== undefined) {
+  console.error(`Unknown check "${unknown}". Available checks: ${Object.keys(checks).join(', ')}`);
+  process.exit(2);
+}
+for (const name of positionals.length > 0 ? positionals : Object.keys(checks)) {
+  const passed = checks[name]();
+  console.log(`${name}: ${passed ? 'ok' : 'FAILED'}`);
+  if (!passed) process.exitCode = 1;
+}
+
+function run(program, ...options) {
+  return spawnSync(process.execPath, [program, ...options], { cwd: root, stdio: 'inherit' }).status === 0;
+}
+
+function report(faults) {
+  for (const fault of faults) console.error(fault);
+  return faults.length === 0;
+}

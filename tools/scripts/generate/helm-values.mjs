@@ -1,0 +1,165 @@
+// Generates the chart's values.schema.json, and the table by which its templates convert renamed values.
+// values.yaml documents the values.
+import { z } from 'zod';
+import { clusterSpec, partitionCounts } from '../../../dist/operator/kubernetes/schemas/cluster.js';
+import { renamedFields } from '../../../dist/operator/kubernetes/schemas/renamed-fields.js';
+import { accessFields } from '../../../dist/platform/access/access-schema.js';
+import { mapSchema, toJsonSchema, withDeprecatedFields } from './json-schema.mjs';
+
+const renames = [
+  ...renamedFields.kvorumclusters.map((rename) => ({
+    ...rename,
+    path: rename.path.replace('spec', 'cluster'),
+  })),
+  { path: 'cluster.clients.grantNamespaceAccess', previous: 'ownNamespace' },
+];
+
+/** The defaults of chart 0.2.0, which `helm upgrade --reuse-values` passes on although no user has set them. */
+const previousDefaults = { reads: 'lease', maxConcurrentCopies: 8, localDoor: true, ownNamespace: true };
+
+/** Returns an object schema in which only the fields in `required` are required. */
+const section = (required, optional = {}) => z.object(optional).partial().extend(required);
+
+const optionalName = z
+  .string()
+  .max(253)
+  .regex(/^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$/);
+const stringMap = z.record(z.string(), z.string());
+const objects = z.array(z.looseObject({}));
+const enabled = z.boolean();
+const quantityPattern = /^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$/;
+const quantities = z.record(z.string(), z.union([z.number(), z.string().regex(quantityPattern)]));
+const resources = section({}, { requests: quantities, limits: quantities, claims: objects });
+
+const image = section(
+  {
+    repository: z.string().regex(/^[^@\s:]+(:[0-9]+\/[^@\s:]+)?$/),
+    pullPolicy: clusterSpec.shape.imagePullPolicy,
+  },
+  {
+    tag: z.string().regex(/^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$/),
+    pullSecrets: z.array(z.object({ name: optionalName })),
+  },
+);
+
+const [clients, pod] = [clusterSpec.shape.clients.unwrap(), clusterSpec.shape.pod.unwrap()];
+
+const rebalance = clusterSpec.shape.rebalance.unwrap();
+const { minValue: minRate, maxValue: maxRate } = rebalance.shape.maxBytesPerSecond.unwrap();
+
+const cluster = clusterSpec.omit({ image: true, imagePullPolicy: true, imagePullSecrets: true }).extend({
+  partitions: z.literal(partitionCounts),
+  // A size without a unit is almost certainly a mistake.
+  storage: section(
+    { size: z.string().regex(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)$/) },
+    { className: optionalName },
+  ),
+  resources: resources.optional(),
+  // Helm stores large integers in floating-point notation.
+  rebalance: rebalance.extend({ maxBytesPerSecond: z.number().multipleOf(1).min(minRate).max(maxRate) }),
+  clients: clients
+    .extend({ issuerRef: clients.shape.issuerRef.unwrap().partial(), grantNamespaceAccess: z.boolean() })
+    .partial()
+    .optional(),
+  access: z
+    .record(z.string().regex(/^[a-z0-9]([-.a-z0-9]{0,198}[a-z0-9])?$/), z.object(accessFields))
+    .optional(),
+  pod: pod.extend({ priorityClassName: optionalName.optional() }).optional(),
+  // Removed. The template accepts only false, which --reuse-values passes on from release 0.2.0.
+  plainStreams: z.boolean().optional(),
+});
+
+const operator = section(
+  {
+    replicas: z.int().min(1).max(5),
+    nodeLossTolerationSeconds: z.int().min(0).max(3_600),
+    logLevel: z.enum(['trace', 'debug', 'info', 'warn', 'error']),
+  },
+  {
+    resources,
+    podLabels: stringMap,
+    podAnnotations: stringMap,
+    nodeSelector: stringMap,
+    tolerations: objects,
+    affinity: z.looseObject({}),
+    priorityClassName: optionalName,
+    extraEnv: z.array(z.looseObject({ name: z.string().min(1) })),
+    podDisruptionBudget: section({ enabled }),
+  },
+);
+
+const metrics = section(
+  {},
+  {
+    serviceMonitor: section(
+      { enabled, interval: z.string().regex(/^[0-9]+(ms|s|m)$/) },
+      { labels: stringMap },
+    ),
+    prometheusRule: section(
+      { enabled },
+      { labels: stringMap, runbookBaseUrl: z.string().regex(/^(https?:\/\/[^\s"]+)?$/) },
+    ),
+    dashboard: section({ enabled }, { labels: stringMap, annotations: stringMap }),
+  },
+);
+
+const values = section(
+  {
+    image,
+    cluster,
+    operator,
+    serviceAccount: section({ create: z.boolean() }, { name: optionalName, annotations: stringMap }),
+    rbac: section({ create: z.boolean(), clusterWide: z.boolean() }),
+    networkPolicy: section({ enabled }, { clients: objects }),
+    metrics,
+  },
+  // Helm passes `global` to every subchart.
+  { global: z.looseObject({}), crds: section({}, { manage: z.boolean() }) },
+);
+
+/** Converts one subschema of a CRD for Helm, which neither applies defaults nor evaluates CEL rules. */
+function forHelm(node) {
+  for (const keyword of ['description', 'format', 'x-kubernetes-validations']) delete node[keyword];
+  if (!node.properties) return node;
+  const names = Object.keys(node.properties);
+  const required = names.filter(
+    (name) => node.required?.includes(name) || 'default' in node.properties[name],
+  );
+  for (const name of names) delete node.properties[name].default;
+  return { additionalProperties: false, ...node, ...(required.length > 0 && { required }) };
+}
+
+/** Allows null for the value at `path`, which values.yaml uses for unset values. */
+function allowNull(schema, path) {
+  const node = path.split('.').reduce((parent, name) => parent.properties[name], schema);
+  node.type = [...new Set([node.type, 'null'].flat())];
+  if (node.enum) node.enum = [...new Set([...node.enum, null])];
+}
+
+/** Returns the text of the generated files, by path. */
+export function helmValuesFiles() {
+  const current = toJsonSchema(values);
+  current.properties.cluster = withDeprecatedFields(current.properties.cluster, 'cluster', renames);
+  const schema = mapSchema(current, forHelm);
+  // Children come first, so that a template finds them under the current name of their parent.
+  const table = renames.toReversed().map(({ path, previous, values: spellings = {} }) => {
+    const parent = path.split('.').slice(1);
+    const name = parent.pop();
+    return { parent, name, previous, values: spellings, previousDefault: previousDefaults[previous] };
+  });
+  for (const path of ['cluster.replicationFactor', 'cluster.clients.audit', 'cluster.clients.tls'])
+    allowNull(schema, path);
+  for (const { parent, name, previous } of table) {
+    if (renames.some(({ path }) => path === ['cluster', ...parent].join('.'))) continue;
+    for (const one of [name, previous]) allowNull(schema, ['cluster', ...parent, one].join('.'));
+  }
+  const head = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    $comment: 'Generated by `npm run generate`.',
+  };
+  const text = (value) => `${JSON.stringify(value, null, 2)}\n`;
+  return new Map([
+    ['charts/kvorum/values.schema.json', text({ ...head, ...schema })],
+    ['charts/kvorum/files/renamed-values.json', text({ renames: table })],
+  ]);
+}

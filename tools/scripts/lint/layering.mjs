@@ -1,0 +1,92 @@
+// ESLint rule that restricts imports between top-level directories and imports of adapters.
+//
+// An adapter is a file whose name starts with a technology (sqlite-storage.ts), or any file in a directory
+// named after one. Only its own directory, an entry point (main.ts) and tests may import it, so that all
+// other code depends on the port interface.
+import { builtinModules } from 'node:module';
+import path from 'node:path';
+
+/** Other layers that each layer may import. */
+const allowedLayers = {
+  core: [],
+  platform: ['core'],
+  backup: ['core', 'platform'],
+  node: ['core', 'platform', 'backup'],
+  operator: ['core', 'platform'],
+  client: [],
+  ui: ['core', 'client'],
+  cli: ['core', 'platform', 'backup', 'client'],
+  tools: ['core', 'platform', 'client'],
+  test: ['core', 'platform', 'backup', 'node', 'operator', 'client', 'ui', 'cli', 'tools'],
+};
+
+const programs = ['node', 'operator', 'client', 'cli'];
+const adapterFile = /^(sqlite|tcp|express|kubernetes)-[a-z0-9-]+\.(js|ts)$/;
+const adapterFolders = ['operator/kubernetes', 'operator/local'];
+
+/**
+ * Returns the layering violation caused by importing `specifier` from `filePath` (relative to the repository
+ * root), or undefined if the import is allowed.
+ */
+export function findLayeringViolation(filePath, specifier) {
+  const importer = filePath.split(path.sep).join('/');
+  const layer = importer.split('/')[0];
+  const allowed = allowedLayers[layer];
+  if (allowed === undefined || importer.startsWith('client/examples/')) return undefined;
+  if (!specifier.startsWith('.')) return packageFault(layer, specifier);
+  const target = path.posix.normalize(path.posix.join(path.posix.dirname(importer), specifier));
+  const targetLayer = target.split('/')[0];
+  if (targetLayer !== layer && !allowed.includes(targetLayer)) {
+    return `'${layer}' must not import from '${targetLayer}'`;
+  }
+  return adapterFault(importer, target, layer);
+}
+
+function packageFault(layer, specifier) {
+  if (layer === 'core' || layer === 'client')
+    return `'${layer}' imports nothing: no packages and no Node modules`;
+  const bare = specifier.replace(/^node:/, '').split('/')[0];
+  if (!specifier.startsWith('node:') && builtinModules.includes(bare)) return `write 'node:${specifier}'`;
+  return undefined;
+}
+
+function adapterFault(importer, target, layer) {
+  if (!programs.includes(layer) || importer === `${layer}/main.ts`) return undefined;
+  const importerFolder = path.posix.dirname(importer);
+  const targetFolder = path.posix.dirname(target);
+  for (const folder of adapterFolders) {
+    const inside = (name) => name === folder || name.startsWith(`${folder}/`);
+    if (inside(targetFolder) && !inside(importerFolder)) return onlyMain(target);
+  }
+  if (adapterFile.test(path.posix.basename(target)) && importerFolder !== targetFolder)
+    return onlyMain(target);
+  return undefined;
+}
+
+function onlyMain(target) {
+  return `'${target}' is an adapter: only main.ts may name it, all else uses its port`;
+}
+
+/** ESLint plugin that provides the `layering` rule. */
+export const layeringPlugin = {
+  rules: {
+    layering: {
+      meta: { type: 'problem', schema: [] },
+      create(context) {
+        const filePath = path.relative(context.cwd, context.filename);
+        const judge = (source) => {
+          if (source === null || typeof source?.value !== 'string') return;
+          const fault = findLayeringViolation(filePath, source.value);
+          if (fault !== undefined) context.report({ node: source, message: fault });
+        };
+        return {
+          ImportDeclaration: (node) => judge(node.source),
+          ExportNamedDeclaration: (node) => judge(node.source),
+          ExportAllDeclaration: (node) => judge(node.source),
+          ImportExpression: (node) => judge(node.source),
+          TSImportType: (node) => judge(node.source ?? node.argument?.literal ?? null),
+        };
+      },
+    },
+  },
+};

@@ -1,0 +1,49 @@
+// Style checks that ESLint and Prettier do not cover: file names, header comments, leftover markers and
+// skipped tests.
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+
+const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow|config|d))*\.(tsx?|mjs)$/;
+const vagueNames = new Set(['utils', 'util', 'helpers', 'helper', 'manager', 'common', 'misc', 'lib']);
+const leftover = /\b(?:TODO|FIXME|XXX)\b|@ts-ignore|@ts-nocheck|eslint-disable|prettier-ignore/;
+/** The only file that may skip tests. It skips those that require a tool that is not installed. */
+const maySkip = 'test/support/needs.ts';
+const skippedTest = /\b(?:it|test|describe)\.(?:only|skip|todo|failing)\b|\bx(?:it|describe)\(/;
+
+/** Returns one message per style violation in the sources under `root`. */
+export function checkStyle(root) {
+  return sourceFiles(root).flatMap((file) =>
+    checkFileStyle(file, readFileSync(path.join(root, file), 'utf8')),
+  );
+}
+
+function sourceFiles(root) {
+  const listing = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  return listing
+    .split('\n')
+    .filter((file) => /\.(tsx?|mjs)$/.test(file) && existsSync(path.join(root, file)))
+    .filter((file) => file !== 'tools/scripts/lint/style.mjs');
+}
+
+/** Returns the style violations in one file. Exported for testing. */
+export function checkFileStyle(file, text) {
+  const faults = [];
+  const say = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
+  if (!kebabCase.test(path.basename(file))) say(1, 'file names are kebab-case');
+  for (const part of file.replace(/\..*$/, '').split(/[/-]/)) {
+    if (vagueNames.has(part)) say(1, `'${part}' says nothing: name the file for what it holds`);
+  }
+  // Test files need no header, because their titles describe them.
+  if (!file.endsWith('.test.ts') && !/^(#!.*\n)?(\/\*\*|\/\/|\/\*)/.test(text))
+    say(1, 'a file opens with a few lines on its role');
+  text.split('\n').forEach((line, index) => {
+    if (leftover.test(line)) say(index + 1, 'a leftover or a silenced check');
+    if (skippedTest.test(line) && file !== maySkip)
+      say(index + 1, 'a test that is skipped, or that keeps others from running');
+  });
+  return faults;
+}

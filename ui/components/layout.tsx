@@ -1,0 +1,71 @@
+/** Components shared by the status page and the data browser: the navigation header and small widgets. */
+import { render, type ComponentChildren, type ComponentType } from 'preact';
+
+/** Renders `Page` into the `#page` element of the shared HTML document. */
+export function mountPage(Page: ComponentType): void {
+  const root = document.getElementById('page');
+  if (root === null) throw new Error('the document has no #page');
+  root.replaceChildren();
+  render(<Page />, root);
+}
+
+export interface NavigationBarProps {
+  here: 'cluster' | 'data';
+  /** URL of the status page, or null if it is unknown. */
+  cluster: string | null;
+  data: string;
+  children?: ComponentChildren;
+}
+
+export function NavigationBar({ here, cluster, data, children }: NavigationBarProps) {
+  return (
+    <header class="top">
+      <h1 class="name">Kvorum</h1>
+      <nav class="pages" aria-label="Pages">
+        {cluster === null ? null : (
+          <a href={cluster} aria-current={here === 'cluster' ? 'page' : undefined}>
+            Cluster
+          </a>
+        )}
+        <a href={data} aria-current={here === 'data' ? 'page' : undefined}>
+          Data
+        </a>
+      </nav>
+      {children}
+    </header>
+  );
+}
+
+export interface LiveIndicatorProps {
+  /** Connection state. `busy` means periodic polling instead of live updates. */
+  state: 'connecting' | 'live' | 'busy' | 'lost' | 'paused';
+  children: string;
+}
+
+/** Indicates whether the displayed data is up to date. */
+export function LiveIndicator({ state, children }: LiveIndicatorProps) {
+  return (
+    <p class="live" data-live={state}>
+      {children}
+    </p>
+  );
+}
+
+/** A name and value pair in a `<dl class="facts">` list. */
+export function DetailItem({ name, children }: { name: string; children: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}
+
+/** Decorative 16×16 icon at text size. Hidden from screen readers because adjacent text conveys the same. */
+export function Icon({ path }: { path: string }) {
+  return (
+    <svg class="glyph" viewBox="0 0 16 16" aria-hidden="true">
+      <path d={path} />
+    </svg>
+  );
+}

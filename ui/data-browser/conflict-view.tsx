@@ -1,0 +1,89 @@
+/** Shows a write conflict: the current value next to the user's change. Nothing has been overwritten yet. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { formatBytes as sizeText } from '../components/format.js';
+import type { Conflict, SelectedKey } from './selected-key.js';
+import { formatHexDump, decodeUtf8 } from './format-value.js';
+import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
+
+const textLengthMax = 20_000;
+const hexBytesMax = 1_024;
+
+export function ConflictView({ open, conflict }: { open: SelectedKey; conflict: Conflict }) {
+  const title = useRef<HTMLHeadingElement>(null);
+  const { draft, current } = conflict;
+  useEffect(() => {
+    title.current?.focus();
+    if (draft !== null) markUnsaved();
+    return clearUnsaved;
+  }, []);
+  const keepTheirs = () => {
+    open.acceptCurrent();
+    open.isEditing.value = false;
+  };
+  const keepMine = async () => {
+    if (draft === null && current === null) {
+      keepTheirs();
+      return;
+    }
+    const isDone = await (draft === null ? open.delete() : open.put(draft));
+    if (isDone) open.isEditing.value = false;
+  };
+  return (
+    <div class="conflict">
+      <h3 ref={title} tabindex={-1}>
+        {current === null
+          ? 'Somebody has deleted the key meanwhile'
+          : 'Somebody has changed the key meanwhile'}
+      </h3>
+      <p>Nothing was stored: you decide which of the two it shall be.</p>
+      <div class="sides">
+        <Side
+          title={current === null ? 'Now' : `Now, version ${current.version}`}
+          value={current?.bytes ?? null}
+        >
+          <button type="button" onClick={keepTheirs}>
+            Keep current value
+          </button>
+        </Side>
+        <Side title="Yours" value={draft?.bytes ?? null}>
+          <button type="button" onClick={() => void keepMine()} disabled={open.isWriting.value}>
+            {draft === null ? 'Delete anyway' : 'Overwrite'}
+          </button>
+        </Side>
+      </div>
+    </div>
+  );
+}
+
+interface SideProps {
+  title: string;
+  /** The value, or null if the key is deleted. */
+  value: Uint8Array | null;
+  children: ComponentChildren;
+}
+
+function Side({ title, value, children }: SideProps) {
+  return (
+    <section class="side" aria-label={title}>
+      <h4>{title}</h4>
+      {value === null ? (
+        <p class="quiet">No key.</p>
+      ) : (
+        <pre class="shown" tabindex={0} role="region" aria-label={`${title}, value`}>
+          {beginningOf(value)}
+        </pre>
+      )}
+      <p class="actions">{children}</p>
+    </section>
+  );
+}
+
+function beginningOf(value: Uint8Array): string {
+  const text = decodeUtf8(value);
+  const [shown, isWhole] =
+    text === null
+      ? [formatHexDump(value, hexBytesMax), value.length <= hexBytesMax]
+      : [text.slice(0, textLengthMax), text.length <= textLengthMax];
+  return isWhole ? shown : `${shown}\n… ${sizeText(value.length)} in all`;
+}

@@ -1,0 +1,58 @@
+/**
+ * Form for replacing a key's value with typed text or a file. The write is conditional on the loaded version.
+ */
+import { useSignal } from '@preact/signals';
+import { DraftForm } from './draft-form.js';
+import type { SelectedKey, StoredValue } from './selected-key.js';
+import { detectLineEnding, decodeUtf8 } from './format-value.js';
+import { ValueFields, type FieldValues } from './value-fields.js';
+import { clearUnsaved } from './unsaved-changes.js';
+
+export function EditForm({ open }: { open: SelectedKey }) {
+  const given = useSignal<FieldValues | null>(null);
+  const stored = open.stored.value;
+  const text = editableText(stored);
+  const close = () => {
+    clearUnsaved();
+    open.isEditing.value = false;
+    open.isOutdated.value = false;
+    // Reload, because updates were not displayed during the edit.
+    void open.read();
+  };
+  const submit = async () => {
+    if (given.value === null) return;
+    if (await open.put(given.value)) close();
+  };
+  return (
+    <DraftForm submit={submit} close={close}>
+      {open.isOutdated.value ? (
+        <p class="warning" role="status">
+          Somebody has changed this value meanwhile. Saving will show you both before anything is lost.
+        </p>
+      ) : null}
+      <ValueFields
+        text={text}
+        lineEnd={detectLineEnding(text ?? '') ?? '\n'}
+        type={stored?.type ?? 'text/plain'}
+        changed={(values) => (given.value = values)}
+      />
+      <p class="actions">
+        <button type="submit" class="main-button" disabled={open.isWriting.value || given.value === null}>
+          {open.isWriting.value ? 'Saving …' : 'Save'}
+        </button>
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+      </p>
+    </DraftForm>
+  );
+}
+
+/**
+ * Returns the value as editable text, or null if a textarea would alter it and only a file can replace it.
+ */
+function editableText(stored: StoredValue | null): string | null {
+  if (stored === null) return '';
+  const text = decodeUtf8(stored.bytes);
+  return text === null || text.includes('\0') || detectLineEnding(text) === null ? null : text;
+}

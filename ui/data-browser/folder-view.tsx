@@ -1,0 +1,223 @@
+/** Paginated list of the keys in a folder. Rows are links, so opening in a new tab and Back both work. */
+import { useEffect, useRef } from 'preact/hooks';
+import { Icon } from '../components/layout.js';
+import { currentRoute } from './router.js';
+import { startNewKey, folders, filterByPrefix } from './app-state.js';
+import { rowsMax, type Folder, type Row } from './folder-list.js';
+import { KeyText } from './key-text.js';
+import { formatRoute, buildBreadcrumbs, folderOf } from './route.js';
+import { identity, rules } from './session.js';
+import { elideMiddle } from './format-value.js';
+
+const typingMs = 200;
+/** Maximum displayed name length, about three lines in the list. */
+const nameLengthMax = 96;
+
+export function FolderView() {
+  const { prefix } = currentRoute.value;
+  const folder = folders.folder.value;
+  const isStale = folder !== null && folder.prefix !== prefix;
+  return (
+    <section class="card keys" aria-labelledby="keys-title">
+      <div class="head">
+        <h2 id="keys-title">Keys</h2>
+        {mayCreate() ? (
+          <button type="button" onClick={startNewKey}>
+            New key
+          </button>
+        ) : null}
+      </div>
+      <Crumbs prefix={prefix} />
+      <PrefixField prefix={prefix} />
+      {folders.failure.value === '' ? null : (
+        <p class="failure" role="alert">
+          {folders.failure.value}
+        </p>
+      )}
+      {folder === null ? null : (
+        <div class={isStale ? 'stale' : ''} aria-busy={isStale}>
+          <Rows folder={folder} />
+          <Pages folder={folder} />
+        </div>
+      )}
+    </section>
+  );
+}
+
+/** Returns whether the user has read and write permission anywhere. The form checks the specific key. */
+function mayCreate(): boolean {
+  const all = rules.value.flatMap(({ verbs }) => verbs);
+  return identity.value !== null && all.includes('write') && all.includes('read');
+}
+
+function Crumbs({ prefix }: { prefix: string }) {
+  const crumbs = buildBreadcrumbs(prefix);
+  return (
+    <nav class="crumbs" aria-label="Folders">
+      {crumbs.map((crumb) => (
+        <a
+          key={crumb.prefix}
+          href={formatRoute({ prefix: crumb.prefix })}
+          aria-current={crumb.prefix === prefix ? 'location' : undefined}
+        >
+          <KeyText text={crumb.name} />
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** Search field. Typing filters the list by prefix, and Enter opens that exact key. */
+function PrefixField({ prefix }: { prefix: string }) {
+  const field = useRef<HTMLInputElement>(null);
+  const timer = useRef(0);
+  useEffect(() => {
+    const { current } = field;
+    if (current !== null && document.activeElement !== current) current.value = prefix;
+  }, [prefix]);
+  const typed = () => {
+    clearTimeout(timer.current);
+    timer.current = window.setTimeout(() => {
+      filterByPrefix(field.current?.value ?? '');
+    }, typingMs);
+  };
+  const submit = (event: Event) => {
+    event.preventDefault();
+    clearTimeout(timer.current);
+    const key = field.current?.value ?? '';
+    location.hash = key === '' ? formatRoute({ prefix: '' }) : formatRoute({ prefix: folderOf(key), key });
+  };
+  return (
+    <form class="prefix" role="search" onSubmit={submit}>
+      <label for="prefix">Prefix</label>
+      <input
+        id="prefix"
+        ref={field}
+        type="text"
+        spellcheck={false}
+        autocapitalize="off"
+        autocorrect="off"
+        autocomplete="off"
+        placeholder="users/"
+        defaultValue={prefix}
+        onInput={typed}
+        onKeyDown={(event) => {
+          if (event.key !== 'ArrowDown') return;
+          event.preventDefault();
+          document.querySelector<HTMLElement>('.rows a[tabindex="0"]')?.focus();
+        }}
+        aria-keyshortcuts="/"
+      />
+    </form>
+  );
+}
+
+function Rows({ folder }: { folder: Folder }) {
+  const { rows, prefix, after, isPartial } = folder;
+  if (rows.length === 0) {
+    return (
+      <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys match this prefix.'}</p>
+    );
+  }
+  // Make the list a single tab stop, so that reaching the value does not take 100 Tab presses.
+  const stop = Math.max(0, rows.findIndex(isOpen));
+  return (
+    <ul class="rows" onKeyDown={moveFocus}>
+      {rows.map((row, index) => (
+        <li key={row.key ?? `${row.prefix} folder`}>
+          <RowLink
+            {...{ row, prefix, after }}
+            isChanged={folder.changed.has(row.key ?? '')}
+            isStop={index === stop}
+          />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function isOpen({ key }: Row): boolean {
+  return key !== undefined && key === currentRoute.value.key;
+}
+
+interface RowLinkProps {
+  row: Row;
+  prefix: string;
+  after: string;
+  isChanged: boolean;
+  isStop: boolean;
+}
+
+function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
+  const inside = folderOf(prefix).length;
+  const tabindex = isStop ? 0 : -1;
+  if (row.key === undefined) {
+    const { prefix: folder = '' } = row;
+    return (
+      <a class="row folder" href={formatRoute({ prefix: folder })} tabindex={tabindex}>
+        <Icon path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
+        <span class="key">
+          <KeyText text={elideMiddle(folder.slice(inside), nameLengthMax)} />
+        </span>
+      </a>
+    );
+  }
+  const { key, version } = row;
+  return (
+    <a
+      class="row"
+      href={formatRoute({ prefix, after, key })}
+      tabindex={tabindex}
+      aria-current={isOpen(row) ? 'true' : undefined}
+    >
+      <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
+      <span class="key">
+        <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, nameLengthMax)} />
+      </span>
+      {isChanged ? <span key={version} class="changed" title="changed while you look" /> : null}
+    </a>
+  );
+}
+
+/** Moves focus between rows with the arrow keys. */
+function moveFocus(event: KeyboardEvent): void {
+  const step = event.key === 'ArrowDown' ? 1 : event.key === 'ArrowUp' ? -1 : 0;
+  if (step === 0) return;
+  event.preventDefault();
+  const list = event.currentTarget as HTMLElement;
+  const links = [...list.querySelectorAll<HTMLElement>('a')];
+  const at = links.findIndex((link) => link === document.activeElement);
+  if (at + step < 0) document.getElementById('prefix')?.focus();
+  else links[at + step]?.focus();
+}
+
+function Pages({ folder: { rows, prefix, after, next, isPartial } }: { folder: Folder }) {
+  const note = isPartial ? 'These are the places that you may read.' : countText(rows.length, next);
+  return (
+    <div class="more">
+      <p class="note" role="status">
+        {note}
+      </p>
+      {after === '' ? null : (
+        <a href={formatRoute({ prefix })} onClick={toTop}>
+          First page
+        </a>
+      )}
+      {next === undefined ? null : (
+        <a href={formatRoute({ prefix, after: next })} onClick={toTop}>
+          Next {rowsMax}
+        </a>
+      )}
+    </div>
+  );
+}
+
+/** Scrolls to the first row, because the pagination links are below the last one. */
+function toTop(): void {
+  window.scrollTo(0, 0);
+}
+
+function countText(count: number, next: string | undefined): string {
+  if (next !== undefined) return `${count}, and more follow`;
+  return count === 0 ? '' : count === 1 ? '1 entry' : `${count} entries`;
+}

@@ -1,0 +1,94 @@
+/**
+ * Reports changes to the displayed keys, using one watch that is closed while the page is hidden.
+ *
+ * When keys change faster than the user can follow, it refreshes periodically instead, to limit the load that
+ * the page puts on a busy cluster.
+ *
+ *   connecting -> live -(unreachable)-> lost -> connecting      live -(too many)-> busy -(later)-> connecting
+ */
+import { AccessError, InvalidRequestError, watchKeys } from '../../client/src/index.js';
+import { client, handleError } from './session.js';
+
+export type LiveState = 'connecting' | 'live' | 'busy' | 'lost';
+
+/** A prefix, a key outside of it, or both. */
+export interface Watched {
+  prefix: string | undefined;
+  key: string | undefined;
+}
+
+export interface LiveOptions {
+  became: (state: LiveState) => void;
+  /** Receives the key, or null if any key may have changed. */
+  changed: (key: string | null) => void;
+}
+
+type End = 'unreachable' | 'busy' | 'forbidden';
+
+const eventsPerSecondMax = 200;
+const refreshIntervalMs = 2_000;
+const refreshesWhileBusy = 10;
+/** After an outage of this length the page shows that it is not live. */
+const outageMs = 3_000;
+
+export class LiveChanges {
+  private abort = new AbortController();
+  private watched: Watched | null = null;
+
+  constructor(private readonly options: LiveOptions) {
+    document.addEventListener('visibilitychange', () => this.restart());
+  }
+
+  /** Replaces the watched keys; null stops the watch. */
+  follow(watched: Watched | null): void {
+    if (JSON.stringify(watched) === JSON.stringify(this.watched)) return;
+    this.watched = watched;
+    this.restart();
+  }
+
+  private restart(): void {
+    this.abort.abort();
+    this.abort = new AbortController();
+    if (this.watched !== null && !document.hidden) void this.run(this.watched, this.abort.signal);
+  }
+
+  private async run(watched: Watched, signal: AbortSignal): Promise<void> {
+    const { became, changed } = this.options;
+    became('connecting');
+    const end = await this.read(watched, signal);
+    if (signal.aborted) return;
+    became(end === 'busy' ? 'busy' : 'lost');
+    if (end === 'forbidden') return;
+    let refreshes = end === 'busy' ? refreshesWhileBusy : 0;
+    const timer = setInterval(() => {
+      refreshes -= 1;
+      if (refreshes < 0) this.restart();
+      else changed(null);
+    }, refreshIntervalMs);
+    signal.addEventListener('abort', () => clearInterval(timer));
+  }
+
+  private async read(watched: Watched, signal: AbortSignal): Promise<End> {
+    const { became, changed } = this.options;
+    try {
+      const changes = watchKeys(client(), { ...watched, signal, timeoutMs: outageMs });
+      await changes.ready;
+      became('live');
+      // The displayed data may predate the start of the watch.
+      changed(null);
+      let [count, since] = [0, performance.now()];
+      for await (const { key } of changes) {
+        if (performance.now() - since > 1_000) [count, since] = [0, performance.now()];
+        count += 1;
+        if (count > eventsPerSecondMax) break;
+        changed(key);
+      }
+      return 'busy';
+    } catch (error) {
+      if (!signal.aborted) handleError(error);
+      if (error instanceof AccessError) return 'forbidden';
+      // The history was compacted, or the cluster has too many partitions to watch all of them.
+      return error instanceof InvalidRequestError ? 'busy' : 'unreachable';
+    }
+  }
+}

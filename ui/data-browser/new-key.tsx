@@ -1,0 +1,80 @@
+/** Form for creating a key. Never overwrites an existing key. */
+import { useSignal } from '@preact/signals';
+import { useRef } from 'preact/hooks';
+import { currentRoute } from './router.js';
+import { isCreating } from './app-state.js';
+import { DraftForm } from './draft-form.js';
+import { SelectedKey } from './selected-key.js';
+import { formatRoute, folderOf } from './route.js';
+import { canWrite } from './permissions.js';
+import { rules } from './session.js';
+import { ValueFields, type FieldValues } from './value-fields.js';
+import { clearUnsaved } from './unsaved-changes.js';
+
+export function NewKey() {
+  const name = useRef<HTMLInputElement>(null);
+  const ttl = useRef<HTMLInputElement>(null);
+  const given = useSignal<FieldValues | null>(null);
+  const problem = useSignal('');
+  const isWriting = useSignal(false);
+  const close = () => {
+    clearUnsaved();
+    isCreating.value = false;
+  };
+  const submit = async () => {
+    const key = name.current?.value ?? '';
+    if (given.value === null || key === '') return;
+    if (!canWrite(rules.value, 'write', key)) {
+      problem.value = 'You may not write this key.';
+      return;
+    }
+    isWriting.value = true;
+    const open = new SelectedKey(key);
+    const seconds = ttl.current?.value ?? '';
+    const isDone = await open.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
+    isWriting.value = false;
+    if (isDone) {
+      close();
+      location.hash = formatRoute({ prefix: folderOf(key), key });
+    } else {
+      problem.value = open.conflict.value === null ? open.failure.value : 'This key exists already.';
+    }
+  };
+  return (
+    <section class="card value" aria-labelledby="new-title">
+      <h2 id="new-title" class="key-title">
+        New key
+      </h2>
+      <DraftForm submit={submit} close={close}>
+        <label class="field">
+          <span>Key</span>
+          <input
+            type="text"
+            ref={name}
+            spellcheck={false}
+            required
+            defaultValue={currentRoute.value.prefix}
+          />
+        </label>
+        <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (given.value = values)} />
+        <label class="field short">
+          <span>TTL (seconds)</span>
+          <input type="number" ref={ttl} min={1} placeholder="never" />
+        </label>
+        {problem.value === '' ? null : (
+          <p class="failure" role="alert">
+            {problem.value}
+          </p>
+        )}
+        <p class="actions">
+          <button type="submit" class="main-button" disabled={isWriting.value}>
+            {isWriting.value ? 'Creating …' : 'Create'}
+          </button>
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
+        </p>
+      </DraftForm>
+    </section>
+  );
+}

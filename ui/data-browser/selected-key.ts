@@ -1,0 +1,222 @@
+/**
+ * Model of the selected key. Loads its value, makes writes conditional on the version that the user has seen,
+ * and keeps the replaced value for undo.
+ *
+ *   loading -> shown | absent | failed          shown, absent --(concurrent modification)--> conflict
+ */
+import { signal } from '@preact/signals';
+import {
+  bytes,
+  ConflictError,
+  explain,
+  history,
+  inspect,
+  KvorumError,
+  type HistoryEntry,
+  type Placement,
+} from '../../client/src/index.js';
+import { client, handleError } from './session.js';
+
+export interface StoredValue {
+  version: string;
+  type: string;
+  bytes: Uint8Array<ArrayBuffer>;
+  /** Remaining TTL in seconds, or null if the key does not expire. */
+  endsIn: number | null;
+}
+
+/** A value that the user wants to write. */
+export interface Draft {
+  bytes: Uint8Array<ArrayBuffer>;
+  type: string;
+  /** TTL for a new key, in seconds. */
+  ttl?: number | undefined;
+}
+
+export interface Conflict {
+  /** The user's rejected write, or null for a deletion. */
+  draft: Draft | null;
+  /** The current value, or null if the key does not exist. */
+  current: StoredValue | null;
+}
+
+export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
+
+const versionsMax = 20;
+const pauseMs = 250;
+/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
+const pauseShare = 10;
+
+export class SelectedKey {
+  readonly state = signal<KeyState>('loading');
+  readonly stored = signal<StoredValue | null>(null);
+  readonly failure = signal('');
+  readonly conflict = signal<Conflict | null>(null);
+  /** The value that the user's last write or delete replaced, kept for undo. */
+  readonly taken = signal<StoredValue | null>(null);
+  /** Version history, or null until the user requests it. */
+  readonly versions = signal<readonly HistoryEntry[] | null>(null);
+  readonly home = signal<Placement | null>(null);
+  readonly isWriting = signal(false);
+  readonly isEditing = signal(false);
+  /** Whether the delete confirmation is shown. */
+  readonly isAsking = signal(false);
+  /** Whether the key has changed since the displayed value was loaded. */
+  readonly isOutdated = signal(false);
+  private readonly abort = new AbortController();
+  private timer = 0;
+  private tookMs = 0;
+
+  constructor(readonly key: string) {}
+
+  close(): void {
+    clearTimeout(this.timer);
+    this.abort.abort();
+  }
+
+  /** Loads and displays the current value. While `isDeciding`, a newer version only sets `isOutdated`. */
+  async read(): Promise<void> {
+    const startedAt = performance.now();
+    await this.tryTo(async () => {
+      const current = await this.current();
+      this.tookMs = performance.now() - startedAt;
+      if (this.isDeciding && current?.version !== this.stored.peek()?.version) {
+        this.isOutdated.value = true;
+        return;
+      }
+      this.adopt(current);
+      if (this.versions.peek() !== null) await this.readVersions();
+    });
+  }
+
+  /** Schedules a throttled reload after a watch event. */
+  changed(): void {
+    if (this.isWriting.peek() || this.timer !== 0) return;
+    this.timer = window.setTimeout(
+      () => {
+        this.timer = 0;
+        void this.read();
+      },
+      Math.max(pauseMs, this.tookMs * pauseShare),
+    );
+  }
+
+  /** Whether a change is pending. It must apply to the version that the user saw, so that version is kept. */
+  private get isDeciding(): boolean {
+    const isHeld = this.isEditing.peek() || this.isAsking.peek() || this.isWriting.peek();
+    return isHeld || this.conflict.peek() !== null;
+  }
+
+  /** Loads the key's partition and replica placement. Client errors are ignored. */
+  async readHome(): Promise<void> {
+    try {
+      this.home.value = await explain(client(), this.key, { signal: this.abort.signal });
+    } catch (error) {
+      if (!(error instanceof KvorumError) && !this.abort.signal.aborted) throw error;
+    }
+  }
+
+  async readVersions(): Promise<void> {
+    await this.tryTo(async () => {
+      const versions: HistoryEntry[] = [];
+      for await (const version of history(client(), this.key, { signal: this.abort.signal }))
+        if (versions.push(version) === versionsMax) break;
+      this.versions.value = versions;
+    });
+  }
+
+  /** Returns the value of an earlier version, or null if it is no longer available. */
+  async past(version: string): Promise<StoredValue | null> {
+    const found = await this.tryTo(async () => this.valueOf(version));
+    return found ?? null;
+  }
+
+  /**
+   * Writes `draft` if the key still has the displayed version, or is still absent.
+   *
+   * @returns Whether the write succeeded. If not, `conflict` or `failure` is set.
+   */
+  put(draft: Draft): Promise<boolean> {
+    return this.change(draft, async () => {
+      const stored = this.seen();
+      const options =
+        stored === null
+          ? { ifAbsent: true, ttl: draft.ttl }
+          : { ifMatch: stored.version, ttl: draft.ttl ?? ('keep' as const) };
+      const codec = { ...bytes, contentType: draft.type };
+      await client().collection('', codec).put(this.key, draft.bytes, options);
+    });
+  }
+
+  delete(): Promise<boolean> {
+    return this.change(null, async () => {
+      const stored = this.seen();
+      if (stored !== null) await client().delete(this.key, { ifMatch: stored.version });
+    });
+  }
+
+  /** Resolves a conflict by keeping the current value. */
+  acceptCurrent(): void {
+    const found = this.conflict.peek();
+    if (found !== null) this.adopt(found.current);
+  }
+
+  /** Returns the stored value that the user saw last. During a conflict, that is `conflict.current`. */
+  private seen(): StoredValue | null {
+    const conflict = this.conflict.peek();
+    return conflict === null ? this.stored.peek() : conflict.current;
+  }
+
+  private async change(draft: Draft | null, write: () => Promise<void>): Promise<boolean> {
+    const before = this.seen();
+    this.isWriting.value = true;
+    const isDone = await this.tryTo(async () => {
+      try {
+        await write();
+      } catch (error) {
+        if (!(error instanceof ConflictError)) throw error;
+        this.conflict.value = { draft, current: await this.current() };
+        return false;
+      }
+      this.adopt(await this.current());
+      this.taken.value = before;
+      if (this.versions.peek() !== null) await this.readVersions();
+      return true;
+    });
+    this.isWriting.value = false;
+    return isDone === true;
+  }
+
+  private adopt(current: StoredValue | null): void {
+    if (current?.version !== this.stored.peek()?.version) this.taken.value = null;
+    this.conflict.value = null;
+    this.isOutdated.value = false;
+    this.stored.value = current;
+    this.state.value = current === null ? 'absent' : 'shown';
+  }
+
+  private current(): Promise<StoredValue | null> {
+    return this.valueOf(undefined);
+  }
+
+  private async valueOf(version: string | undefined): Promise<StoredValue | null> {
+    const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
+    if (entry === undefined) return null;
+    const { value, contentType: type, expiresIn: endsIn = null } = entry;
+    return { version: entry.version, type, bytes: new Uint8Array(value), endsIn };
+  }
+
+  /** Runs `act`. On error, sets `failure` and returns undefined. */
+  private async tryTo<Result>(act: () => Promise<Result>): Promise<Result | undefined> {
+    try {
+      const result = await act();
+      this.failure.value = '';
+      return result;
+    } catch (error) {
+      if (this.abort.signal.aborted) return undefined;
+      this.failure.value = handleError(error);
+      if (this.state.peek() === 'loading') this.state.value = 'failed';
+      return undefined;
+    }
+  }
+}

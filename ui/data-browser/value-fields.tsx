@@ -1,0 +1,106 @@
+/** Form fields for a value: text or an uploaded file, and its media type. */
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { formatBytes as sizeText } from '../components/format.js';
+import { prettyPrintJson } from './format-value.js';
+
+export interface FieldValues {
+  bytes: Uint8Array<ArrayBuffer>;
+  type: string;
+}
+
+interface ValueFieldsProps {
+  /** Initial text, or null if the value cannot be edited as text. */
+  text: string | null;
+  /** Line ending to restore on save, because a textarea normalizes line endings to LF. */
+  lineEnd: '\n' | '\r\n';
+  type: string;
+  /** Called with the current input, or with null if there is no value to store. */
+  changed: (values: FieldValues | null) => void;
+}
+
+const types = ['text/plain', 'application/json', 'application/octet-stream'];
+const rowsMin = 6;
+const rowsMax = 24;
+
+export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }: ValueFieldsProps) {
+  const text = useSignal(before?.replaceAll('\r\n', '\n') ?? null);
+  const file = useSignal<{ name: string; bytes: Uint8Array<ArrayBuffer> } | null>(null);
+  const type = useSignal(typeBefore);
+  const written = file.value?.bytes ?? encoded(text.value, lineEnd);
+  useEffect(() => {
+    changed(written === null ? null : { bytes: written, type: type.value });
+  }, [text.value, file.value, type.value]);
+  const pick = async (input: HTMLInputElement) => {
+    const [picked] = input.files ?? [];
+    if (picked === undefined) return;
+    file.value = { name: picked.name, bytes: new Uint8Array(await picked.arrayBuffer()) };
+    if (picked.type !== '') type.value = picked.type;
+  };
+  const isWrong = file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
+  const broken = prettyPrintJson(text.value ?? '');
+  const lines = (text.value ?? '').split('\n').length;
+  return (
+    <>
+      {file.value === null && text.value !== null ? (
+        <label class="field">
+          <span>Value</span>
+          <textarea
+            rows={Math.min(rowsMax, Math.max(rowsMin, lines + 1))}
+            spellcheck={false}
+            value={text.value}
+            onInput={(event) => (text.value = event.currentTarget.value)}
+          />
+        </label>
+      ) : (
+        <p class="quiet">
+          {file.value === null
+            ? 'This value is no text that could be written here: choose a file to replace it.'
+            : `${file.value.name}, ${sizeText(file.value.bytes.length)}`}
+        </p>
+      )}
+      {lines > 1 || broken === null || broken === text.value ? null : (
+        <p>
+          <button type="button" class="plain-button" onClick={() => (text.value = broken)}>
+            A line for each member
+          </button>
+        </p>
+      )}
+      {isWrong ? <p class="warning">This is no valid JSON, as the type says.</p> : null}
+      <div class="fields">
+        <label class="field">
+          <span>Type</span>
+          <input
+            type="text"
+            list="types"
+            spellcheck={false}
+            value={type.value}
+            onInput={(event) => (type.value = event.currentTarget.value)}
+          />
+          <datalist id="types">
+            {types.map((one) => (
+              <option key={one} value={one} />
+            ))}
+          </datalist>
+        </label>
+        <label class="field">
+          <span>From a file</span>
+          <input type="file" onChange={(event) => void pick(event.currentTarget)} />
+        </label>
+      </div>
+    </>
+  );
+}
+
+function encoded(text: string | null, lineEnd: string): Uint8Array<ArrayBuffer> | null {
+  return text === null ? null : new TextEncoder().encode(text.replaceAll('\n', lineEnd));
+}
+
+function isJson(text: string | null): boolean {
+  try {
+    JSON.parse(text ?? '');
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * State of the status page: signals for the parts of the cluster snapshot, and the user's selection, which
+ * several components share. Unchanged parts keep their identity, so only changed parts are re-rendered.
+ */
+import { batch, computed, signal } from '@preact/signals';
+import type { ClusterSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
+import { parsePartition } from '../../core/status-snapshot/partition-encoding.js';
+import { Connection } from './connection.js';
+import { locateKey } from './key-location.js';
+
+export const connection = new Connection();
+export const hasSnapshot = computed(() => connection.snapshot.value !== null);
+
+/** Returns a signal for one part of the snapshot. Reading it throws until the first snapshot arrives. */
+function partOf<Name extends keyof ClusterSnapshot>(name: Name) {
+  return computed(() => {
+    const { value: snapshot } = connection.snapshot;
+    if (snapshot === null) throw new Error('nothing is known yet');
+    return snapshot[name];
+  });
+}
+
+export const clusterSummary = partOf('head');
+export const workers = partOf('workers');
+export const heartbeatAges = partOf('ages');
+export const activeOperations = partOf('works');
+export const latency = partOf('latency');
+export const events = partOf('events');
+/** The controller's wall clock. */
+export const snapshotTime = partOf('at');
+const partitionTexts = partOf('partitions');
+export const partitions = computed(() => partitionTexts.value.map(parsePartition));
+
+/** Key entered in the lookup field, or an empty string. */
+export const enteredKey = signal('');
+const clickedPartition = signal<number | null>(null);
+/** ID of the selected worker, or null. */
+export const selectedWorker = signal<string | null>(null);
+
+export const keyLocation = computed(() => locateKey(enteredKey.value, partitions.value.length));
+export const selectedPartition = computed(() =>
+  keyLocation.value.type === 'found' ? keyLocation.value.partition : clickedPartition.value,
+);
+
+/** Selects a partition and clears the entered key. The most recent of the two selections is shown. */
+export function selectPartition(partition: number | null): void {
+  pick('', partition);
+}
+
+export function selectKey(key: string): void {
+  pick(key, null);
+}
+
+function pick(key: string, partition: number | null): void {
+  batch(() => {
+    enteredKey.value = key;
+    clickedPartition.value = partition;
+  });
+}
+
+/** Toggles the selection of a worker. */
+export function selectWorker(id: string): void {
+  selectedWorker.value = selectedWorker.value === id ? null : id;
+}

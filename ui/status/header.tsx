@@ -1,0 +1,104 @@
+/** Status page header with the cluster summary, and a banner for conditions that need attention. */
+import { computed } from '@preact/signals';
+import type { ClusterSummary, ClusterHealth } from '../../core/status-snapshot/cluster-snapshot.js';
+import { DetailItem, Icon, LiveIndicator, NavigationBar } from '../components/layout.js';
+import { formatCount, formatDuration, minus } from '../components/format.js';
+import { connection, clusterSummary, hasSnapshot } from './cluster-state.js';
+import { healthLabels } from './state-labels.js';
+
+const glyphs: Record<ClusterHealth, string> = {
+  healthy: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM6.9 11.2L12 6.1L10.9 5L6.9 9L5.1 7.2L4 8.3Z',
+  lowReplicationFactor: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
+  repairing: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
+  unavailable: 'M8 1L15.5 14.6H0.5ZM7.1 5.6h1.8v4.6H7.1ZM7.1 11.2h1.8V13H7.1Z',
+  stopped: 'M5 1h6l4 4v6l-4 4H5l-4-4V5ZM7.1 4h1.8v5H7.1ZM7.1 10.4h1.8v1.8H7.1Z',
+  starting:
+    'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3a5 5 0 1 0 0 10A5 5 0 1 0 8 3ZM7.2 4.4h1.6v3.2h2.6v1.6H7.2Z',
+  standby: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM5.4 5v6h1.8V5ZM8.8 5v6h1.8V5Z',
+};
+
+const isLost = computed(() => connection.state.value === 'lost');
+/** Label of the cluster condition. In the past tense while disconnected, because it may be stale. */
+const conditionText = computed(() => {
+  if (!hasSnapshot.value) return 'Connecting';
+  const words = healthLabels[clusterSummary.value.condition];
+  return isLost.value ? `Was ${words.toLowerCase()}` : words;
+});
+export const documentTitle = computed(() => (isLost.value ? 'No connection' : conditionText.value));
+
+/** Separate signal so that screen readers announce condition changes, not every numeric update. */
+const condition = computed(() => (hasSnapshot.value ? clusterSummary.value.condition : null));
+const announcement = computed(() =>
+  condition.value === null ? '' : `${healthLabels[condition.value]}: ${clusterSummary.peek().message}`,
+);
+
+export function Header() {
+  return (
+    <>
+      <NavigationBar here="cluster" cluster="./" data="ui/">
+        <p class="condition">
+          {hasSnapshot.value ? <Icon path={glyphs[clusterSummary.value.condition]} /> : null}
+          <strong>{conditionText.value}</strong>
+          <span id="message">
+            {hasSnapshot.value ? phaseText(clusterSummary.value) : 'to the controller'}
+          </span>
+        </p>
+        {hasSnapshot.value ? <Facts /> : null}
+        <Link />
+      </NavigationBar>
+      <p class="unseen" role="status">
+        {announcement.value}
+      </p>
+      <Banner />
+    </>
+  );
+}
+
+function phaseText({ condition: name, message, waitingFor }: ClusterSummary): string {
+  // The banner shows the reason.
+  if (name === 'stopped') return '';
+  if (waitingFor === null) return message;
+  return `${message}, waiting for ${waitingFor}`;
+}
+
+function Facts() {
+  const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
+  return (
+    <dl class="facts">
+      <DetailItem name="ring">{ringVersion === 0 ? minus : formatCount(ringVersion)}</DetailItem>
+      <DetailItem name="epoch">{epochCounter === 0 ? minus : formatCount(epochCounter)}</DetailItem>
+      <DetailItem name="copies">{replicationFactor === 0 ? minus : replicationFactor}</DetailItem>
+      <DetailItem name="controller">
+        <span class="ending" title={controller}>
+          <bdi>{controller}</bdi>
+        </span>
+      </DetailItem>
+    </dl>
+  );
+}
+
+function Link() {
+  const { state, silentMs } = connection;
+  const since = silentMs.value === null ? '' : `, ${formatDuration(silentMs.value)}`;
+  const words = isLost.value ? `connection lost${since}` : state.value;
+  return <LiveIndicator state={state.value}>{words}</LiveIndicator>;
+}
+
+function Banner() {
+  const text = bannerText();
+  return text === '' ? null : (
+    <div class="banner" role="alert">
+      {text}
+    </div>
+  );
+}
+
+function bannerText(): string {
+  if (isLost.value) {
+    return hasSnapshot.value
+      ? 'No connection to the controller: this is the last that it said. The workers serve on without it.'
+      : 'The controller does not answer. Trying again …';
+  }
+  const isStopped = hasSnapshot.value && clusterSummary.value.condition === 'stopped';
+  return isStopped ? `Controller halted: ${clusterSummary.value.waitingFor ?? ''}` : '';
+}

@@ -1,0 +1,61 @@
+/**
+ * Key lookup form. Describes a key's placement, highlights its partition on the ring, and links to its value.
+ */
+import {
+  keyLocation,
+  partitions,
+  selectedPartition,
+  selectKey,
+  enteredKey,
+  workers,
+} from './cluster-state.js';
+import { describePartition } from './state-labels.js';
+
+const hint = 'Type a key, or pick a partition on the ring. Keys with the same {tag} in braces live together.';
+
+export function KeyLookup() {
+  const key = enteredKey.value;
+  return (
+    <form class="lookup" autocomplete="off" onSubmit={(event) => event.preventDefault()}>
+      <label for="key">Where does this key live?</label>
+      <input
+        id="key"
+        type="text"
+        spellcheck={false}
+        autocapitalize="off"
+        autocorrect="off"
+        placeholder="greeting"
+        aria-describedby="key-answer"
+        value={key}
+        onInput={(event) => selectKey(event.currentTarget.value)}
+      />
+      <output id="key-answer" for="key">
+        {answer()}
+      </output>
+      {keyLocation.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>Show its value</a> : null}
+    </form>
+  );
+}
+
+function answer(): string {
+  const place = keyLocation.value;
+  const picked = selectedPartition.value;
+  if (place.type === 'refused') return place.why;
+  if (picked === null) return hint;
+  const tag = place.type === 'found' && place.tag !== null ? ` Only its tag “${place.tag}” counts.` : '';
+  return `${describePartition(picked, partitions.value[picked], workers.value)}${tag}`;
+}
+
+function hashOf(key: string): string {
+  return `#${new URLSearchParams({ key }).toString()}`;
+}
+
+/** Selects the key in the URL fragment, which links from the data browser provide. */
+export function syncWithUrl(): void {
+  const follow = () => {
+    const key = new URLSearchParams(location.hash.slice(1)).get('key');
+    if (key !== null) selectKey(key);
+  };
+  window.addEventListener('hashchange', follow);
+  follow();
+}

@@ -1,0 +1,193 @@
+/**
+ * Chart of recent write quorum latency (p50 and p99), with failover markers, write counts and failed
+ * requests. Time series use one time slot as their x unit, and the browser scales them to the available
+ * width.
+ */
+import { computed } from '@preact/signals';
+import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
+import { formatCount, formatLatency as latencyText } from '../components/format.js';
+import { Card } from './card.js';
+import { snapshotTime, events, latency } from './cluster-state.js';
+import { latencyToY, latencyScale, contiguousRanges, tickLabel } from './latency-scale.js';
+
+const height = 190;
+const top = 16;
+const bottom = 132;
+const strip = { top: 146, bottom: 172 };
+const minuteStep = 2;
+const marked = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
+/** Number of most recent completed slots from which the summary figures are computed. */
+const figureSlots = 3;
+
+/** Index of the current time slot, at the right edge. */
+const current = computed(() => Math.floor(snapshotTime.value / latency.value.slotMs));
+const first = computed(() => current.value + 1 - latency.value.slotsMax);
+const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.slotsMax) / 60_000));
+const scale = computed(() => latencyScale(latency.value.slots));
+
+export function LatencyChart() {
+  const figures = figuresOf();
+  const words = figures.map(({ name, value }) => `${name} ${value}`).join(', ');
+  return (
+    <Card name="latency" title="Quorum latency" note={<Figures figures={figures} />}>
+      <svg
+        class="chart"
+        role="img"
+        height={height}
+        aria-label={`Writes of the last ${minutes.value} minutes: ${words}`}
+      >
+        <Levels />
+        <Minutes />
+        <Marks />
+        <Curves />
+      </svg>
+    </Card>
+  );
+}
+
+function levelOf(ms: number): number {
+  return Number((bottom - latencyToY(ms, scale.value) * (bottom - top)).toFixed(1));
+}
+
+function Levels() {
+  const { low, high } = scale.value;
+  return (
+    <>
+      {Array.from({ length: high - low + 1 }, (_, index) => low + index).map((power) => (
+        <g key={power}>
+          <line class="grid" x2="100%" y1={levelOf(10 ** power)} y2={levelOf(10 ** power)} />
+          <text class="end" x={-6} y={levelOf(10 ** power) + 3.5}>
+            {tickLabel(power)}
+          </text>
+        </g>
+      ))}
+    </>
+  );
+}
+
+function Minutes() {
+  const steps = Array.from({ length: Math.floor(minutes.value / minuteStep) + 1 }, (_, step) => step);
+  return (
+    <>
+      {steps.map((step) => {
+        const x = `${100 - (100 * step * minuteStep) / minutes.value}%`;
+        return (
+          <g key={step}>
+            <line class="grid faint" x1={x} x2={x} y1={top} y2={strip.bottom} />
+            <text class={step === 0 ? 'end' : 'middle'} x={x} y={height - 4}>
+              {step === 0 ? 'now' : `${step * minuteStep} min`}
+            </text>
+          </g>
+        );
+      })}
+    </>
+  );
+}
+
+/** Draws markers for failovers, unreachable workers and quorum loss. */
+function Marks() {
+  const { slotMs, slotsMax } = latency.value;
+  return (
+    <>
+      {events.value
+        .filter(({ reason, at: when }) => marked.has(reason) && when >= first.value * slotMs)
+        .map(({ id, at: when, text }) => (
+          <svg key={id} class="mark" x={`${(100 * (when / slotMs - first.value)) / slotsMax}%`}>
+            <path d={`M0 ${top}V${strip.bottom}`} />
+            <path d={`M-4 ${top - 7}h8l-4 7Z`}>
+              <title>{text}</title>
+            </path>
+          </svg>
+        ))}
+    </>
+  );
+}
+
+type ValueOf = (slot: LatencySlot) => number;
+const median: ValueOf = ({ p50 }) => p50 ?? 0;
+const slowest: ValueOf = ({ p99 }) => p99 ?? 0;
+const none: ValueOf = () => 0;
+const written: ValueOf = ({ writes }) => writes;
+const all: ValueOf = ({ writes, failed }) => writes + failed;
+
+function Curves() {
+  const { slots, slotMs, slotsMax } = latency.value;
+  const runs = contiguousRanges(slots);
+  const most = Math.max(1, ...slots.map(all));
+  const line = (points: readonly string[]) => `M${points.join('L')}`;
+  const spread = runs.map((run) => line([...pointsOf(run, slowest), ...pointsOf(run, median).reverse()]));
+  return (
+    <>
+      <svg viewBox={`0 0 ${slotsMax} ${height}`} preserveAspectRatio="none">
+        <path class="spread" d={spread.join('')} />
+        <path class="p99" d={runs.map((run) => line(pointsOf(run, slowest))).join('')} />
+        <path class="p50" d={runs.map((run) => line(pointsOf(run, median))).join('')} />
+        <path class="writes" d={barsOf(slots, most, none, written)} />
+        <path class="failed" d={barsOf(slots, most, written, all)} />
+      </svg>
+      <text class="middle" x="50%" y={(top + bottom) / 2}>
+        {runs.length === 0 ? 'No writes in this time' : ''}
+      </text>
+      <text class="end" x={-6} y={strip.top + 10}>
+        {slots.length === 0 ? '' : `${formatCount(Math.ceil((most * 1_000) / slotMs))}/s`}
+      </text>
+    </>
+  );
+}
+
+/** Returns the points of a curve. An isolated slot is drawn as a dash, because a point would be invisible. */
+function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
+  const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
+  return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${levelOf(valueOf(slot))}`));
+}
+
+/** Returns the path of the vertical bars in the lower strip, each spanning two request counts. */
+function barsOf(slots: readonly LatencySlot[], most: number, from: ValueOf, to: ValueOf): string {
+  const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / most;
+  return slots
+    .filter((slot) => to(slot) > from(slot))
+    .map((slot) => {
+      const low = levelAt(from(slot));
+      // Draw at least one pixel, so that a single request among thousands is visible.
+      return `M${xOf(slot) + 0.5} ${low.toFixed(1)}V${Math.min(low - 1, levelAt(to(slot))).toFixed(1)}`;
+    })
+    .join('');
+}
+
+function xOf({ slot }: LatencySlot): number {
+  return slot - first.value;
+}
+
+interface Figure {
+  name: string;
+  value: string;
+  /** Line style of the corresponding curve, if any. */
+  stroke?: 'solid' | 'dashed';
+}
+
+function Figures({ figures }: { figures: readonly Figure[] }) {
+  return (
+    <span class="figures">
+      {figures.map(({ name, value, stroke }) => (
+        <span key={name}>
+          {stroke === undefined ? null : <span class={`stroke ${stroke}`} aria-hidden="true" />}
+          {name} <b>{value}</b>
+        </span>
+      ))}
+    </span>
+  );
+}
+
+function figuresOf(): Figure[] {
+  const { slots, slotMs } = latency.value;
+  const recent = slots.filter(({ slot }) => slot < current.value && slot >= current.value - figureSlots);
+  const writes = recent.reduce((sum, slot) => sum + slot.writes, 0);
+  const failed = slots.reduce((sum, slot) => sum + slot.failed, 0);
+  const worst = (valueOf: ValueOf) => latencyText(writes === 0 ? null : Math.max(...recent.map(valueOf)));
+  return [
+    { name: 'p50', value: worst(median), stroke: 'solid' },
+    { name: 'p99', value: worst(slowest), stroke: 'dashed' },
+    { name: 'writes/s', value: formatCount(Math.round(writes / ((figureSlots * slotMs) / 1_000))) },
+    { name: `requests failed in ${minutes.value} min`, value: formatCount(failed) },
+  ];
+}

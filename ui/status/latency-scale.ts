@@ -1,0 +1,47 @@
+/** Axis helpers for the latency chart, which plots time against milliseconds on a logarithmic scale. */
+import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
+
+export interface LatencyScale {
+  /** Axis bounds as base-10 exponents of milliseconds: -1 is 0.1 ms. */
+  low: number;
+  high: number;
+}
+
+const lowest = -2;
+const highest = 5;
+
+/** Returns a scale of at least one decade that covers the data, clamped to `lowest` and `highest`. */
+export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
+  const values = slots.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => value !== null && value > 0);
+  if (values.length === 0) return { low: -1, high: 2 };
+  const low = Math.floor(Math.log10(Math.min(...(values as number[]))));
+  const high = Math.ceil(Math.log10(Math.max(...(values as number[]))));
+  const bottom = Math.min(Math.max(low, lowest), highest - 1);
+  return { low: bottom, high: Math.max(bottom + 1, Math.min(high, highest)) };
+}
+
+/** Maps a latency to a vertical position from 0 (bottom) to 1 (top). */
+export function latencyToY(ms: number, { low, high }: LatencyScale): number {
+  return Math.min(1, Math.max(0, (Math.log10(Math.max(ms, 1e-9)) - low) / (high - low)));
+}
+
+/** Returns the axis label for 10^`power` milliseconds. */
+export function tickLabel(power: number): string {
+  return power >= 3 ? `${10 ** (power - 3)} s` : `${10 ** power} ms`;
+}
+
+/** Groups slots with latency data into consecutive runs. */
+export function contiguousRanges(slots: readonly LatencySlot[]): LatencySlot[][] {
+  const found: LatencySlot[][] = [];
+  let last: LatencySlot[] = [];
+  for (const slot of slots) {
+    if (slot.p50 === null) continue;
+    if (last.at(-1)?.slot === slot.slot - 1) {
+      last.push(slot);
+    } else {
+      last = [slot];
+      found.push(last);
+    }
+  }
+  return found;
+}

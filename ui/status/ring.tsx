@@ -1,0 +1,223 @@
+/**
+ * Ring diagram. The outer band shows partition states by shape and color. Inside, each worker has a lane that
+ * is thick where it is primary and thin where it is a follower. For keyboard users, the ring acts as a slider
+ * over the partitions.
+ */
+import { computed } from '@preact/signals';
+import type { PartitionSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
+import { formatCount } from '../components/format.js';
+import { Card } from './card.js';
+import { partitions, selectedPartition, selectedWorker, selectPartition, workers } from './cluster-state.js';
+import { KeyLookup } from './key-lookup.js';
+import {
+  arc,
+  center,
+  nextPartition,
+  pointAt,
+  segmentAt,
+  groupIntoSegments,
+  segmentStartAngle,
+} from './ring-geometry.js';
+import {
+  segmentArcs,
+  bandOuter,
+  bandPath,
+  mostSevereState,
+  backgroundPath,
+  laneAt,
+  lanesInner,
+  movingPath,
+} from './ring-paths.js';
+import { describePartition, partitionStates, partitionLabels, shortName } from './state-labels.js';
+
+/** Maximum number of distinguishable lanes. With more workers, only the selected worker gets a lane. */
+const lanesMax = 12;
+const segments = computed(() => groupIntoSegments(partitions.value));
+const states = computed(() => segments.value.map(mostSevereState));
+/** Number of partitions per segment. */
+const each = computed(() => segments.value[0]?.length ?? 1);
+
+export function Ring() {
+  return (
+    <Card name="ring" title="Ring" note={noteText()}>
+      <Dial />
+      <Legend />
+      <KeyLookup />
+    </Card>
+  );
+}
+
+function noteText(): string {
+  if (partitions.value.length === 0) return '';
+  const lanes =
+    workers.value.length <= lanesMax
+      ? 'a lane for each worker, thick where it is primary'
+      : 'choose a worker to see what it holds';
+  return each.value === 1 ? lanes : `${lanes}; a segment is ${each.value} partitions`;
+}
+
+function Dial() {
+  const last = partitions.value.length - 1;
+  const picked = selectedPartition.value;
+  return (
+    <svg
+      viewBox="0 0 400 400"
+      class="dial"
+      role="slider"
+      tabindex={0}
+      aria-label="Partition"
+      aria-valuemin={0}
+      aria-valuemax={Math.max(0, last)}
+      aria-valuenow={picked ?? 0}
+      aria-valuetext={
+        picked === null
+          ? last < 0
+            ? 'There is no ring yet'
+            : 'None chosen'
+          : describePartition(picked, partitions.value[picked], workers.value)
+      }
+      onKeyDown={keyPressed}
+      onClick={clicked}
+    >
+      <path class="ground" d={backgroundPath} />
+      <Lanes />
+      <Band />
+      {picked === null ? null : <path class="needle" d={needlePath(picked)} />}
+      <Middle />
+    </svg>
+  );
+}
+
+function Band() {
+  return (
+    <>
+      {partitionStates.map((state) => (
+        <path key={state} class={`segment ${state}`} d={bandPath(states.value, state)} />
+      ))}
+      <path class="moving" d={movingPath(segments.value)} />
+    </>
+  );
+}
+
+function Lanes() {
+  const all = workers.value.map(({ id, state }, worker) => ({ id, state, worker }));
+  const shown = all.length <= lanesMax ? all : all.filter(({ id }) => id === selectedWorker.value);
+  return (
+    <g>
+      {shown.map((lane, place) => (
+        <Lane key={lane.id} {...lane} place={place} lanes={shown.length} />
+      ))}
+    </g>
+  );
+}
+
+interface LaneProps {
+  id: string;
+  state: WorkerState;
+  /** Index by which partition snapshots refer to this worker. */
+  worker: number;
+  place: number;
+  lanes: number;
+}
+
+function Lane({ id, state, worker, place, lanes }: LaneProps) {
+  const { radius, pitch } = laneAt(place, lanes);
+  const [x, y] = pointAt(0, radius);
+  const isDim = selectedWorker.value !== null && selectedWorker.value !== id;
+  const where = (isSuch: (partition: PartitionSnapshot) => boolean) =>
+    segmentArcs(segments.value, isSuch, radius);
+  return (
+    <g class={`lane ${state} ${isDim ? 'dim' : ''}`}>
+      <path class="rail" d={arc(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
+      <path
+        class="backup"
+        d={where(({ voters }) => voters.includes(worker))}
+        stroke-width={Math.max(1.5, pitch * 0.2)}
+      />
+      <path
+        class="learner"
+        d={where(({ learners }) => learners.includes(worker))}
+        stroke-width={Math.max(1.5, pitch * 0.3)}
+      />
+      <path d={where(({ primary }) => primary === worker)} stroke-width={pitch * 0.62} />
+      <text x={x} y={y}>
+        {shortName(id)}
+      </text>
+    </g>
+  );
+}
+
+/** Center label: the number of partitions in the most severe current state. */
+function Middle() {
+  const all = partitions.value;
+  const worst = partitionStates.findLast((name) => all.some(({ state }) => state === name));
+  if (worst === undefined) {
+    return (
+      <text x={center} y={center}>
+        no ring yet
+      </text>
+    );
+  }
+  return (
+    <>
+      <text class={`big ${worst}`} x={center} y={center}>
+        {formatCount(all.filter(({ state }) => state === worst).length)}
+      </text>
+      <text x={center} y={center + 20}>
+        of {formatCount(all.length)} partitions
+      </text>
+      <text x={center} y={center + 36}>
+        {partitionLabels[worst]}
+      </text>
+    </>
+  );
+}
+
+function Legend() {
+  const all = partitions.value;
+  const items = [
+    ...partitionStates.map((name) => ({
+      ...{ name, words: partitionLabels[name] },
+      many: all.filter(({ state }) => state === name).length,
+    })),
+    { name: 'moving', words: 'moving', many: all.filter(({ moving }) => moving).length },
+  ];
+  return (
+    <ul class="legend" aria-label="Partitions by state">
+      {items
+        .filter(({ many }) => many > 0)
+        .map(({ name, words, many }) => (
+          <li key={name}>
+            <span class={`swatch ${name}`} aria-hidden="true" />
+            <b>{formatCount(many)}</b> {words}
+          </li>
+        ))}
+    </ul>
+  );
+}
+
+function needlePath(partition: number): string {
+  const turn = segmentStartAngle(Math.floor(partition / each.value) + 0.5, segments.value.length);
+  return `M${pointAt(turn, lanesInner - 6).join(' ')}L${pointAt(turn, bandOuter + 8).join(' ')}`;
+}
+
+function keyPressed(event: KeyboardEvent): void {
+  if (event.key === 'Escape') selectPartition(null);
+  const last = partitions.value.length - 1;
+  const next = last < 0 ? null : nextPartition(event.key, selectedPartition.value ?? -1, last);
+  if (next === null) return;
+  event.preventDefault();
+  selectPartition(next);
+}
+
+function clicked(event: MouseEvent): void {
+  const { left, top, width, height } = (event.currentTarget as Element).getBoundingClientRect();
+  const x = ((event.clientX - left) / width) * 2 * center;
+  const y = ((event.clientY - top) / height) * 2 * center;
+  const segment = segmentAt(x, y, segments.value.length);
+  const isMiddle = Math.hypot(x - center, y - center) < lanesInner - 10;
+  if (segment === null || isMiddle) return selectPartition(null);
+  // Among the segment's partitions, select the one that determines its color.
+  const gravest = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
+  selectPartition(segment * each.value + gravest);
+}

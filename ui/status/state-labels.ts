@@ -1,0 +1,139 @@
+/** Display text for the states of the cluster, partitions, workers and operations in progress. */
+import type {
+  BackupSnapshot,
+  ClusterHealth,
+  PartitionSnapshot,
+  PartitionState,
+  WorkerSnapshot,
+  WorkerState,
+  OperationSnapshot,
+} from '../../core/status-snapshot/cluster-snapshot.js';
+import { formatCount, formatDuration, formatList } from '../components/format.js';
+
+export const healthLabels: Record<ClusterHealth, string> = {
+  starting: 'Starting',
+  healthy: 'Healthy',
+  lowReplicationFactor: 'Low replication factor',
+  repairing: 'Repairing',
+  unavailable: 'Unavailable',
+  stopped: 'Stopped',
+  standby: 'Standing by',
+};
+
+export const partitionLabels: Record<PartitionState, string> = {
+  full: 'fully replicated',
+  few: 'fewer than three copies',
+  under: 'under-replicated',
+  leaderless: 'failing over',
+  noQuorum: 'without quorum',
+  unheard: 'unknown',
+  new: 'initializing',
+};
+
+/** Partition states in order of increasing severity. */
+export const partitionStates: readonly PartitionState[] = [
+  'full',
+  'few',
+  'new',
+  'unheard',
+  'under',
+  'leaderless',
+  'noQuorum',
+];
+
+export const workerLabels: Record<WorkerState, string> = {
+  starting: 'starting',
+  ready: 'ready',
+  suspected: 'suspected',
+  unreachable: 'unreachable',
+  leaving: 'leaving',
+  draining: 'draining',
+};
+
+export function formatPartitionCount(value: number): string {
+  return value === 1 ? '1 partition' : `${formatCount(value)} partitions`;
+}
+
+/**
+ * Abbreviates a worker ID to its trailing number (`worker-12` becomes `12`) or its first three characters.
+ */
+export function shortName(id: string): string {
+  return /(\d+)$/.exec(id)?.[1] ?? id.slice(0, 3);
+}
+
+/**
+ * Describes a partition's state, replicas and epoch. `found` is undefined if the partition does not exist.
+ */
+export function describePartition(
+  partition: number,
+  found: PartitionSnapshot | undefined,
+  workers: readonly Pick<WorkerSnapshot, 'id'>[],
+): string {
+  if (found === undefined) return `Partition ${partition} is not known`;
+  const nameOf = (index: number) => workers[index]?.id ?? 'a worker that is gone';
+  const backups = found.voters.filter((index) => index !== found.primary).map(nameOf);
+  const state = `${partitionLabels[found.state]}${found.moving ? ', moving' : ''}`;
+  if (found.epoch === 0) return `Partition ${partition}: ${state}`;
+  const learners =
+    found.learners.length === 0 ? '' : `; being filled: ${formatList(found.learners.map(nameOf))}`;
+  const others = backups.length === 0 ? 'no backup' : `backups ${formatList(backups)}`;
+  const primary = nameOf(found.primary);
+  return `Partition ${partition}: ${state}. Primary ${primary}, ${others}${learners}. Epoch ${found.epoch}.`;
+}
+
+export function operationTitle({ kind, worker, partitions: many }: OperationSnapshot): string {
+  switch (kind) {
+    case 'first':
+      return `First configuration of ${formatPartitionCount(many)}`;
+    case 'failover':
+      return `Failover of ${formatPartitionCount(many)}`;
+    case 'move':
+      return `Handing over ${formatPartitionCount(many)}`;
+    case 'replace':
+      return `Replacing a voter of ${formatPartitionCount(many)}`;
+    case 'copy':
+      return `Copying ${formatPartitionCount(many)} to ${worker}`;
+    case 'absence':
+      return `${worker} is away`;
+  }
+}
+
+export function operationDescription({
+  kind,
+  partitions: many,
+  done,
+  elapsedMs,
+  remainingMs,
+  lagEntries,
+}: OperationSnapshot): string {
+  if (kind === 'absence') {
+    const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
+    if (remainingMs === null) return `${away}; no other worker could take its ${formatCount(many)} replicas`;
+    if (remainingMs === 0) return `${away}; its ${formatCount(many)} replicas are rebuilt elsewhere`;
+    return `${away}; ${formatCount(many)} replicas are rebuilt elsewhere in ${formatDuration(remainingMs)}`;
+  }
+  if (kind === 'copy') {
+    const lag = lagEntries === 0 ? '' : `, up to ${formatCount(lagEntries)} entries to go`;
+    return `${formatCount(done)} of ${formatCount(many)} level${lag}`;
+  }
+  const since = elapsedMs === null ? '' : `, ${formatDuration(elapsedMs)}`;
+  return `${formatCount(done)} of ${formatCount(many)} done${since}`;
+}
+
+/** Returns the progress of an operation, from 0 to 1. */
+export function operationProgress({
+  kind,
+  partitions: many,
+  done,
+  elapsedMs,
+  remainingMs,
+}: OperationSnapshot): number {
+  if (kind !== 'absence') return many === 0 ? 0 : done / many;
+  if (elapsedMs === null || remainingMs === null) return 0;
+  return elapsedMs / Math.max(1, elapsedMs + remainingMs);
+}
+
+/** Describes the backup status and the age of the last successful backup. `now` is the controller's time. */
+export function formatBackupStatus({ lastSuccessAtMs, message }: BackupSnapshot, now: number): string {
+  return lastSuccessAtMs === 0 ? `${message}.` : `${formatDuration(now - lastSuccessAtMs)} old. ${message}.`;
+}

@@ -1,0 +1,53 @@
+/** Root component of the status page. On a standby operator, shows how to reach the active one instead. */
+import { clusterSummary, hasSnapshot } from './cluster-state.js';
+import { EventList } from './event-list.js';
+import { Header } from './header.js';
+import { LatencyChart } from './latency-chart.js';
+import { Ring } from './ring.js';
+import { OperationList } from './operation-list.js';
+import { WorkerTable } from './worker-table.js';
+
+export function StatusPage() {
+  if (!hasSnapshot.value) return <Header />;
+  if (clusterSummary.value.condition === 'standby') {
+    return (
+      <>
+        <Header />
+        <main>
+          <Standby />
+        </main>
+      </>
+    );
+  }
+  return (
+    <>
+      <a class="skip" href="#workers">
+        Skip to the workers
+      </a>
+      <Header />
+      <main class="parts">
+        <Ring />
+        <WorkerTable />
+        <LatencyChart />
+        <OperationList />
+        <EventList />
+      </main>
+    </>
+  );
+}
+
+function Standby() {
+  const { active, controller } = clusterSummary.value;
+  return (
+    <section class="card standby" aria-labelledby="standby-title">
+      <h2 id="standby-title">This operator stands by</h2>
+      <p>
+        {active === '' ? 'Another one' : active} is the active operator and sees the cluster; {controller}{' '}
+        would take over from it. To look at its page:
+      </p>
+      <pre tabindex={0} role="region" aria-label="Command that shows the page of the active operator">
+        kubectl port-forward pod/{active === '' ? 'POD' : active} 7400:8080
+      </pre>
+    </section>
+  );
+}
