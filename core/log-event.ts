@@ -8,6 +8,7 @@ export type LogEventName =
   | 'data_loss_accepted'
   | 'learner_added'
   | 'learner_dropped'
+  | 'log_archive_stalled'
   | 'partitions_reconfigured'
   | 'quorum_lost'
   | 'reconfiguration_failed'

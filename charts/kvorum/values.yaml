@@ -50,14 +50,14 @@ cluster:
   # Confirms the loss of data that no remaining volume contains. Set it to the token in the message of `kubectl get kv`.
   # A token applies only to that loss. See docs/runbooks/KvorumQuorumLost.md.
   acceptDataLoss: null
-  # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/backup.md. Examples:
+  # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/how-to/restore.md. Examples:
   # {source: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}}
   # {source: {persistentVolumeClaim: {claimName: backups}}}
   restore: {}
   # lease (default): a primary serves reads under a read lease. quorum: it confirms each read with a quorum, which is slower but
   # safe if virtual machines are paused (live migration, memory snapshots). See docs/architecture.md.
   readMode: null
-  # Backup settings. Backups require a target. See docs/backup.md. Example:
+  # Backup settings. Backups require a target. See docs/how-to/backup.md. Example:
   # {target: {s3: {bucket: acme, prefix: kvorum, region: eu-central-1}}, credentials: {secretName: kv-backup},
   #  logArchive: {interval: 60s, retention: 7d}, encryption: {recipients: [age1…]}}
   backup: {}
@@ -157,7 +157,7 @@ networkPolicy:
   # NetworkPolicy peers that may use the client port, such as [{podSelector: {matchLabels: {app: shop}}}]. If empty, all may.
   clients: []
 
-# See docs/monitoring.md. The ServiceMonitor and the PrometheusRule are created only if their CRDs are installed.
+# See docs/how-to/monitoring.md. The ServiceMonitor and the PrometheusRule are created only if their CRDs are installed.
 metrics:
   serviceMonitor:
     # Creates a ServiceMonitor for the workers and operators.

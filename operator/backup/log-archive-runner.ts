@@ -135,7 +135,8 @@ export class LogArchiveRunner {
       running.losses = lossCount;
       note('the archived log has a gap', { count: lossCount });
     }
-    if (reason !== '' && reason !== this.reason) note('the log is not archived', { reason });
+    if (reason !== '' && reason !== this.reason)
+      note('log archiving stalled', { event: 'log_archive_stalled', reason });
     this.reason = reason;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Declarations of the controller's metrics. `kvorum_cluster_*` describes the cluster as the controller sees
  * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
- * metrics. `docs/monitoring.md` is generated from these declarations.
+ * metrics. `docs/reference/metrics.md` is generated from these declarations.
  */
 import type { ReconfigurationKind } from '../../core/control/reconfiguration-task.js';
 import { durationBuckets, latencyBuckets } from '../../core/histogram.js';

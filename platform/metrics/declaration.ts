@@ -1,6 +1,6 @@
 /**
  * Metric declarations: name, type, labels and help text. Processes create their series from these
- * declarations, and `docs/monitoring.md` is generated from them, so the two cannot diverge.
+ * declarations, and `docs/reference/metrics.md` is generated from them, so the two cannot diverge.
  */
 
 /**

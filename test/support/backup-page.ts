@@ -1,9 +1,8 @@
-/** The code blocks of docs/backup.md, and how each of them is tested. */
+/** The code blocks of docs/how-to/backup.md and docs/how-to/restore.md, and how each of them is tested. */
 import { codeBlocks, readRepositoryFile, type CodeBlock } from './code-blocks.js';
 
 /**
- * - A name of a local procedure: run by that test in `test/system/process/backup-procedures.slow.test.ts`. Use
- *   `succeeds` for commands that only have to exit with 0 against a running cluster with backups.
+ * - A name of a local procedure: run by that test in `test/system/process/backup-procedures.slow.test.ts`.
  * - `kubernetes`: run by `test/cluster/scenarios/backup-procedures.ts`.
  * - `untested`: cannot be run. Its section must be labeled as untested.
  * - `illustration`: not a procedure.
@@ -11,8 +10,8 @@ import { codeBlocks, readRepositoryFile, type CodeBlock } from './code-blocks.js
 export type Coverage = LocalProcedure | 'kubernetes' | 'untested' | 'illustration';
 
 export type LocalProcedure =
-  | 'succeeds'
-  | 'schedules'
+  | 'status'
+  | 'targets'
   | 'deleted keys'
   | 'lost cluster'
   | 'restore options'
@@ -26,26 +25,32 @@ export type LocalProcedure =
 /** One line per code block. A block belongs to the first pattern that it matches. */
 const classification = {
   undo: [/kvorum undo /, 'deleted keys'],
+  prefixRestore: [/kvorum restore /, 'deleted keys'],
   decryptingRestore: [/npm run restore .*--backup-identity/, 'encryption'],
+  recoveryWindow: [/kvorum verify .*--all/, 'point in time'],
   pointInTime: [/npm run restore .*--at /, 'point in time'],
   lostCluster: [/kvorum verify .*\nnpm run restore /, 'lost cluster'],
-  localRestore: [/^npm run restore /, 'restore options'],
   manualBackup: [/kvorum backup --to /, 'manual backup'],
-  schedules: [/--backup-schedule /, 'schedules'],
+  schedule: [/--backup-schedule /, 'targets'],
+  s3Target: [/--backup-target 's3:/, 'targets'],
   testRestore: [/kvorum verify .*--restore/, 'test restore'],
   partitionFile: [/^gunzip /, 'inspection'],
   logFile: [/^sqlite3 log/, 'inspection'],
   keyPair: [/kvorum backup-keygen/, 'encryption'],
   encryptingStart: [/--backup-recipients /, 'encryption'],
   age: [/^age --decrypt /, 'manual decryption'],
+  credentialsSecret: [/^kubectl create secret .*--from-env-file/, 'kubernetes'],
+  keySecret: [/^kubectl create secret .*--from-file/, 'kubernetes'],
   restoreObject: [/kind: KvorumRestore\n/, 'kubernetes'],
   backupObject: [/kind: KvorumBackup\n/, 'kubernetes'],
+  scheduleObject: [/kind: KvorumBackupSchedule\n/, 'kubernetes'],
   restoringInstall: [/^helm install /, 'kubernetes'],
-  backupUpgrade: [/^helm upgrade /, 'kubernetes'],
+  backupUpgrade: [/^helm upgrade .*cluster\.backup\./s, 'kubernetes'],
+  restoreUpgrade: [/^helm upgrade .*cluster\.restore\./s, 'kubernetes'],
   restoreValues: [/^cluster:\n {2}restore:/, 'kubernetes'],
   encryptionValues: [/encryption: \{recipients/, 'kubernetes'],
   velero: [/^velero backup create /, 'untested'],
-  layout: [/^kvorum-backup\/\n/, 'illustration'],
+  layout: [/^CLUSTER\/TIMELINE\/\n/, 'illustration'],
 } satisfies Record<string, [RegExp, Coverage]>;
 
 export type BlockId = keyof typeof classification;
@@ -55,10 +60,13 @@ export interface ClassifiedBlock extends CodeBlock {
   coverage: Coverage;
 }
 
-export const backupPage = readRepositoryFile('docs/backup.md');
+/** The text of both pages, concatenated. */
+export const backupPage = ['docs/how-to/backup.md', 'docs/how-to/restore.md']
+  .map(readRepositoryFile)
+  .join('\n');
 
 /**
- * Returns the code blocks of the page with their classification.
+ * Returns the code blocks of the pages with their classification.
  *
  * @throws Error if a block has no pattern of its own, or a pattern has no block.
  */
@@ -71,10 +79,10 @@ export function classifiedBlocks(page = backupPage): ClassifiedBlock[] {
       return { ...block, id: entry[0], coverage: entry[1][1] };
     const problem = entry === undefined ? 'is not classified' : `is a second match for "${entry[0]}"`;
     throw new Error(
-      `docs/backup.md:${block.line}: the block ${problem}; add a line to test/support/backup-page.ts`,
+      `A block of the backup pages ${problem}; add a line to test/support/backup-page.ts:\n${block.commands}`,
     );
   });
-  if (unused.size > 0) throw new Error(`docs/backup.md has no code block for: ${[...unused].join(', ')}`);
+  if (unused.size > 0) throw new Error(`The backup pages have no code block for: ${[...unused].join(', ')}`);
   return blocks;
 }
 
@@ -88,7 +96,7 @@ export function inlineCode(start: string): string {
   const prose = backupPage.replaceAll(/```.*?```/gs, '');
   const found = [...prose.matchAll(/`([^`\n]+)`/g)].find(([, code = '']) => code.startsWith(start));
   if (found?.[1] === undefined)
-    throw new Error(`docs/backup.md has no inline code that starts with ${start}`);
+    throw new Error(`The backup pages have no inline code that starts with ${start}`);
   return found[1];
 }
 

@@ -1,6 +1,6 @@
 /**
- * The definition of an alert. The Prometheus rules file, the chart's PrometheusRule and the table in
- * docs/monitoring.md are all generated from these definitions.
+ * The definition of an alert. The Prometheus rules file, the chart's PrometheusRule and
+ * docs/reference/alerts.md are all generated from these definitions.
  */
 import { anyCluster, selectWithin } from './promql.js';
 

@@ -2,7 +2,7 @@
  * Generates all files that are derived from this directory. Alerts and dashboards are written into the Helm
  * chart, and manifests/monitoring references them there.
  */
-import { withAlertTable } from './alert-table.js';
+import { renderAlertReference } from './alert-reference.js';
 import { alertGroups } from './alerts.js';
 import { dashboards } from './dashboards.js';
 import { formatCompactJson } from './format-json.js';
@@ -11,18 +11,14 @@ import { localConfiguration } from './scrape.js';
 
 const made = '# Made by `npm run generate` from the folder tools/monitoring/: change it there.\n';
 
-/**
- * Returns the contents of the generated files, by path in the repository.
- *
- * @param page - The current contents of docs/monitoring.md.
- */
-export function monitoringFiles(page: string): Map<string, string> {
+/** Returns the contents of the generated files, by path in the repository. */
+export function monitoringFiles(): Map<string, string> {
   const rulesFile = '../../charts/kvorum/files/alerts.yaml';
   const local = localConfiguration({ port: 7_400, workers: 4, interval: '5s', rulesFile });
   const files = new Map([
     ['charts/kvorum/files/alerts.yaml', made + formatRulesYaml(buildRulesFile(alertGroups))],
     ['manifests/monitoring/local.yaml', `${localIntroduction}${made}${local}`],
-    ['docs/monitoring.md', withAlertTable(page, alertGroups)],
+    ['docs/reference/alerts.md', renderAlertReference(alertGroups)],
   ]);
   for (const { uid, json } of dashboards) {
     files.set(`charts/kvorum/dashboards/${uid}.json`, `${formatCompactJson(json)}\n`);

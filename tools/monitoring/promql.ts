@@ -1,6 +1,7 @@
 /**
  * Helpers for building PromQL expressions. Every series has these target labels: `namespace`, `cluster`,
- * `component` (`worker` or `operator`) and `instance` (the pod name or worker ID). See docs/monitoring.md.
+ * `component` (`worker` or `operator`) and `instance` (the pod name or worker ID).
+ * See docs/how-to/monitoring.md.
  */
 
 /**

@@ -1,5 +1,5 @@
-// Generates all derived files: alerts, dashboards, CRDs, the Helm values schema, manifests and the tables in
-// docs/monitoring.md.
+// Generates all derived files: alerts, dashboards, CRDs, the Helm values schema, manifests and the reference
+// pages.
 //   npm run generate                updates the files
 //   npm run generate -- --check     lists the files that are out of date
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,11 +7,10 @@ import path from 'node:path';
 import { monitoringFiles } from '../../dist/tools/monitoring/generated-files.js';
 import { crdFiles } from './generate/crds.mjs';
 import { helmValuesFiles } from './generate/helm-values.mjs';
-import { withMetricsTables } from './generate/metrics-tables.mjs';
+import { metricsReferenceFiles } from './generate/metrics-reference.mjs';
 import { renderDefaultManifests } from './generate/default-manifests.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
-const page = 'docs/monitoring.md';
 
 const onlyCheck = process.argv.includes('--check');
 
@@ -31,7 +30,7 @@ function update(files) {
 }
 
 const crds = crdFiles(root);
-update(monitoringFiles(withMetricsTables(readFileSync(path.join(root, page), 'utf8'))));
+update([...monitoringFiles(), ...metricsReferenceFiles()]);
 update([...crds, ...helmValuesFiles()]);
 // Helm reads the files that were generated above.
 const manifests = renderDefaultManifests(root, [...crds.values()]);

@@ -1,4 +1,4 @@
-/** Declarations of all worker metrics. `docs/monitoring.md` is generated from them. */
+/** Declarations of all worker metrics. `docs/reference/metrics.md` is generated from them. */
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { batchBuckets, latencyBuckets } from '../../../core/histogram.js';
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';

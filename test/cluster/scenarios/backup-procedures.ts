@@ -1,7 +1,7 @@
 /**
- * Runs the Kubernetes procedures of docs/backup.md, with the commands, manifests and values taken from the
- * page, on a cluster with non-default settings. The page's bucket is served by an S3 test server in the
- * namespace. Velero is not installed: `velero` is a command that does nothing.
+ * Runs the Kubernetes procedures of docs/how-to/backup.md and docs/how-to/restore.md, with the
+ * commands, manifests and values taken from the pages, on a cluster with non-default settings. The bucket is
+ * served by an S3 test server in the namespace.
  */
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -43,7 +43,7 @@ function set(...values: string[]): string[] {
 }
 
 export function backupProcedures(trial: Trial): Promise<void> {
-  return recorded(trial, 'procedures of backup.md', 'all data', async (row) => {
+  return recorded(trial, 'documented backup procedures', 'all data', async (row) => {
     const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-procedures-'));
     try {
       await symlink(path.join(repositoryRoot, 'charts'), path.join(folder, 'charts'));
@@ -77,24 +77,32 @@ class Procedures {
     await this.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: trial.kubernetes.namespace } });
     await removeCluster(trial.kubernetes);
     // Left by an earlier run.
-    const secrets = ['kv-backup-key', `${trial.kubernetes.release}-backup-identity`];
+    const secrets = ['kv-backup', 'kv-backup-key', `${trial.kubernetes.release}-backup-identity`];
     await trial.kubernetes.kubectl(['delete', 'secret', ...secrets, '--ignore-not-found']);
-    const { endpoint, credentials: stringData } = await deployS3(trial);
+    const { endpoint, credentials } = await deployS3(trial);
     this.endpoint = endpoint;
-    await this.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'kv-backup' }, stringData });
+    const variables = Object.entries(credentials).map(([name, value]) => `${name}=${value}\n`);
+    await writeFile(path.join(this.folder, 'aws.env'), variables.join(''));
+    await this.paste(this.block('credentialsSecret'));
     await trial.helmUpgrade(shape);
     await trial.kubernetes.waitUntilSettled(stepMsMax);
     await storeKeptRows(trial, 'users/', rowCount);
   }
 
   async enableBackups(): Promise<void> {
-    const options = [
-      ...this.bucket('backup'),
-      ...this.bucket('restore'),
-      ...set('backup.target.s3.prefix=kvorum'),
-    ];
-    await this.paste(this.block('backupUpgrade'), options);
-    await this.trial.kubernetes.waitUntilSettled(stepMsMax);
+    const { kubernetes } = this.trial;
+    await this.paste(this.block('backupUpgrade'), this.bucket('backup'));
+    await this.paste(this.block('restoreUpgrade'), this.bucket('restore'));
+    await kubernetes.waitUntilSettled(stepMsMax);
+    await this.paste(this.block('scheduleObject'));
+    await waitFor('the next time of the schedule', stepMsMax, async () => {
+      const found = await kubernetes.get<{ status?: Record<string, string> }>(
+        'kvorumbackupschedule',
+        'nightly',
+      );
+      return found.status?.nextScheduleTime;
+    });
+    await kubernetes.kubectl(['delete', 'kvorumbackupschedule', 'nightly']);
     await this.paste(this.block('backupObject'));
   }
 
@@ -105,7 +113,7 @@ class Procedures {
     const dryRun = this.block('restoreObject', { time });
     await this.restoreObject(dryRun);
     await this.expectRows('users/', 0);
-    await this.restoreObject(dryRun.replace(', dryRun: true', ''));
+    await this.restoreObject(dryRun.replace('  dryRun: true\n', ''));
     await this.expectRows('users/', rowCount);
   }
 
@@ -126,7 +134,7 @@ class Procedures {
     const { trial } = this;
     const { identity, recipient } = await generateAgeKeyPair();
     await writeFile(path.join(this.folder, 'backup-key.txt'), `${identity}\n`);
-    await this.paste(/^kubectl .*/m.exec(this.block('decryptingRestore'))?.[0] ?? 'false');
+    await this.paste(this.block('keySecret'));
     await trial.helmUpgrade([
       ...(await this.values('encryptionValues', { recipient })),
       ...this.bucket('backup'),
@@ -146,9 +154,7 @@ class Procedures {
   async testRestore(): Promise<void> {
     const { kubernetes } = this.trial;
     const name = uniqueName();
-    const example = parse(
-      inlineCode('testRestore: {interval: 7d, decryptionKey').replace('…', 'kv-backup-key'),
-    ) as object;
+    const example = parse(inlineCode('testRestore: {interval: 7d, decryptionKey')) as object;
     const spec = { cluster: kubernetes.release, schedule: '0 0 1 1 *', ...example };
     await this.apply({
       apiVersion: 'kvorum.dev/v1alpha1',
@@ -174,7 +180,16 @@ class Procedures {
   async restoreEncryptedCluster(): Promise<void> {
     const { trial } = this;
     await removeCluster(trial.kubernetes);
-    await trial.helmUpgrade([...(await this.values('restoreValues', this.point)), ...this.bucket('restore')]);
+    const { namespace, release } = trial.kubernetes;
+    await trial.helmUpgrade([
+      ...(await this.values('restoreValues', this.point)),
+      ...this.bucket('restore'),
+      ...set(
+        'restore.decryptionKey.secretName=kv-backup-key',
+        `restore.sourceCluster=${namespace}/${release}`,
+      ),
+      ...set(`restore.backupID=${this.point.backupName ?? ''}`),
+    ]);
     await trial.kubernetes.waitUntilSettled(stepMsMax);
     await this.expectRows('users/', rowCount);
     await this.expectRows('logged/', rowCount);
@@ -212,8 +227,7 @@ class Procedures {
     const script = `
       set -e; cd "$FOLDER"; options=("$@")
       kubectl() { command kubectl --namespace "$NAMESPACE" "$@"; }
-      helm() { command "$HELM" "$@" --namespace "$NAMESPACE" "\${options[@]}"; }
-      velero() { :; }\n${commands}`;
+      helm() { command "$HELM" "$@" --namespace "$NAMESPACE" "\${options[@]}"; }\n${commands}`;
     const environment = {
       FOLDER: this.folder,
       NAMESPACE: this.trial.kubernetes.namespace,

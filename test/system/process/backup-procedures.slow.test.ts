@@ -1,6 +1,7 @@
 /**
- * Runs the local procedures of docs/backup.md, with the commands taken from the page, and checks their effect
- * on the data. `test/support/backup-page.ts` assigns each code block to a procedure.
+ * Runs the local procedures of docs/how-to/backup.md and docs/how-to/restore.md, with the commands taken
+ * from the pages, and checks their effect on the data.
+ * `test/support/backup-page.ts` assigns each code block to a procedure.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -63,10 +64,9 @@ let source: HostCluster;
 const executed = new Set<string>();
 const cleanups: (() => void | Promise<void>)[] = [];
 
-/** Returns the local commands of a block. The Kubernetes scenario runs its `kubectl` commands. */
+/** Returns the commands of a block. */
 function linesOf(id: BlockId): string[] {
-  const lines = blockText(id).replaceAll('\\\n', ' ').trimEnd().split('\n');
-  return lines.filter((line) => !line.startsWith('kubectl '));
+  return blockText(id).replaceAll('\\\n', ' ').trimEnd().split('\n');
 }
 
 interface Replacements extends ExampleValues {
@@ -111,9 +111,9 @@ async function restorePoint(): Promise<{ contents: Contents; time: string }> {
   return { contents: await source.contents(), time: new Date().toISOString() };
 }
 
-/** Returns the contents of the cluster that a restore has created in `new-folder`. */
-async function restoredContents(on = host): Promise<Contents> {
-  const start = linesOf('localRestore').filter((line) => line.startsWith('npm start'));
+/** Returns the contents of the cluster that a restore has created in `restored`. */
+async function restoredContents(on: DocumentedHost): Promise<Contents> {
+  const start = linesOf('lostCluster').filter((line) => line.startsWith('npm start'));
   return (await paste(start, { on })).cluster.contents();
 }
 
@@ -149,9 +149,7 @@ async function encryptingCluster() {
 }
 
 const procedures: Record<LocalProcedure, () => Promise<void>> = {
-  async succeeds() {
-    const blocks = classifiedBlocks().filter(({ coverage }) => coverage === 'succeeds');
-    for (const { id } of blocks) await paste(linesOf(id), await restorePoint());
+  async status() {
     await host.run(inlineCode('npx kvorum status'));
     const listed: unknown = JSON.parse(await host.run(inlineCode('curl localhost:7400/v1/backups')));
     expect(listed).toMatchObject({
@@ -159,15 +157,15 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     });
   },
 
-  // The first command of the block started the shared cluster. The second archives to S3.
-  async schedules() {
+  // The `schedule` block started the shared cluster.
+  async targets() {
     const s3 = await S3Server.start();
     cleanups.push(() => s3.close());
     const on = newHost();
     Object.assign(on.environment, { AWS_ACCESS_KEY_ID: s3.accessKey, AWS_SECRET_ACCESS_KEY: 'secret' });
-    const lines = linesOf('schedules').slice(1);
+    const lines = linesOf('s3Target');
     const target = `'${/s3:[^']+/.exec(lines.join())?.[0] ?? ''}&endpoint=${s3.endpoint}'`;
-    const edit = (line: string) => line.replace(/'s3:[^']+'|\/backups/, () => target);
+    const edit = (line: string) => line.replace(/'s3:[^']+'|\/mnt\/backup/, () => target);
     const contents = await seed((await paste(lines, { on, edit })).cluster);
     await on.archived(() => [...s3.objects.keys()]);
     await on.stopClusters();
@@ -180,8 +178,8 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     await source.put('users/2', 'changed');
     const damaged = await source.contents();
     await host.archived();
-    const [undo = '', dryRun = '', ...restore] = linesOf('undo');
-    await paste([undo, dryRun], { time });
+    const [dryRun = '', ...restore] = linesOf('prefixRestore');
+    await paste([...linesOf('undo'), dryRun], { time });
     expect(await source.contents()).toEqual({ ...damaged, 'users/42': contents['users/42'] });
     await paste(restore, { time });
     expect(await source.contents()).toEqual({ ...contents, 'users/2': damaged['users/2'] });
@@ -207,7 +205,9 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     const workers = inlineCode('--workers').replace(/\d+/, '3');
     const edit = (line: string) =>
       `${line} ${workers} ${line.startsWith('npm start') ? '' : withValues(selection, { backupName })}`;
-    expect(await (await paste(linesOf('localRestore'), { edit })).cluster.contents()).toEqual(contents);
+    expect(await (await paste(linesOf('lostCluster').slice(1), { edit })).cluster.contents()).toEqual(
+      contents,
+    );
   },
 
   async 'point in time'() {
@@ -215,8 +215,8 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
     const { contents, time } = await restorePoint();
     await source.put('page', 'wrong');
     await host.archived();
-    await paste(linesOf('pointInTime'), { time });
-    expect(await restoredContents()).toEqual(contents);
+    await paste(linesOf('recoveryWindow'));
+    expect(await (await paste(linesOf('pointInTime'), { time })).cluster.contents()).toEqual(contents);
   },
 
   async 'manual backup'() {
@@ -269,7 +269,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
 };
 
 const needs: Partial<Record<LocalProcedure, Need[]>> = {
-  succeeds: ['curl'],
+  status: ['curl'],
   inspection: ['sqlite3'],
   'manual decryption': ['age', 'sqlite3'],
 };
@@ -283,19 +283,19 @@ beforeAll(() => {
 afterAll(() => rmSync(accessFolder, { recursive: true }));
 
 describe.each(profiles)('with $name', (chosen) => {
-  describeWith('bash')('docs/backup.md', () => {
+  describeWith('bash')('the backup and restore guides', () => {
     beforeAll(async () => {
       executed.clear();
       profile = chosen;
       host = new DocumentedHost(profile);
-      source = (await paste(linesOf('schedules').slice(0, 1))).cluster;
+      source = (await paste(linesOf('schedule'))).cluster;
       await host.archived();
       await seed(source);
     });
     afterEach(async () => {
       for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
       await host.stopClusters(1);
-      rmSync(path.join(host.folder, 'new-folder'), { recursive: true, force: true });
+      rmSync(path.join(host.folder, 'restored'), { recursive: true, force: true });
     });
     afterAll(() => host.close());
 

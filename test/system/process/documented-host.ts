@@ -1,6 +1,6 @@
 /**
- * Simulates the host on which a user runs the commands of docs/backup.md: a working directory, a backup
- * directory, and the clusters that `npm start` has started there.
+ * Simulates the host on which a user runs the commands of the backup and restore guides: a working directory,
+ * a backup directory, and the clusters that `npm start` has started there.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';

@@ -9,12 +9,13 @@ import { itWith } from '../../support/needs.js';
 import { ProcessCluster } from './cluster.js';
 import { typed } from './typed-commands.js';
 
-/** docs/command_line.md is covered by `test/system/cli`, and docs/backup.md by `backup-procedures`. */
+/** docs/command_line.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
 const documents = [
   'README',
   'docs/api_spec',
   'docs/architecture',
-  'docs/monitoring',
+  'docs/how-to/monitoring',
+  'docs/how-to/troubleshooting',
   'docs/one_machine',
   'docs/security',
   'docs/what_to_build',

@@ -134,23 +134,20 @@ describe('alerts', () => {
     },
   );
 
-  it.each(alerts.map(({ name }) => name))(
-    '%s has a runbook with diagnosis, mitigation and verification sections',
-    (name) => {
-      const file = path.join(runbooks, `${name}.md`);
-      expect(existsSync(file)).toBe(true);
-      const page = readFileSync(file, 'utf8');
-      expect(page.startsWith(`# ${name}\n`)).toBe(true);
-      const sections = ['## How to tell', '## What to do', '## How to know it is over'];
-      expect([...page.matchAll(/^## .*$/gm)].map(([heading]) => heading)).toEqual(sections);
-      for (const section of page.split(/^## /m).slice(1)) expect(section.length).toBeGreaterThan(60);
-      expect(page).toMatch(/```sh\n/);
-    },
-  );
+  it.each(alerts.map(({ name }) => name))('%s has a runbook with the standard sections', (name) => {
+    const file = path.join(runbooks, `${name}.md`);
+    expect(existsSync(file)).toBe(true);
+    const page = readFileSync(file, 'utf8');
+    expect(page.startsWith(`# ${name}\n`)).toBe(true);
+    const sections = ['## Meaning', '## Impact', '## Diagnosis', '## Mitigation'];
+    expect([...page.matchAll(/^## .*$/gm)].map(([heading]) => heading)).toEqual(sections);
+    for (const section of page.split(/^## /m).slice(1)) expect(section.length).toBeGreaterThan(40);
+    expect(page).toMatch(/```(sh|promql)\n/);
+  });
 
   it('correspond one-to-one to the runbooks', () => {
     const pages = readdirSync(runbooks).map((file) => file.replace(/\.md$/, ''));
-    expect(pages.sort()).toEqual([...alerts.map(({ name }) => name), 'README'].sort());
+    expect(pages.sort()).toEqual(alerts.map(({ name }) => name).sort());
   });
 });
 

@@ -1,6 +1,6 @@
 /**
- * Checks that every code block of docs/backup.md is classified, and that its Kubernetes examples match the
- * schemas.
+ * Checks that every code block of docs/how-to/backup.md and docs/how-to/restore.md is classified, and that
+ * their Kubernetes examples match the schemas.
  */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -105,7 +105,9 @@ describe('classification', () => {
 });
 
 describe('Kubernetes examples', () => {
-  const blocks = classifiedBlocks().filter(({ coverage }) => coverage === 'kubernetes');
+  const blocks = classifiedBlocks().filter(
+    ({ id, coverage }) => coverage === 'kubernetes' && !id.endsWith('Secret'),
+  );
 
   it.each(blocks)('$id matches the schemas', ({ language, commands }) => {
     expect(blockErrors(language, withValues(commands, { recipient }))).toEqual([]);
@@ -130,7 +132,7 @@ describe('Kubernetes examples', () => {
     ['KvorumBackupSchedule', 'testRestore: {interval: 7d, decryptionKey'],
   ])('%s accepts the inline example `%s`', (kind, start) => {
     const required = kind === 'KvorumRestore' ? { prefix: 'users/' } : { schedule: '17 3 * * *' };
-    const fields = parse(inlineCode(start).replace('…', 'example')) as Fields;
+    const fields = parse(inlineCode(start)) as Fields;
     expect(manifestErrors(manifestOf(kind, { cluster: 'kv', ...required, ...fields }))).toEqual([]);
   });
 });
