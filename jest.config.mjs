@@ -1,5 +1,5 @@
 // Jest runs the TypeScript sources directly, so `npx jest path/to/x.test.ts` needs no build. Every test file
-// belongs to exactly one project; docs/testing.md describes them.
+// belongs to exactly one project; docs/internals/testing.md describes them.
 import { availableParallelism } from 'node:os';
 
 // The patterns are regular expressions that match the beginning of a path under test/.

@@ -4,7 +4,7 @@
  * Production code calls `isRuleEnabled('rule')` wherever it enforces a rule, and the call always returns true.
  * Mutation tests disable a rule at one call site at a time with `disableRule`, and the simulation must detect
  * each mutation. A rule that cannot be disabled, or whose violation goes undetected, is not tested.
- * `docs/architecture.md` gives the reason for each rule.
+ * `docs/internals/safety.md` explains how the rules fit together.
  */
 
 /** The description of each safety rule, by name. */

@@ -13,7 +13,8 @@ import { typed } from './typed-commands.js';
 const documents = [
   'README',
   'docs/api_spec',
-  'docs/architecture',
+  'docs/internals/storage',
+  'docs/tutorials/quickstart',
   'docs/how-to/monitoring',
   'docs/how-to/troubleshooting',
   'docs/one_machine',

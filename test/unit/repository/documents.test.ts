@@ -7,13 +7,13 @@ import { describe, expect, it } from '@jest/globals';
 import { loadScript } from '../../support/scripts.js';
 
 interface DocumentsLint {
-  pageFaults: (root: string, file: string, text: string) => string[];
+  checkDocument: (root: string, file: string, text: string) => string[];
 }
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const { pageFaults } = loadScript('lint/documents.mjs') as DocumentsLint;
+const { checkDocument } = loadScript('lint/documents.mjs') as DocumentsLint;
 
-const faultsOf = (...lines: string[]) => pageFaults(root, 'docs/testing.md', lines.join('\n'));
+const faultsOf = (...lines: string[]) => checkDocument(root, 'docs/README.md', lines.join('\n'));
 const faultsOfCommands = (...lines: string[]) => faultsOf('```sh', ...lines, '```');
 
 describe('links', () => {
@@ -21,7 +21,7 @@ describe('links', () => {
     expect(
       faultsOf(
         '# What it does, and `how`',
-        '[a](architecture.md#a-read) [b](#what-it-does-and-how) [c](https://x.example/none) `core/ring`',
+        '[a](architecture.md#read-path) [b](#what-it-does-and-how) [c](https://x.example/none) `core/ring`',
         '```',
         '[in a block](nowhere.md)',
         '```',
@@ -32,7 +32,7 @@ describe('links', () => {
   it.each(['[a](nowhere.md)', '[a](architecture.md#nowhere)', '[a](#nowhere)', '`core/nowhere.ts`'])(
     'are reported if they are broken: %s',
     (text) => {
-      expect(faultsOf('# Page', '', text)).toEqual([expect.stringContaining('docs/testing.md:3: ')]);
+      expect(faultsOf('# Page', '', text)).toEqual([expect.stringContaining('docs/README.md:3: ')]);
     },
   );
 });
@@ -64,7 +64,7 @@ describe('commands', () => {
   ])('are reported if a shell would misinterpret them: %s', (command, fault) => {
     expect(faultsOfCommands('echo first', command)).toEqual([expect.stringContaining(fault)]);
     expect(faultsOf('1. ```sh', `   ${command}`, '   ```')).toEqual([
-      expect.stringMatching(/^docs.testing.md:2: /),
+      expect.stringMatching(/^docs.README.md:2: /),
     ]);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Checks that docs/what-is-deleted.md lists every source file that deletes or renames persistent data, and
- * that everything it lists exists.
+ * Checks that docs/internals/data-deletion.md lists every source file that deletes or renames persistent
+ * data, and that everything it lists exists.
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import { expect, it } from '@jest/globals';
 import { safetyRules } from '../../../core/safety-rules.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const page = readFileSync(path.join(root, 'docs/what-is-deleted.md'), 'utf8');
+const page = readFileSync(path.join(root, 'docs/internals/data-deletion.md'), 'utf8');
 const sources = ['core', 'backup', 'node', 'operator', 'cli/local', 'platform'].flatMap((folder) =>
   readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))
