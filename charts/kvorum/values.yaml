@@ -7,7 +7,7 @@ image:
   repository: kvorum
   # Image tag. Defaults to the chart's appVersion. Changing it starts a rolling upgrade.
   tag: ''
-  # IfNotPresent, Always or Never. IfNotPresent also works for images that were loaded directly onto the nodes.
+  # Image pull policy. IfNotPresent also works for images that were loaded directly onto the nodes.
   pullPolicy: IfNotPresent
   # Secrets with registry credentials, such as [{name: registry-key}].
   pullSecrets: []
@@ -51,7 +51,7 @@ cluster:
   # A token applies only to that loss. See docs/runbooks/KvorumQuorumLost.md.
   acceptDataLoss: null
   # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/how-to/restore.md. Examples:
-  # {source: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}}
+  # {source: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}} or
   # {source: {persistentVolumeClaim: {claimName: backups}}}
   restore: {}
   # lease (default): a primary serves reads under a read lease. quorum: it confirms each read with a quorum, which is slower but
@@ -62,7 +62,7 @@ cluster:
   #  logArchive: {interval: 60s, retention: 7d}, encryption: {recipients: [age1…]}}
   backup: {}
   # Client authentication and TLS. By default clients need a token and TLS; kubectl port-forward needs neither.
-  # See docs/security.md.
+  # See docs/how-to/authentication.md and docs/how-to/tls.md.
   clients:
     # enforce (default): only authorized requests are allowed. permissive: all requests are allowed, and those that enforce would
     # reject are reported. disabled: all requests are allowed.
@@ -82,11 +82,11 @@ cluster:
     # forwards traffic to that address (Istio before 1.10, Linkerd before 2.11).
     allowUnauthenticatedLoopback: null
   # Host names, in addition to localhost, that are accepted in requests to a pod's loopback address, such as those of a shared
-  # port-forward or a service mesh. ['*'] accepts any host. See docs/security.md.
+  # port-forward or a service mesh. ['*'] accepts any host. See docs/reference/security-model.md.
   allowedHosts: []
   # Origins that may call the API from a browser, such as https://app.example. ['*'] allows any origin.
   allowedOrigins: []
-  # Access policies by name. Each becomes a KvorumAccess. See docs/security.md. Example:
+  # Access policies by name. Each becomes a KvorumAccess. See docs/how-to/authentication.md. Example:
   # {carts: {subjects: [{serviceAccount: {namespace: shop, name: cart}}], rules: [{keys: ['carts/*'], verbs: [read, write]}]}}
   access: {}
   pod:
@@ -112,7 +112,7 @@ operator:
       memory: 128Mi
     limits:
       memory: 512Mi
-  # trace, debug, info, warn or error.
+  # Log level of the operator: trace, debug, info, warn or error.
   logLevel: info
   # Additional labels and annotations of the operator pods.
   podLabels: {}
@@ -133,7 +133,7 @@ operator:
 serviceAccount:
   # If false, the operator uses the existing ServiceAccount that name specifies.
   create: true
-  # Defaults to <release>-operator.
+  # Name of the ServiceAccount. Defaults to <release>-operator.
   name: ''
   # Annotations of the ServiceAccount, for example for a cloud identity.
   annotations: {}
@@ -147,7 +147,8 @@ rbac:
   # If false, the chart creates no Roles, ClusterRoles or bindings, and an administrator must grant the permissions.
   create: true
   # Grants cluster-scoped permissions to read nodes and volumes and to upgrade the CRDs. If false, replicas are not spread across
-  # zones, and you must replace the volumes of deleted nodes and upgrade the CRDs manually. See docs/kubernetes.md.
+  # zones, and you must replace the volumes of deleted nodes and upgrade the CRDs manually.
+  # See docs/how-to/upgrade-and-rollback.md.
   clusterWide: true
 
 networkPolicy:

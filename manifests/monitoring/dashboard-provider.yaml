@@ -1,4 +1,4 @@
-# For Grafana: dashboards come from files.
+# Configures Grafana to load the dashboards from files.
 apiVersion: 1
 providers:
   - name: kvorum

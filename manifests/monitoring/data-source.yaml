@@ -1,4 +1,4 @@
-# For Grafana: where its numbers come from.
+# The Prometheus data source for Grafana.
 apiVersion: 1
 datasources:
   - name: Prometheus
@@ -7,5 +7,5 @@ datasources:
     url: http://prometheus:9090
     isDefault: true
     jsonData:
-      # As often as Prometheus scrapes: rates are taken over four of them.
+      # Must equal the scrape interval, from which Grafana derives the range of rate queries.
       timeInterval: 15s

@@ -45,7 +45,7 @@ spec:
           image: docker.io/grafana/grafana:11.6.0
           imagePullPolicy: IfNotPresent
           env:
-            # Whoever reaches it may look and change nothing; there is no password because there is no account.
+            # Anonymous read-only access. No user accounts are created.
             - { name: GF_AUTH_ANONYMOUS_ENABLED, value: 'true' }
             - { name: GF_AUTH_ANONYMOUS_ORG_ROLE, value: Viewer }
             - { name: GF_AUTH_DISABLE_LOGIN_FORM, value: 'true' }

@@ -1,8 +1,8 @@
-# A Prometheus and a Grafana for every Kvorum cluster of this Kubernetes:
+# Prometheus and Grafana for all Kvorum clusters in a Kubernetes cluster:
 #   kubectl apply -k manifests/monitoring
 #   kubectl -n kvorum-monitoring port-forward svc/prometheus 9090 &
 #   kubectl -n kvorum-monitoring port-forward svc/grafana 3000 &
-# An example to start from: what they store lasts as long as their pods.
+# For evaluation only: their data is lost when the pods are replaced.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kvorum-monitoring
@@ -11,7 +11,7 @@ resources:
   - prometheus.yaml
   - grafana.yaml
   - ../../charts/kvorum
-# A change of a file gives its ConfigMap another name, and so starts the pods anew that use it.
+# Changing a file changes the name of its ConfigMap, which restarts the pods that mount it.
 configMapGenerator:
   - name: prometheus
     behavior: merge

@@ -102,6 +102,6 @@ spec:
         - name: configuration
           configMap:
             name: prometheus
-        # A claim in its place keeps the history beyond the pod's life.
+        # Use a PersistentVolumeClaim instead to retain the metrics when the pod is replaced.
         - name: data
           emptyDir: {}

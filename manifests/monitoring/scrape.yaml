@@ -1,4 +1,4 @@
-# Prometheus finds all pods of Kvorum in all namespaces, by their labels and annotations.
+# Discovers the Kvorum pods in all namespaces by their labels and annotations.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -15,18 +15,18 @@ scrape_configs:
           ]
         regex: kvorum;true
         action: keep
-      # A pod that has ended still has an address for a while.
+      # Skip terminated pods, which keep their IP address for some time.
       - source_labels: [__meta_kubernetes_pod_phase]
         regex: Succeeded|Failed
         action: drop
-      # Each port of a pod is offered; one of them has the metrics.
+      # Discovery creates one target per container port. Keep only the metrics port.
       - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_port]
         target_label: __meta_kubernetes_pod_container_port_number
         action: keepequal
       - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_path]
         regex: (.+)
         target_label: __metrics_path__
-      # The labels that alerts and dashboards go by.
+      # Alerts and dashboards require these labels.
       - source_labels: [__meta_kubernetes_namespace]
         target_label: namespace
       - source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance]

@@ -26,6 +26,6 @@ export function monitoringFiles(): Map<string, string> {
   return files;
 }
 
-const localIntroduction = `# For Prometheus on this machine, beside \`npm start\`:
+const localIntroduction = `# Prometheus configuration for a local cluster that was started with \`npm start\`:
 #   prometheus --config.file manifests/monitoring/local.yaml --storage.tsdb.path /tmp/kvorum-prometheus
 `;

@@ -6,7 +6,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { monitoringFiles } from '../../dist/tools/monitoring/generated-files.js';
 import { crdFiles } from './generate/crds.mjs';
+import { customResourcesPage } from './generate/custom-resources-page.mjs';
 import { helmValuesFiles } from './generate/helm-values.mjs';
+import { helmValuesPage } from './generate/helm-values-page.mjs';
 import { metricsReferenceFiles } from './generate/metrics-reference.mjs';
 import { renderDefaultManifests } from './generate/default-manifests.mjs';
 
@@ -32,6 +34,10 @@ function update(files) {
 const crds = crdFiles(root);
 update([...monitoringFiles(), ...metricsReferenceFiles()]);
 update([...crds, ...helmValuesFiles()]);
+update([
+  ['docs/reference/custom-resources.md', customResourcesPage([...crds.values()])],
+  ['docs/reference/helm-values.md', helmValuesPage(root)],
+]);
 // Helm reads the files that were generated above.
 const manifests = renderDefaultManifests(root, [...crds.values()]);
 if (manifests === undefined) console.log('skipped manifests/kvorum.yaml, because Helm is not installed');

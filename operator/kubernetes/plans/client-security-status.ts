@@ -3,7 +3,7 @@ import { parseAccessStatus } from '../access/access-status.js';
 import { clientSecurityModes } from '../objects/cluster-spec.js';
 import type { ObservedState } from '../objects/observed-state.js';
 
-const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/security.md";
+const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/how-to/authentication.md";
 
 /** Returns the most serious security risk of the client port, or null if it requires both a token and TLS. */
 export function findClientSecurityRisk({

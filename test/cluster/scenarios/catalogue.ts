@@ -4,6 +4,7 @@
 import type { Fault } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { rights } from './access.js';
+import { accessGuide } from './access-guide.js';
 import { applications } from './applications.js';
 import { backupProcedures } from './backup-procedures.js';
 import { careless } from './careless.js';
@@ -38,6 +39,7 @@ export const scenarios: Scenario[] = [
   { name: 'pasted', needs: [], run: pastedCommands },
   { name: 'kubectl-kvorum', needs: [], run: kubectlKvorum },
   { name: 'strangers', needs: [], run: strangers },
+  { name: 'access-guide', needs: [], run: accessGuide },
   { name: 'rights', needs: [], run: rights },
   { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
   { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },

@@ -13,7 +13,7 @@ import { pause, run } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { recorded } from './installation.js';
 
-const page = 'docs/command_line.md';
+const page = 'docs/tutorials/kubernetes-quickstart.md';
 const command = 'kubectl kvorum ';
 const lanes = 10;
 const rows = 10_000;

@@ -14,7 +14,7 @@ const installPromiseMs = 90_000;
  * after an API server outage a pod can remain listed for more than 90 s.
  */
 const clearingTimeoutMs = 240_000;
-const handbooks = ['README.md', 'docs/kubernetes.md'];
+const handbooks = ['README.md', 'docs/tutorials/kubernetes-quickstart.md'];
 
 /** Runs a scenario without the load generator, and records its result as a row of the table. */
 export async function recorded(

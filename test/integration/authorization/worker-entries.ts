@@ -1,6 +1,7 @@
 /**
  * The worker's authorization matrix: requests, the permissions that each requires, and its status when it is
- * permitted. The permissions follow `docs/security.md` and are not derived from the code under test.
+ * permitted. The permissions follow `docs/how-to/authentication.md` and are not derived from the code under
+ * test.
  */
 import type { HttpRequest, Permission } from './secured-api.js';
 

@@ -1,4 +1,4 @@
-/** Runs the configuration in `docs/nginx.md` with a real nginx in front of the HTTP API. */
+/** Runs the configuration in the production checklist with a real nginx in front of the HTTP API. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { describeWith } from '../../support/needs.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
 
-const page = path.resolve(import.meta.dirname, '../../../../docs/nginx.md');
+const page = path.resolve(import.meta.dirname, '../../../../docs/how-to/production-checklist.md');
 
 /** Returns a complete configuration. Like the one in Debian, it enables gzip for all servers. */
 function configuration(port: number, workerPort: number): string {

@@ -18,7 +18,7 @@ const documents = [
   'docs/how-to/monitoring',
   'docs/how-to/troubleshooting',
   'docs/one_machine',
-  'docs/security',
+  'docs/how-to/authentication',
   'docs/what_to_build',
 ];
 /** Matches commands that start a service or need more than a local cluster. */

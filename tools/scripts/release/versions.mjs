@@ -13,7 +13,7 @@ const places = [
   ['package-lock.json', inPackage],
   ['package-lock.json', /^ {4}"(?:cli|client)?": \{\n(?: {6}.*\n)*? {6}"version": "(.+)"/gm],
   ['charts/kvorum/Chart.yaml', /^(?:version|appVersion): (.+)$/gm],
-  ['docs/kubernetes.md', inExample],
+  ['docs/how-to/install-on-kubernetes.md', inExample],
   ['client/examples/config-reload/pod.yaml', inExample],
 ];
 

@@ -1,0 +1,83 @@
+// Describes the phases and conditions of the custom resources. A test compares them with the operator's source.
+import { code, table } from './schema-tables.mjs';
+
+const runbook = (name) => `[${name}](../runbooks/${name}.md)`;
+
+const clusterPhases = {
+  Starting: 'The controller is starting.',
+  Creating: 'The first workers are starting, or a backup is being restored.',
+  Running: 'All partitions are available and fully replicated.',
+  ScalingUp: 'New workers are not ready yet.',
+  Draining: 'Replicas are moving off the workers that will be removed.',
+  Balancing: 'Partitions are moving to even out the load.',
+  Repairing: 'All keys are available, and missing replicas are being rebuilt.',
+  Upgrading: 'Workers are being restarted one at a time.',
+  Paused: '`spec.paused` is set.',
+  Degraded: 'All partitions are fully replicated, but some workers are not ready.',
+  Unavailable: `Some partitions have no quorum. Bring their workers back, and do not delete any PVC. See ${runbook('KvorumQuorumLost')}.`,
+  UpgradeStalled: `An updated pod does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
+  InvalidSpec: 'The spec is invalid. Correct the field that the message names.',
+  Blocked: 'The operator cannot create or read the cluster key Secret, and starts no workers. Correct the Secret or the permission.',
+  RestoreFailed: 'The backup in `spec.restore` is damaged or ambiguous. Select another one as the message suggests.',
+  ControllerHalted: `The controller found an inconsistency that needs an administrator. See ${runbook('KvorumControllerHalted')}.`,
+};
+
+const operationPhases = {
+  Pending: 'The operation has not started. The message gives the reason.',
+  Running: 'The operation is in progress.',
+  Verifying: 'The backup is being read back from the target.',
+  Completed: 'The backup succeeded.',
+  Partial: 'The backup lacks some partitions, and counts as a failure.',
+  Done: 'The restore succeeded.',
+  Failed: 'The operation failed. The message gives the reason.',
+};
+
+/** Each row has the condition type, its meaning if true, its reason if true, and its other reasons. */
+const clusterConditions = [
+  ['Ready', 'The cluster matches its spec. `helm --wait` can use this condition.', '`Ready`', '`Pending`, or as for `Progressing`'],
+  ['Available', 'All keys can be read and written.', '`AllPartitionsAvailable`', '`Starting`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`'],
+  ['FullyReplicated', 'All replicas are in sync.', '`AllReplicasInSync`', '`Starting`, `NoRing`, `UnderReplicated`'],
+  ['Progressing', 'The operator is waiting for a change to complete.', 'The phase, or `PartitionsWithoutQuorum`', 'The phase, `Reconciled`, `WorkersMissing` or `NoClusterKey`'],
+  ['UpgradeInProgress', 'Some workers have an outdated pod template.', '`RollingOut`, `UpgradeStalled`', '`UpToDate`'],
+  ['Degraded', 'A problem needs attention.', 'See [below](#degraded-reasons)', '`Healthy`'],
+  ['Secured', 'Peers need the cluster key, and clients need a token and TLS.', '`AuthAndTLSEnforced`', '`ClientAuthNotEnforced`, `ClientTLSNotRequired`, `PolicyPending`, `NoCertificate`, `NoClusterKey`, `InsecurePeersAllowed`, `Starting`'],
+  ['BackupHealthy', 'The latest backup succeeded, and none is overdue.', '`Completed`', '`NoBackup`, `Failed`, `Overdue`, `Unknown`'],
+];
+
+const degradedReasons = {
+  NoClusterKey: 'The cluster key Secret is unusable. No workers are started or restarted.',
+  WorkersUnreachable: `The controller cannot reach some workers. See ${runbook('KvorumWorkerDown')}.`,
+  PodsNotReady: 'A pod cannot be scheduled or does not start.',
+  NoCertificate: 'TLS is enabled, but there is no usable [certificate](../how-to/tls.md).',
+  DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,
+  UnderReplicated: `Some partitions lack a replica. See ${runbook('KvorumUnderReplicated')}.`,
+  ConfigurationRejected: `A policy or certificate is invalid. See ${runbook('KvorumConfigurationRejected')}.`,
+  FieldsPruned: 'An [outdated CRD](../how-to/upgrade-and-rollback.md#crd-upgrades) removed fields from the spec.',
+  APIRequestRejected: 'The API server rejected a change, such as a volume expansion.',
+  LowReplicationFactor: `The spec asks for fewer than three replicas. See ${runbook('KvorumLowReplicationFactor')}.`,
+};
+
+const meanings = (title, entries) =>
+  table(
+    [title, 'Meaning'],
+    Object.entries(entries).map(([name, meaning]) => [code(name), meaning]),
+  );
+
+export const statusSections = [
+  '## Phases',
+  'The phase of a `KvorumCluster` is its most urgent state, and `status.message` has the details. Automation should use the conditions.',
+  meanings('Phase', clusterPhases),
+  'A `KvorumBackup` or `KvorumRestore` has one of these phases:',
+  meanings('Phase', operationPhases),
+  '## Conditions',
+  'A `KvorumCluster` has these conditions:',
+  table(
+    ['Condition', 'Meaning if true', 'Reasons if true', 'Other reasons'],
+    clusterConditions.map(([type, ...cells]) => [code(type), ...cells]),
+  ),
+  'A `KvorumAccess` has the condition `Ready`. It is true with the reason `Enforced`, `PermissiveMode` or `AuthDisabled`, and false with `Propagating` or `InvalidSpec`.',
+  'A `KvorumBackup` or `KvorumRestore` has the condition `Complete`, which is true if it succeeded. A backup also has `Verified`, which is true once it has been read back from the target.',
+  '### Degraded reasons',
+  '`Degraded` reports only the most severe problem. Its reason is one of the phases `InvalidSpec`, `ControllerHalted`, `RestoreFailed` and `UpgradeStalled`, or one of the following:',
+  meanings('Reason', degradedReasons),
+];
