@@ -1,4 +1,4 @@
-# For Prometheus on this machine, beside `npm start`:
+# Prometheus configuration for a local cluster that was started with `npm start`:
 #   prometheus --config.file manifests/monitoring/local.yaml --storage.tsdb.path /tmp/kvorum-prometheus
 # Made by `npm run generate` from the folder tools/monitoring/: change it there.
 global:

@@ -20,8 +20,8 @@ import { loadScript } from '../../support/scripts.js';
 const { releaseNotes } = loadScript('release/notes.mjs') as {
   releaseNotes: (root: string, version: string) => string | undefined;
 };
-const { versionFaults, versionOf } = loadScript('release/versions.mjs') as {
-  versionFaults: (root: string) => string[];
+const { checkVersions, versionOf } = loadScript('release/versions.mjs') as {
+  checkVersions: (root: string) => string[];
   versionOf: (root: string) => string;
 };
 
@@ -55,12 +55,12 @@ function replaceChangesets(changesets: Record<string, string>): void {
 }
 
 it('has the same version in every file', () => {
-  expect(versionFaults(root)).toEqual([]);
+  expect(checkVersions(root)).toEqual([]);
 });
 
 it('reports a file with a different version', () => {
   writeFileSync(path.join(clone, 'client/package.json'), '{\n  "version": "0.0.1"\n}\n');
-  expect(versionFaults(clone)).toEqual([`client/package.json: 0.0.1 instead of ${versionOf(root)}`]);
+  expect(checkVersions(clone)).toEqual([`client/package.json: 0.0.1 instead of ${versionOf(root)}`]);
 });
 
 it.each([
@@ -70,7 +70,7 @@ it.each([
   replaceChangesets({ 'a.md': `---\nkvorum: ${bump}\n---\n\nAdd queues.\n` });
   prepare();
   expect(versionOf(clone)).toBe(version);
-  expect(versionFaults(clone)).toEqual([]);
+  expect(checkVersions(clone)).toEqual([]);
   expect(releaseNotes(clone, version)).toContain('- Add queues.');
   expect(releaseNotes(clone, versionOf(root))).toBeDefined();
   expect(readdirSync(path.join(clone, '.changeset'))).toEqual(['config.json']);
