@@ -178,6 +178,7 @@ it('job-queue: no job is lost when a worker and a consumer are killed', async ()
 
 interface Container {
   command: string[];
+  args?: string[];
   startupProbe?: { exec: { command: string[] } };
 }
 
@@ -188,7 +189,7 @@ it('config-reload: the files of a pod stay in sync with the keys', async () => {
     const here = text.replaceAll('/tmp/', `${folder}/`).replaceAll(/(?<= )\/config/g, `${folder}/config`);
     const { spec } = parse(here) as { spec: { initContainers: Container[]; containers: Container[] } };
     const [sidecar] = spec.initContainers;
-    const [, ...words] = sidecar?.command ?? [];
+    const words = sidecar?.args ?? [];
     const configs = connect(urls).collection('config/');
     await configs.put('greeting', 'hello');
     const watching = new Program([process.execPath, kvorum, ...words]);

@@ -29,7 +29,11 @@ const root = path.resolve(import.meta.dirname, '../../../..');
 const releaseFiles = [
   ...['package.json', 'package-lock.json', 'client/package.json', 'cli/package.json'],
   ...['CHANGELOG.md', 'cli/CHANGELOG.md', '.changeset', 'tools/scripts'],
-  ...['charts/kvorum/Chart.yaml', 'docs/how-to/install-on-kubernetes.md', 'client/examples/config-reload/pod.yaml'],
+  ...[
+    'charts/kvorum/Chart.yaml',
+    'docs/how-to/install-on-kubernetes.md',
+    'client/examples/config-reload/pod.yaml',
+  ],
 ];
 const [major = 0, minor = 0, patch = 0] = versionOf(root).split('.').map(Number);
 let clone = '';

@@ -61,7 +61,12 @@ function deprecatedSection(resources) {
   const rows = resources.flatMap(({ names }) =>
     (renamedFields[names.plural] ?? []).map(({ path, previous, values = {} }) => {
       const spellings = Object.entries(values).map(([value, old]) => `${code(old)} for ${code(value)}`);
-      return [names.kind, code(path), path.endsWith(`.${previous}`) ? '' : code(previous), spellings.join(', ')];
+      return [
+        names.kind,
+        code(path),
+        path.endsWith(`.${previous}`) ? '' : code(previous),
+        spellings.join(', '),
+      ];
     }),
   );
   return [

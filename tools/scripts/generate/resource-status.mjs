@@ -17,8 +17,10 @@ const clusterPhases = {
   Unavailable: `Some partitions have no quorum. Bring their workers back, and do not delete any PVC. See ${runbook('KvorumQuorumLost')}.`,
   UpgradeStalled: `An updated pod does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
   InvalidSpec: 'The spec is invalid. Correct the field that the message names.',
-  Blocked: 'The operator cannot create or read the cluster key Secret, and starts no workers. Correct the Secret or the permission.',
-  RestoreFailed: 'The backup in `spec.restore` is damaged or ambiguous. Select another one as the message suggests.',
+  Blocked:
+    'The operator cannot create or read the cluster key Secret, and starts no workers. Correct the Secret or the permission.',
+  RestoreFailed:
+    'The backup in `spec.restore` is damaged or ambiguous. Select another one as the message suggests.',
   ControllerHalted: `The controller found an inconsistency that needs an administrator. See ${runbook('KvorumControllerHalted')}.`,
 };
 
@@ -34,14 +36,49 @@ const operationPhases = {
 
 /** Each row has the condition type, its meaning if true, its reason if true, and its other reasons. */
 const clusterConditions = [
-  ['Ready', 'The cluster matches its spec. `helm --wait` can use this condition.', '`Ready`', '`Pending`, or as for `Progressing`'],
-  ['Available', 'All keys can be read and written.', '`AllPartitionsAvailable`', '`Starting`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`'],
-  ['FullyReplicated', 'All replicas are in sync.', '`AllReplicasInSync`', '`Starting`, `NoRing`, `UnderReplicated`'],
-  ['Progressing', 'The operator is waiting for a change to complete.', 'The phase, or `PartitionsWithoutQuorum`', 'The phase, `Reconciled`, `WorkersMissing` or `NoClusterKey`'],
-  ['UpgradeInProgress', 'Some workers have an outdated pod template.', '`RollingOut`, `UpgradeStalled`', '`UpToDate`'],
+  [
+    'Ready',
+    'The cluster matches its spec. `helm --wait` can use this condition.',
+    '`Ready`',
+    '`Pending`, or as for `Progressing`',
+  ],
+  [
+    'Available',
+    'All keys can be read and written.',
+    '`AllPartitionsAvailable`',
+    '`Starting`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`',
+  ],
+  [
+    'FullyReplicated',
+    'All replicas are in sync.',
+    '`AllReplicasInSync`',
+    '`Starting`, `NoRing`, `UnderReplicated`',
+  ],
+  [
+    'Progressing',
+    'The operator is waiting for a change to complete.',
+    'The phase, or `PartitionsWithoutQuorum`',
+    'The phase, `Reconciled`, `WorkersMissing` or `NoClusterKey`',
+  ],
+  [
+    'UpgradeInProgress',
+    'Some workers have an outdated pod template.',
+    '`RollingOut`, `UpgradeStalled`',
+    '`UpToDate`',
+  ],
   ['Degraded', 'A problem needs attention.', 'See [below](#degraded-reasons)', '`Healthy`'],
-  ['Secured', 'Peers need the cluster key, and clients need a token and TLS.', '`AuthAndTLSEnforced`', '`ClientAuthNotEnforced`, `ClientTLSNotRequired`, `PolicyPending`, `NoCertificate`, `NoClusterKey`, `InsecurePeersAllowed`, `Starting`'],
-  ['BackupHealthy', 'The latest backup succeeded, and none is overdue.', '`Completed`', '`NoBackup`, `Failed`, `Overdue`, `Unknown`'],
+  [
+    'Secured',
+    'Peers need the cluster key, and clients need a token and TLS.',
+    '`AuthAndTLSEnforced`',
+    '`ClientAuthNotEnforced`, `ClientTLSNotRequired`, `PolicyPending`, `NoCertificate`, `NoClusterKey`, `InsecurePeersAllowed`, `Starting`',
+  ],
+  [
+    'BackupHealthy',
+    'The latest backup succeeded, and none is overdue.',
+    '`Completed`',
+    '`NoBackup`, `Failed`, `Overdue`, `Unknown`',
+  ],
 ];
 
 const degradedReasons = {
@@ -52,7 +89,8 @@ const degradedReasons = {
   DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,
   UnderReplicated: `Some partitions lack a replica. See ${runbook('KvorumUnderReplicated')}.`,
   ConfigurationRejected: `A policy or certificate is invalid. See ${runbook('KvorumConfigurationRejected')}.`,
-  FieldsPruned: 'An [outdated CRD](../how-to/upgrade-and-rollback.md#crd-upgrades) removed fields from the spec.',
+  FieldsPruned:
+    'An [outdated CRD](../how-to/upgrade-and-rollback.md#crd-upgrades) removed fields from the spec.',
   APIRequestRejected: 'The API server rejected a change, such as a volume expansion.',
   LowReplicationFactor: `The spec asks for fewer than three replicas. See ${runbook('KvorumLowReplicationFactor')}.`,
 };
