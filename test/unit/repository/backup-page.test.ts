@@ -5,8 +5,12 @@
 import { describe, expect, it } from '@jest/globals';
 import { parse } from 'yaml';
 import { backupPage, classifiedBlocks, inlineCode, withValues } from '../../support/backup-page.js';
-import { helmValuesErrors, manifestErrors, valuesOfOptions } from '../../support/chart-schemas.js';
-import type { Fields } from '../../support/chart-schemas.js';
+import {
+  helmValuesErrors,
+  manifestErrors,
+  valuesOfOptions,
+  type Fields,
+} from '../../support/chart-schemas.js';
 
 const recipient = `age1${'q'.repeat(58)}`;
 

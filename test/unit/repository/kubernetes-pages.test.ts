@@ -6,8 +6,12 @@ import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { parse } from 'yaml';
 import { accessSpec } from '../../../platform/access/access-schema.js';
-import { helmValuesErrors, manifestErrors, valuesOfOptions } from '../../support/chart-schemas.js';
-import type { Fields } from '../../support/chart-schemas.js';
+import {
+  helmValuesErrors,
+  manifestErrors,
+  valuesOfOptions,
+  type Fields,
+} from '../../support/chart-schemas.js';
 import { codeBlocks, readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
 import { itWith } from '../../support/needs.js';
 
