@@ -1,6 +1,6 @@
 # Prometheus configuration for a local cluster that was started with `npm start`:
 #   prometheus --config.file manifests/monitoring/local.yaml --storage.tsdb.path /tmp/kvorum-prometheus
-# Made by `npm run generate` from the folder tools/monitoring/: change it there.
+# Generated from tools/monitoring by `npm run generate`. Do not edit.
 global:
   scrape_interval: 5s
   scrape_timeout: 5s

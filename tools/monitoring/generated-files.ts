@@ -9,7 +9,7 @@ import { formatCompactJson } from './format-json.js';
 import { buildRulesFile, formatRulesYaml } from './rules-file.js';
 import { localConfiguration } from './scrape.js';
 
-const made = '# Made by `npm run generate` from the folder tools/monitoring/: change it there.\n';
+const made = '# Generated from tools/monitoring by `npm run generate`. Do not edit.\n';
 
 /** Returns the contents of the generated files, by path in the repository. */
 export function monitoringFiles(): Map<string, string> {

@@ -1,4 +1,4 @@
-# Made by `npm run generate` from the folder tools/monitoring/: change it there.
+# Generated from tools/monitoring by `npm run generate`. Do not edit.
 groups:
   - name: kvorum-availability
     rules:
