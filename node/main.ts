@@ -70,34 +70,34 @@ import type { RingRecord } from '../core/ring/ring-record.js';
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
  */
-const answerTimeoutMs = 10_000;
+const responseTimeoutMs = 10_000;
 const closeTimeoutMs = 10_000;
 const stepTimeoutMs = 1_000;
 const handoverPollMs = 20;
 /** Number of extra event loop iterations at shutdown, in which peers with an outdated ring are redirected. */
-const lastTurns = 20;
+const finalIterations = 20;
 /**
  * An idle worker ticks this many times less often, which by default is twice per heartbeat. A controller
  * message wakes it.
  */
 const idleTicks = 5;
 
-const heldTexts = {
+const fileLockMessages = {
   written: 'another process has locked a file of this worker, which waits until that ends',
   read: 'another process goes on reading a file of this worker: its write-ahead log grows until that ends',
 };
 
 const configuration = readWorkerConfiguration();
 const { id, values, limits } = configuration;
-const logged = createLogCounts();
+const logCounts = createLogCounts();
 const { logLevel: level, logFormat: format } = values;
-const logger = createLogger({ level, format, fields: { name: id }, counts: logged });
+const logger = createLogger({ level, format, fields: { name: id }, counts: logCounts });
 exitOnUncaughtError(logger);
 // Read by the child processes that create and restore backups.
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
 exportDecryptionKey(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
-const keptAccess = values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
+const policyFile = values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
@@ -117,11 +117,11 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const clock = new SystemClock();
   const endOfTick = new EndOfTick();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
-  registerProcessMetrics(metrics, logged);
+  registerProcessMetrics(metrics, logCounts);
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
   const tracer = await startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
-  const store = await openOwnStore(configuration, runId, endOfTick, (partition) =>
+  const store = await openStore(configuration, runId, endOfTick, (partition) =>
     worker.foundCorruption(partition),
   );
   const { storeId, bootCount } = store.recovered;
@@ -134,7 +134,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     helloTimeoutMs: limits.peerIdleTimeoutMs,
     logger,
     metrics: streamMetrics,
-    seen: (peer: string, storeId?: string) => worker.rememberedRun(peer, storeId),
+    seen: (peer: string, storeId?: string) => worker.recordedBoot(peer, storeId),
   };
   const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
   const peers: TcpPeers = new TcpPeers(streams, () => inbox);
@@ -152,9 +152,9 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     peers,
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
     controllers,
-    ...{ access: keptAccess, rejectedConfiguration: rejected.kinds },
+    ...{ access: policyFile, rejectedConfiguration: rejected.kinds },
     restorer,
-    archives: createBackupHandlers({
+    backups: createBackupHandlers({
       id,
       logger,
       tablePath: store.paths.table,
@@ -166,10 +166,10 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     defer: endOfTick.defer,
     timesWrites: metrics.enabled,
     observe: ({ message, fields }) => logger.info(message, fields),
-    deletePutAside: (number) => void deleteAside(number),
-    stop: (reason, isKept) => void endStore(store, reason, isKept ? 'kept' : 'disowned'),
+    deleteQuarantined: (number) => void deleteQuarantined(number),
+    stop: (reason, isKept) => void quarantineAndExit(store, reason, isKept ? 'kept' : 'disowned'),
   });
-  worker.measured.keepsTimes = tracer !== null;
+  worker.stats.keepsTimes = tracer !== null;
   const gateway: Gateway = new Gateway({
     id,
     limits,
@@ -180,14 +180,14 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     defer: endOfTick.defer,
     checksum,
   });
-  const ticks = tickerOf(worker, gateway);
-  const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticks.wake());
+  const ticker = createTicker(worker, gateway);
+  const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticker.wake());
   const own = { runId, store, worker, gateway, restorer };
-  const parts = { ...own, ticks, peers, controllers, tracer, keys };
-  await serve(parts, new TcpListener(streams, peers, controllers), clock, metrics);
+  const components = { ...own, ticker, peers, controllers, tracer, keys };
+  await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
 }
 
-function tickerOf(worker: Worker, gateway: Gateway): Ticker {
+function createTicker(worker: Worker, gateway: Gateway): Ticker {
   return new Ticker(
     () => {
       worker.tick();
@@ -198,12 +198,12 @@ function tickerOf(worker: Worker, gateway: Gateway): Ticker {
   );
 }
 
-interface Parts {
+interface Components {
   runId: string;
   store: LocalStore;
   worker: Worker;
   gateway: Gateway;
-  ticks: Ticker;
+  ticker: Ticker;
   peers: TcpPeers;
   controllers: TcpControllers;
   restorer: LocalStoreRestorer;
@@ -213,80 +213,86 @@ interface Parts {
 }
 
 async function serve(
-  parts: Parts,
+  components: Components,
   listener: TcpListener,
   clock: SystemClock,
   metrics: Metrics,
 ): Promise<void> {
-  const { runId, store, worker, gateway, ticks, peers, tracer, keys } = parts;
+  const { runId, store, worker, gateway, ticker, peers, tracer, keys } = components;
   const tls = createClientTls(values, keys, logger, rejected);
-  const gate = createAuthorizer(values, { keys, kept: keptAccess, metrics, logger, rejected, tls, worker });
+  const authorizer = createAuthorizer(values, { keys, policyFile, metrics, logger, rejected, tls, worker });
   let leaving = false;
-  const attempts = new PendingReconfigurations();
+  const reconfigurations = new PendingReconfigurations();
   worker.onRingChange((ring) => {
-    parts.restorer.ringChanged(ring, store.recovered.storeId);
-    attempts.ringChanged(ring, clock.now());
+    components.restorer.ringChanged(ring, store.recovered.storeId);
+    reconfigurations.ringChanged(ring, clock.now());
     gateway.ringChanged();
   });
   worker.onBeforeCut(() => gateway.checkpointClocks());
   const latency = new LatencyHistory();
-  const shown = {
+  const sources = {
     id,
     worker,
     pidOf: (peer: string) => peers.pidOf(peer),
     isLeaving: () => leaving,
-    isClosed: () => gate.isClosed,
+    isPolicyMissing: () => authorizer.isPolicyMissing,
     tls,
     rejected,
     keys,
-    attempts,
+    reconfigurations,
     now: () => clock.now(),
-    activity: { worker: id, run: runId, folder: configuration.dataDir, latency, wall: () => clock.wall() },
+    activity: {
+      worker: id,
+      bootId: runId,
+      directory: configuration.dataDir,
+      latency,
+      wall: () => clock.wall(),
+    },
   };
-  registerWorkerMetrics(metrics, { ...shown, peers });
+  registerWorkerMetrics(metrics, { ...sources, peers });
   registerStorageMetrics(metrics, store);
   registerGatewayMetrics(metrics, gateway);
   const api = createApi({
     workerId: id,
     store: tracer === null ? gateway : new TracedBackend(gateway, tracer, clock),
-    views: createStatusProviders(shown),
-    probes: createWorkerProbes(shown),
+    statusProviders: createStatusProviders(sources),
+    probes: createWorkerProbes(sources),
     limits,
     clock,
     logger,
     metrics,
     latency,
-    gate,
+    authorizer,
     tls,
-    door: new LoopbackBypass(values.allowUnauthenticatedLoopback),
+    loopbackBypass: new LoopbackBypass(values.allowUnauthenticatedLoopback),
     allowedHosts: values.allowedHosts,
     allowedOrigins: values.allowedOrigins,
-    livePage: values.statusPageUrl,
+    statusPageUrl: values.statusPageUrl,
   });
   const { host } = values;
   const peerPort = await listener.listen({ host, port: values.peerPort });
   const port = await listenOn(api.server, host, values.port);
   if (values.opsPort > 0) {
     await listenOn(
-      createOpsServer({ probes: createWorkerProbes(shown), metrics }, api.faults),
+      createOpsServer({ probes: createWorkerProbes(sources), metrics }, api.faults),
       host,
       values.opsPort,
     );
   }
   worker.start();
-  ticks.start();
+  ticker.start();
   monitorFreeSpace(configuration.dataDir, worker, store);
   const { storeId, bootCount, replicas } = store.recovered;
   const found = { storeId, bootCount, replicas: replicas.length };
   logger.info('worker started', { host, port, peerPort, pid: process.pid, ...found });
-  stopInOrder(parts, listener, api, () => (leaving = true));
+  installShutdown(components, listener, api, () => (leaving = true));
 }
 
 /**
  * Opens the local store. If it has lost data, quarantines it and creates an empty one, which is then rebuilt
  * from peers.
  */
-async function openOwnStore(
+async function openStore(
   { clusterId, dataDir }: WorkerConfiguration,
   runId: string,
   endOfTick: EndOfTick,
@@ -304,7 +310,7 @@ async function openOwnStore(
         logger.error('damage found in the table', { event: 'corruption_detected', partition });
         onCorruption(partition);
       },
-      onHeld: ({ heldFor, ...held }) => logger.warn(heldTexts[heldFor], { ...held }),
+      onHeld: ({ heldFor, ...held }) => logger.warn(fileLockMessages[heldFor], { ...held }),
       onFailure: (error) => {
         logger.error('the disk failed', errorLogFields(error));
         process.exit(failureExitCode);
@@ -331,14 +337,14 @@ async function openOwnStore(
 }
 
 /** Deletes quarantined files. On failure they are still reported, so the controller repeats the command. */
-async function deleteAside(number: number): Promise<void> {
+async function deleteQuarantined(number: number): Promise<void> {
   await deleteQuarantinedStore(configuration.dataDir, number).catch((error: unknown) =>
     logger.warn('files put aside are not deleted', { number, ...errorLogFields(error) }),
   );
 }
 
 /** Quarantines the local store and exits. The supervisor restarts the process. */
-async function endStore(store: LocalStore, reason: string, word: QuarantineKind): Promise<never> {
+async function quarantineAndExit(store: LocalStore, reason: string, kind: QuarantineKind): Promise<never> {
   logger.error('the worker must end', { reason });
   // The final checkpoint fails on a full disk. That is acceptable, because the files are needed only for
   // manual review.
@@ -346,13 +352,13 @@ async function endStore(store: LocalStore, reason: string, word: QuarantineKind)
   const { dataDir, clusterId } = configuration;
   logger.error('store put aside', {
     event: 'store_quarantined',
-    files: quarantineLocalStore(dataDir, clusterId, id, word),
+    files: quarantineLocalStore(dataDir, clusterId, id, kind),
   });
   process.exit(failureExitCode);
 }
 
-function stopInOrder(
-  { store, worker, ticks, peers, controllers, restorer, tracer }: Parts,
+function installShutdown(
+  { store, worker, ticker, peers, controllers, restorer, tracer }: Components,
   listener: TcpListener,
   api: Api,
   onLeave: () => void,
@@ -370,13 +376,13 @@ function stopInOrder(
   shutdown.addStep('go on answering', values.shutdownDelayMs + stepTimeoutMs, async () => {
     await pause(handOver ? values.shutdownDelayMs : 0);
     // If the process was starved of CPU, the timer above can fire before pending requests have been read.
-    for (let turn = 0; turn < lastTurns; turn += 1) await pause(1);
+    for (let turn = 0; turn < finalIterations; turn += 1) await pause(1);
   });
   let apiClosed: Promise<void> | undefined;
-  const closeApi = () => (apiClosed ??= api.close(answerTimeoutMs));
-  shutdown.addStep('finish requests', answerTimeoutMs + stepTimeoutMs, closeApi);
+  const closeApi = () => (apiClosed ??= api.close(responseTimeoutMs));
+  shutdown.addStep('finish requests', responseTimeoutMs + stepTimeoutMs, closeApi);
   shutdown.addStep('close streams', stepTimeoutMs, () => {
-    ticks.stop();
+    ticker.stop();
     worker.end();
     listener.close();
     peers.close();

@@ -95,7 +95,7 @@ export interface Table {
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
   /** Returns the newest idempotency record that has the same scope as `recordId`. */
-  getReply(partition: number, recordId: string): IdempotencyRecord | null;
+  getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /**
    * Applies entries that directly follow the applied position. `done` is called when reads see them, before
    * they are synced to disk. `full` means that there was no space and nothing was applied.
@@ -111,14 +111,14 @@ export interface Table {
   checkpoint(done: (synced: AppliedPosition[]) => void): void;
 
   /** Opens a consistent snapshot of one partition. Only a few may be open at a time. */
-  openCopy(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void;
+  openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void;
   /** Reads the next encoded rows of a snapshot, about `bytesMax` bytes. `last` is set on the final chunk. */
-  readCopy(
+  readSnapshot(
     handle: number,
     bytesMax: number,
     done: (chunk: { rows: Uint8Array; last: boolean }) => void,
   ): void;
-  closeCopy(handle: number): void;
+  closeSnapshot(handle: number): void;
 
   /**
    * Stages a snapshot chunk alongside the existing rows. Chunk 0 discards any earlier staged rows. With
@@ -133,7 +133,7 @@ export interface Table {
    * Durably replaces the partition's rows with the staged snapshot, and returns the log time of its latest
    * entry. The log must already have switched to the snapshot.
    */
-  installCopy(partition: number, stageNumber: number, done: (logTime: number) => void): void;
+  installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void;
   /** Deletes all data of a partition from the table, including staged snapshots. */
   drop(partition: number, done: () => void): void;
 }
@@ -141,12 +141,12 @@ export interface Table {
 /** Persists the access policy and passes it to the authorizer. */
 export interface PolicyStore {
   /** The policy found on disk at startup, or null if it is missing or unusable. */
-  readonly found: SerializedPolicy | null;
+  readonly stored: SerializedPolicy | null;
   /**
    * Persists a policy, on a best-effort basis if the disk fails. If it does not match its hash, nothing is
-   * stored and `isGood` is false.
+   * stored and `isValid` is false.
    */
-  keep(copy: SerializedPolicy, done: (isGood: boolean) => void): void;
+  save(copy: SerializedPolicy, done: (isValid: boolean) => void): void;
   adopt(copy: SerializedPolicy): void;
 }
 
@@ -209,7 +209,7 @@ export interface LocalReplicas {
     done: (outcome: ChangesOutcome) => void,
   ): void;
   /** Reads committed entries from any replica that still has them. */
-  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
+  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
   /** Returns the partition's current log time in milliseconds, or null if this worker is not its primary. */
   logTime(partition: number): number | null;
   /**
@@ -286,21 +286,21 @@ export interface Restorer {
    * Starts or continues the requested restore, and returns its progress. `wanted` is a `RestoreSpec` as
    * JSON.
    */
-  take(wanted: string, order: RestoreCommand | null): RestoreState;
+  advance(wanted: string, order: RestoreCommand | null): RestoreState;
 }
 
 /** Writes this worker's part of full backups and of the log archive. */
 export interface BackupHandlers {
-  order(controller: string, order: BackupCommand): void;
+  handleCommand(controller: string, handleCommand: BackupCommand): void;
   /** Handles a log archive command. */
-  orderLog(controller: string, order: LogArchiveCommand): void;
-  controllerGone(controller: string): void;
+  handleLogCommand(controller: string, handleCommand: LogArchiveCommand): void;
+  controllerDisconnected(controller: string): void;
 }
 
 /** Restores keys from a backup into the running cluster. */
 export interface KeyRestoreHandler {
-  order(controller: string, order: KeyRestoreCommand): void;
-  controllerGone(controller: string): void;
+  handleCommand(controller: string, handleCommand: KeyRestoreCommand): void;
+  controllerDisconnected(controller: string): void;
 }
 
 export interface WorkerOptions {
@@ -321,7 +321,7 @@ export interface WorkerOptions {
   /** If omitted, this worker cannot restore a local store. */
   restorer?: Restorer;
   /** If omitted, this worker cannot write backups. */
-  archives?: BackupHandlers;
+  backups?: BackupHandlers;
   keyRestores?: KeyRestoreHandler;
   checksum: Checksum;
   /** Omitted if the cluster does not distribute the access policy. */
@@ -337,7 +337,7 @@ export interface WorkerOptions {
   /** Receives events for logs and metrics. */
   observe: (event: WorkerLogEvent) => void;
   /** Deletes the files of the quarantined local store with this number. */
-  deletePutAside: (number: number) => void;
+  deleteQuarantined: (number: number) => void;
   /**
    * Quarantines the local store and exits the process; the next boot creates a new one. If `isKept` is set,
    * it may hold the only copy of some data and must never be deleted automatically.

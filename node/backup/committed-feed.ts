@@ -13,7 +13,7 @@ import { packGroups } from '../storage/entry-batch.js';
 export interface FeedReplicas {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
-  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
+  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
 }
 
 export interface FeedOptions {
@@ -112,7 +112,7 @@ export class CommittedFeed {
     followed.isReading = true;
     this.readsUnderWay += 1;
     const read = { fromSeq: followed.readSeq + 1, throughSeq: Infinity, bytesMax: stretchBytesMax };
-    this.options.replicas.readPast(partition, read, (outcome) => {
+    this.options.replicas.readHistory(partition, read, (outcome) => {
       this.readsUnderWay -= 1;
       followed.isReading = false;
       const isFollowed = this.followed.get(partition) === followed;

@@ -37,9 +37,9 @@ export function createBackupHandlers({
     report: (controller, report) => controllers.send(controller, { type: 'log', report }),
   });
   return {
-    order: (controller, order) => backups.order(controller, order),
-    orderLog: (controller, order) => log.order(controller, order),
-    controllerGone(controller) {
+    handleCommand: (controller, order) => backups.order(controller, order),
+    handleLogCommand: (controller, order) => log.order(controller, order),
+    controllerDisconnected(controller) {
       backups.controllerGone(controller);
       log.controllerGone(controller);
     },

@@ -7,20 +7,20 @@
 export class EventLoopBudget {
   private spent = 0;
   private readonly waiting: (() => void)[] = [];
-  private isPlanned = false;
+  private isScheduled = false;
 
   /**
-   * @param perTurn - The budget of one iteration.
-   * @param endOfTurn - Runs a function once, at the end of the current event loop iteration.
+   * @param perIteration - The budget of one iteration.
+   * @param defer - Runs a function once, at the end of the current event loop iteration.
    */
   constructor(
-    private readonly perTurn: number,
-    private readonly endOfTurn: (run: () => void) => void,
+    private readonly perIteration: number,
+    private readonly defer: (run: () => void) => void,
   ) {}
 
   /** True if the budget is exhausted, so that further work must call `wait`. */
   get isSpent(): boolean {
-    return this.spent >= this.perTurn;
+    return this.spent >= this.perIteration;
   }
 
   /** Queues `run` until the budget is renewed. Callbacks run in call order. */
@@ -32,13 +32,13 @@ export class EventLoopBudget {
   spend(cost: number): void {
     if (cost === 0) return;
     this.spent += cost;
-    if (this.isPlanned) return;
-    this.isPlanned = true;
-    this.endOfTurn(this.next);
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    this.defer(this.next);
   }
 
   private readonly next = (): void => {
-    this.isPlanned = false;
+    this.isScheduled = false;
     this.spent = 0;
     while (!this.isSpent) {
       const run = this.waiting.shift();

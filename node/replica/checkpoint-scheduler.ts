@@ -4,13 +4,13 @@
  */
 import type { AppliedPosition, Clock, Table } from '../ports.js';
 
-const everyMs = 2_000;
+const intervalMs = 2_000;
 
 export class CheckpointScheduler {
   private notBefore = 0;
   private running = false;
   /** True if entries were applied since the last checkpoint started. */
-  private isWanted = false;
+  private isNeeded = false;
 
   constructor(
     private readonly table: Table,
@@ -19,11 +19,11 @@ export class CheckpointScheduler {
   ) {}
 
   get isIdle(): boolean {
-    return !this.running && !this.isWanted;
+    return !this.running && !this.isNeeded;
   }
 
   applied(): void {
-    this.isWanted = true;
+    this.isNeeded = true;
   }
 
   /**
@@ -35,13 +35,13 @@ export class CheckpointScheduler {
   tick(isFinishing: boolean, isDiskFull: boolean): void {
     // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting
     // the log frees space.
-    const isWanted = (this.isWanted || isDiskFull) && !isFinishing;
-    if (this.running || !isWanted || this.clock.now() < this.notBefore) return;
+    const isNeeded = (this.isNeeded || isDiskFull) && !isFinishing;
+    if (this.running || !isNeeded || this.clock.now() < this.notBefore) return;
     this.running = true;
-    this.isWanted = false;
+    this.isNeeded = false;
     this.table.checkpoint((positions) => {
       this.running = false;
-      this.notBefore = this.clock.now() + everyMs;
+      this.notBefore = this.clock.now() + intervalMs;
       this.done(positions);
     });
   }

@@ -15,18 +15,18 @@ import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { WorkerOptions } from '../ports.js';
 
 /** Prefix of the controller name on a relayed link. */
-const relayed = 'through ';
+const relayedPrefix = 'through ';
 
 export class ControllerRelay {
   constructor(
     private readonly options: WorkerOptions,
     /** Handles a request that is addressed to this worker. */
-    private readonly take: (controller: string, request: ControlRequest) => void,
+    private readonly onRequest: (controller: string, request: ControlRequest) => void,
   ) {}
 
   report(controller: string, report: WorkerReport): void {
-    if (!controller.startsWith(relayed)) return this.options.controllers.send(controller, report);
-    const [via = '', name = ''] = controller.slice(relayed.length).split(' ');
+    if (!controller.startsWith(relayedPrefix)) return this.options.controllers.send(controller, report);
+    const [via = '', name = ''] = controller.slice(relayedPrefix.length).split(' ');
     const payload = encode(workerReportCodec, report);
     this.options.peers.send(via, { type: 'relay', controller: name, towards: 'controller', payload });
   }
@@ -46,7 +46,7 @@ export class ControllerRelay {
       return this.options.controllers.send(controller, { type: 'relayed', worker: peer, payload });
     }
     try {
-      this.take(`${relayed}${peer} ${controller}`, decode(controlRequestCodec, payload));
+      this.onRequest(`${relayedPrefix}${peer} ${controller}`, decode(controlRequestCodec, payload));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.options.observe({ message: 'relayed request does not parse', fields: { reason: error.message } });

@@ -111,23 +111,27 @@ export class EffectRunner {
         });
       }
       case 'openCopy':
-        return table.openCopy(effect.partition, (copy) => resume(() => effect.done(copy)));
+        return table.openSnapshot(effect.partition, (snapshot) => resume(() => effect.done(snapshot)));
       case 'readCopy':
-        return table.readCopy(effect.handle, effect.bytesMax, (chunk) => resume(() => effect.done(chunk)));
+        return table.readSnapshot(effect.handle, effect.bytesMax, (chunk) =>
+          resume(() => effect.done(chunk)),
+        );
       case 'closeCopy':
-        return table.closeCopy(effect.handle);
+        return table.closeSnapshot(effect.handle);
       case 'stage':
         return table.stage(effect.partition, effect.stage, (outcome) => resume(() => effect.done(outcome)));
       case 'installCopy':
-        return table.installCopy(effect.partition, effect.number, (time) => resume(() => effect.done(time)));
+        return table.installSnapshot(effect.partition, effect.number, (time) =>
+          resume(() => effect.done(time)),
+        );
       case 'drop':
         return table.drop(effect.partition, () => resume(effect.done));
       case 'keepAccess':
-        return this.options.access?.keep(effect.copy, (isGood) => resume(() => effect.done(isGood)));
+        return this.options.access?.save(effect.copy, (isGood) => resume(() => effect.done(isGood)));
       case 'adoptAccess':
         return this.options.access?.adopt(effect.copy);
       case 'deletePutAside':
-        return this.options.deletePutAside(effect.number);
+        return this.options.deleteQuarantined(effect.number);
     }
   }
 }

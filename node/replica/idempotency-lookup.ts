@@ -31,12 +31,14 @@ export function recordIdOf(operation: WriteOperation): string {
  * @returns Null if the write has no idempotency key.
  */
 export function lookUpIdempotency(
-  table: Pick<Table, 'getReply'>,
+  table: Pick<Table, 'getIdempotencyRecord'>,
   partition: number,
   operation: WriteOperation,
 ): IdempotencyLookup | null {
   if (operation.idempotencyKey === '') return null;
   const recordId = recordIdOf(operation);
-  const reply = table.getReply(partition, recordId) ?? table.getReply(partition, operation.idempotencyKey);
+  const reply =
+    table.getIdempotencyRecord(partition, recordId) ??
+    table.getIdempotencyRecord(partition, operation.idempotencyKey);
   return { recordId, reply };
 }

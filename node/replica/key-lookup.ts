@@ -32,7 +32,7 @@ import { QueueLookup } from './queue-lookup.js';
 const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 /** Placeholder version, used when only the existence of a row matters. */
-const someVersion: Version = { epoch: 0, seq: 0 };
+const placeholderVersion: Version = { epoch: 0, seq: 0 };
 /** Operations that do not depend on the stored value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
 
@@ -50,8 +50,8 @@ export class KeyLookup {
 
   /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
   row(partition: number, operation: ReadOperation): Row | null | 'corrupt' {
-    const { consistency, atLeast } = operation;
-    if (consistency === 'linearizable' && atLeast === null) {
+    const { consistency, atLeast: minVersion } = operation;
+    if (consistency === 'linearizable' && minVersion === null) {
       const known = this.machine.known(partition, operation, true);
       if (known !== undefined && (known.row !== null || known.version === null)) return known.row;
     }
@@ -70,7 +70,7 @@ export class KeyLookup {
       return row === 'corrupt' ? row : (row?.version ?? null);
     }
     const found = this.table.has(partition, operation.key);
-    if (found !== 'corrupt') return found ? someVersion : null;
+    if (found !== 'corrupt') return found ? placeholderVersion : null;
     this.foundCorruption(partition);
     return found;
   }
@@ -111,11 +111,14 @@ export class KeyLookup {
    * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if finding an
    *   unclaimed job takes more than one event loop iteration.
    */
-  rowsOf(partition: number, operation: WriteOperation): Map<string, Row | null> | null | 'corrupt' | 'long' {
+  transactionRows(
+    partition: number,
+    operation: WriteOperation,
+  ): Map<string, Row | null> | null | 'corrupt' | 'long' {
     const transaction = tryDecodeTransaction(operation);
     const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
     if (transaction === null) return null;
-    const jobs = this.queues.keysOf(partition, transaction);
+    const jobs = this.queues.claimedKeys(partition, transaction);
     if (jobs === 'corrupt') this.foundCorruption(partition);
     if (typeof jobs === 'string') return jobs;
     const needed = readKeys(transaction, jobs);
@@ -135,9 +138,9 @@ export class KeyLookup {
     }
     if (operation.mayHaveTies !== true) return rows;
     const keys = transaction.operations.map(({ key }) => key);
-    const marks = this.marksOf(partition, keys);
-    if (marks === 'corrupt') return marks;
-    for (const [name, mark] of marks) rows.set(name, mark);
+    const markers = this.dependentsMarkers(partition, keys);
+    if (markers === 'corrupt') return markers;
+    for (const [name, marker] of markers) rows.set(name, marker);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
     // The expiry record of a dependent key references its owner, which the transaction may be deleting.
     for (const key of observedKeys(transaction).map(expiryRecordKey)) {
@@ -161,14 +164,14 @@ export class KeyLookup {
   }
 
   /** Loads the dependents markers of these keys, by the `toKeyString` of each marker. */
-  marksOf(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
-    const marks = new Map<string, Row | null>();
-    for (const mark of keys.map(dependentsMarkerKey)) {
-      const row = this.existence(partition, mark);
+  dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
+    const markers = new Map<string, Row | null>();
+    for (const marker of keys.map(dependentsMarkerKey)) {
+      const row = this.existence(partition, marker);
       if (row === 'corrupt') return row;
-      marks.set(toKeyString(mark), row);
+      markers.set(toKeyString(marker), row);
     }
-    return marks;
+    return markers;
   }
 
   /**
@@ -179,7 +182,7 @@ export class KeyLookup {
     const found = this.table.has(partition, key);
     if (found === 'corrupt') this.foundCorruption(partition);
     if (found === 'corrupt' || !found) return found === 'corrupt' ? found : null;
-    return { version: someVersion, contentType: '', value: noValue };
+    return { version: placeholderVersion, contentType: '', value: noValue };
   }
 
   private rowInTable(partition: number, { key }: Operation): Row | null | 'corrupt' {
@@ -205,12 +208,14 @@ function expiringKeys({ operations }: Transaction): Set<string> {
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
   const items = [...conditions, ...operations.filter(isRead)];
-  const ending = operations.filter(isRead).flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
+  const expiryKeys = operations.filter(isRead).flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
   const owners = operations.flatMap(({ type, key, value }) =>
     type === 'tie' ? keysToAttachDependent(key, value) : [],
   );
   const jobRecords = operations.flatMap(keysOfJobOperation);
   return new Set(
-    [...items.map(({ key }) => key), ...ending, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString),
+    [...items.map(({ key }) => key), ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(
+      toKeyString,
+    ),
   );
 }

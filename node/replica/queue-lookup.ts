@@ -10,13 +10,13 @@ import type { Transaction } from '../../core/protocol/model/transaction.js';
 import type { ReplicaMachine } from '../../core/replication/replica-machine.js';
 import type { Table } from '../ports.js';
 
-const jobsAtOnce = 256;
+const jobsPerRead = 256;
 /** Number of keys read from the end of a queue. Clients can also store keys other than jobs there. */
 const tailKeys = 64;
-const claimsAtOnce = 1_024;
+const claimsPerRead = 1_024;
 /** Maximum number of table scans per event loop iteration, for a queue that starts with many claimed jobs. */
-const readsPerTurn = 16;
-const form = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
+const maxReadsPerIteration = 16;
+const readDefaults = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
 
 export class QueueLookup {
   constructor(
@@ -28,7 +28,7 @@ export class QueueLookup {
    * Returns the keys of the jobs that a transaction will claim, and their internal keys. `long` means that
    * the scan is incomplete; a retry continues it.
    */
-  keysOf(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
+  claimedKeys(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
     if (!this.loadTails(partition, operations)) return 'corrupt';
     const keys: Uint8Array[] = [];
     for (const { type, key } of operations) {
@@ -47,7 +47,7 @@ export class QueueLookup {
     if (queues.length === 0) return true;
     let isIntact = true;
     this.machine.queues.loadTails(partition, queues, (range) => {
-      const read = { ...form, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
+      const read = { ...readDefaults, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
       const found = this.table.readRange(partition, read);
       if (found === 'corrupt') isIntact = false;
       return found === 'corrupt' ? [] : found.rows.map(({ key }) => toKeyString(key));
@@ -61,13 +61,18 @@ export class QueueLookup {
    */
   private find(partition: number, queue: Uint8Array): 'found' | 'corrupt' | 'long' {
     const { queues } = this.machine;
-    for (let reads = 0; reads < readsPerTurn; reads += 1) {
+    for (let reads = 0; reads < maxReadsPerIteration; reads += 1) {
       const range = queues.unread(partition, queue);
       if (range === null) return 'found';
-      const jobs = this.table.readRange(partition, { ...form, range, wanted: 'keys', limit: jobsAtOnce });
+      const jobs = this.table.readRange(partition, {
+        ...readDefaults,
+        range,
+        wanted: 'keys',
+        limit: jobsPerRead,
+      });
       if (jobs === 'corrupt') return jobs;
-      const held: KeyRange = claimRecordRange(range.start, jobs.next ?? range.end);
-      const read = { ...form, range: held, wanted: 'values', limit: claimsAtOnce } as const;
+      const claimRange: KeyRange = claimRecordRange(range.start, jobs.next ?? range.end);
+      const read = { ...readDefaults, range: claimRange, wanted: 'values', limit: claimsPerRead } as const;
       const claims = this.table.readRange(partition, read);
       if (claims === 'corrupt') return claims;
       queues.found(partition, queue, { jobs, claims });

@@ -16,10 +16,10 @@ const stalledMs = 2_000;
 export class ValueBudget {
   private readonly partitions = new Map<number, { bytes: number; progressAt: number }>();
 
-  /** @param endOfTurn - Runs a function once, at the end of the current event loop iteration. */
+  /** @param defer - Runs a function once, at the end of the current event loop iteration. */
   constructor(
     private readonly clock: Pick<Clock, 'now'>,
-    private readonly endOfTurn: (run: () => void) => void,
+    private readonly defer: (run: () => void) => void,
   ) {}
 
   /**
@@ -39,7 +39,7 @@ export class ValueBudget {
     this.partitions.set(partition, own);
     own.bytes += bytes;
     return (outcome) => {
-      this.endOfTurn(() => {
+      this.defer(() => {
         own.bytes -= bytes;
         own.progressAt = this.clock.now();
         if (own.bytes === 0) this.partitions.delete(partition);

@@ -38,7 +38,7 @@ import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { ValueBudget } from './value-budget.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
-const largeBytesPerTurn = 512 * 1024;
+const largeBytesPerIteration = 512 * 1024;
 
 const tooLarge: WriteOutcome = {
   type: 'unchanged',
@@ -58,39 +58,39 @@ const tooLargeToReplay: WriteOutcome = {
 export class Worker implements WorkerInbox, LocalReplicas {
   private readonly machine: ReplicaMachine;
   private readonly effects: EffectRunner;
-  private readonly stored: KeyLookup;
+  private readonly lookup: KeyLookup;
   private readonly largeReads: EventLoopBudget;
   private readonly transactionValues: ValueBudget;
   private readonly controllers: ControllerRelay;
   private readonly checkpoints: CheckpointScheduler;
   private ringVersion = 0;
   private onRing: (ring: RingRecord) => void = () => undefined;
-  private readonly at: ClockReading = { now: 0, wall: 0 };
+  private readonly clockReading: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
   /** Stats for metrics. */
-  readonly measured: ReplicaStats;
+  readonly stats: ReplicaStats;
 
   constructor(private readonly options: WorkerOptions) {
-    this.measured = new ReplicaStats(options.timesWrites ?? true);
+    this.stats = new ReplicaStats(options.timesWrites ?? true);
     this.machine = new ReplicaMachine({
       ...options,
-      measurements: this.measured,
+      measurements: this.stats,
       position: () => options.log.position,
-      heldAccess: options.access?.found,
+      heldAccess: options.access?.stored,
     });
-    this.stored = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
-    this.largeReads = new EventLoopBudget(largeBytesPerTurn, options.defer);
+    this.lookup = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
+    this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
     this.transactionValues = new ValueBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
     this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
-      if (!this.effects.ended) this.run(this.machine.checkpointed(this.instant(), positions));
+      if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
     });
     this.effects = new EffectRunner(options, {
       resume: (continuation) => {
-        if (!this.effects.ended) this.run(this.machine.resume(this.instant(), continuation));
+        if (!this.effects.ended) this.run(this.machine.resume(this.readClocks(), continuation));
       },
       flush: () => {
-        if (!this.effects.ended) this.run(this.machine.flush(this.instant()));
+        if (!this.effects.ended) this.run(this.machine.flush(this.readClocks()));
       },
       report: (controller, report) => this.controllers.report(controller, report),
       applied: () => this.checkpoints.applied(),
@@ -98,7 +98,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   start(): void {
-    this.run(this.machine.start(this.instant(), this.options.recovered));
+    this.run(this.machine.start(this.readClocks(), this.options.recovered));
   }
 
   /** True if the next tick has no work in progress to advance. */
@@ -111,13 +111,13 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * is idle.
    */
   tick(): void {
-    this.run(this.machine.tick(this.instant()));
+    this.run(this.machine.tick(this.readClocks()));
     this.checkpoints.tick(this.machine.isFinishing, this.isDiskFull());
   }
 
   /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
   leave(): void {
-    this.run(this.machine.leave(this.instant()));
+    this.run(this.machine.leave(this.readClocks()));
   }
 
   /** Stops the worker. No further effects are executed, whatever events still arrive. */
@@ -125,7 +125,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.effects.ended = true;
   }
 
-  get leading(): number {
+  get primaryCount(): number {
     return this.inspect().filter((replica) => replica.leader?.active === true).length;
   }
 
@@ -147,7 +147,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /** Number of partitions for which this worker holds a valid read lease. */
-  get leased(): number {
+  get leaseCount(): number {
     const { context } = this.machine;
     return this.inspect().filter((replica) => {
       const { leader } = replica;
@@ -159,7 +159,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return this.machine.context.controllers.size;
   }
 
-  get copiesSent(): number {
+  get snapshotsBeingSent(): number {
     return this.machine.context.copiesSent;
   }
 
@@ -172,12 +172,12 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /** Totals of the quarantined local stores in the data directory. */
-  get putAside(): QuarantineTotals {
+  get quarantine(): QuarantineTotals {
     return quarantineTotals(this.machine.context.diskPressure.putAside);
   }
 
   diskMeasured(space: DiskSpace): void {
-    this.run(this.machine.diskMeasured(this.instant(), space));
+    this.run(this.machine.diskMeasured(this.readClocks(), space));
   }
 
   connectedPeers(): WorkerId[] {
@@ -188,7 +188,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * Returns the latest recorded boot of a peer's local store, or null if there is none. Without `storeId`,
    * the most recently seen local store is used.
    */
-  rememberedRun(peer: WorkerId, storeId = ''): PeerBoot | null {
+  recordedBoot(peer: WorkerId, storeId = ''): PeerBoot | null {
     const { peerMemory } = this.machine.context;
     return (storeId === '' ? peerMemory.latest(peer) : peerMemory.of(peer, storeId)) ?? null;
   }
@@ -199,21 +199,21 @@ export class Worker implements WorkerInbox, LocalReplicas {
     operation: WriteOperation,
     done: (outcome: WriteOutcome) => void,
   ): void {
-    if (this.effects.ended) return done(ending);
+    if (this.effects.ended) return done(shuttingDown);
     const { machine } = this;
     if (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done)))
       return;
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
-    const version = this.stored.version(partition, operation);
+    const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corrupt);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
     if (operation.type === 'delete' && operation.mayHaveTies === true) {
-      const marks = this.stored.marksOf(partition, [operation.key]);
-      if (marks === 'corrupt') return done(corrupt);
-      stored.rows = marks;
+      const markers = this.lookup.dependentsMarkers(partition, [operation.key]);
+      if (markers === 'corrupt') return done(corrupt);
+      stored.rows = markers;
     }
-    this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
+    this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
 
   private transact(
@@ -223,17 +223,17 @@ export class Worker implements WorkerInbox, LocalReplicas {
     respond: (outcome: WriteOutcome) => void,
   ): void {
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
-    if (this.stored.isTooLarge(partition, operation))
+    if (this.lookup.isTooLarge(partition, operation))
       return respond(idempotency?.reply ? tooLargeToReplay : tooLarge);
-    const bytes = this.stored.returnedBytes(partition, operation);
+    const bytes = this.lookup.returnedBytes(partition, operation);
     const done = this.transactionValues.reserve(partition, bytes, respond);
     if (done === null) return respond(tooManyValues);
-    const rows = this.stored.rowsOf(partition, operation);
+    const rows = this.lookup.transactionRows(partition, operation);
     if (rows === 'corrupt') return done(corrupt);
     if (rows === null) return done(malformed);
     if (rows === 'long') return done(longQueue);
     const stored = { version: null, idempotency, rows };
-    this.run(this.machine.write(this.instant(), partition, epoch, operation, stored, done));
+    this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
 
   read(
@@ -242,27 +242,27 @@ export class Worker implements WorkerInbox, LocalReplicas {
     operation: ReadOperation,
     done: (outcome: ReadOutcome) => void,
   ): void {
-    if (this.effects.ended) return done(ending);
+    if (this.effects.ended) return done(shuttingDown);
     const { largeReads } = this;
     if (
       largeReads.isSpent &&
       this.options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes
     )
       return largeReads.wait(() => this.read(partition, epoch, operation, done));
-    const row = this.stored.row(partition, operation);
+    const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corrupt);
     if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
-    this.run(this.machine.read(this.instant(), partition, epoch, operation, row, done));
+    this.run(this.machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
   readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void {
-    if (this.effects.ended) return done(ending);
+    if (this.effects.ended) return done(shuttingDown);
     const table = this.options.table.readRange(partition, read);
     if (table === 'corrupt') {
       this.foundCorruption(partition);
       return done(corrupt);
     }
-    this.run(this.machine.readRange(this.instant(), partition, epoch, read, table, done));
+    this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
   }
 
   readChanges(
@@ -271,17 +271,17 @@ export class Worker implements WorkerInbox, LocalReplicas {
     read: ChangesRead,
     done: (outcome: ChangesOutcome) => void,
   ): void {
-    if (this.effects.ended) return done(ending);
-    this.run(this.machine.readChanges(this.instant(), partition, epoch, read, done));
+    if (this.effects.ended) return done(shuttingDown);
+    this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }
 
-  readPast(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
-    if (this.effects.ended) return done(ending);
-    this.run(this.machine.readPast(this.instant(), partition, read, done));
+  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
+    if (this.effects.ended) return done(shuttingDown);
+    this.run(this.machine.readPast(this.readClocks(), partition, read, done));
   }
 
   logTime(partition: number): number | null {
-    return this.machine.logTime(this.instant(), partition);
+    return this.machine.logTime(this.readClocks(), partition);
   }
 
   awaitCommit(partition: number, run: () => void): void {
@@ -293,46 +293,47 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * partitions.
    */
   foundCorruption(partition: number | null): void {
-    this.run(this.machine.foundCorruption(this.instant(), partition));
+    this.run(this.machine.foundCorruption(this.readClocks(), partition));
   }
 
   peerConnected(peer: PeerBoot): void {
-    this.run(this.machine.peerConnected(this.instant(), peer));
+    this.run(this.machine.peerConnected(this.readClocks(), peer));
   }
 
   peerDisconnected(peer: WorkerId): void {
-    this.run(this.machine.peerDisconnected(this.instant(), peer));
+    this.run(this.machine.peerDisconnected(this.readClocks(), peer));
   }
 
   peerMessages(peer: WorkerId, messages: PeerMessage[]): void {
     for (const message of messages) if (message.type === 'relay') this.controllers.relay(peer, message);
-    this.run(this.machine.peerMessages(this.instant(), peer, messages));
+    this.run(this.machine.peerMessages(this.readClocks(), peer, messages));
   }
 
   controllerConnected(controller: string, runId: string): void {
-    this.run(this.machine.controllerConnected(this.instant(), controller, runId));
+    this.run(this.machine.controllerConnected(this.readClocks(), controller, runId));
   }
 
   controllerDisconnected(controller: string): void {
-    this.options.archives?.controllerGone(controller);
-    this.options.keyRestores?.controllerGone(controller);
-    this.run(this.machine.controllerDisconnected(this.instant(), controller));
+    this.options.backups?.controllerDisconnected(controller);
+    this.options.keyRestores?.controllerDisconnected(controller);
+    this.run(this.machine.controllerDisconnected(this.readClocks(), controller));
   }
 
   controllerRequest(controller: string, request: ControlRequest): void {
     if (request.type === 'relay') return this.controllers.forward(controller, request);
     if (request.type === 'restore') return this.restore(controller, request);
-    if (request.type === 'backup') return this.options.archives?.order(controller, request.order);
-    if (request.type === 'log') return this.options.archives?.orderLog(controller, request.order);
-    if (request.type === 'keyRestore') return this.options.keyRestores?.order(controller, request.order);
+    if (request.type === 'backup') return this.options.backups?.handleCommand(controller, request.order);
+    if (request.type === 'log') return this.options.backups?.handleLogCommand(controller, request.order);
+    if (request.type === 'keyRestore')
+      return this.options.keyRestores?.handleCommand(controller, request.order);
     const startsCut = request.type === 'longHold' || (request.type === 'mark' && request.step === 'hold');
     if (startsCut) this.beforeCut();
-    this.run(this.machine.controllerRequest(this.instant(), controller, request));
+    this.run(this.machine.controllerRequest(this.readClocks(), controller, request));
   }
 
   private restore(controller: string, { requestId, wanted, order }: ControlRequestOf<'restore'>): void {
     const mayRestore = this.isEmpty || !isRuleEnabled('restore-needs-empty-store');
-    const state = mayRestore ? this.options.restorer?.take(wanted, order) : notEmpty;
+    const state = mayRestore ? this.options.restorer?.advance(wanted, order) : notEmpty;
     if (state !== undefined) this.controllers.report(controller, { type: 'restore', requestId, ...state });
   }
 
@@ -343,20 +344,20 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /** Reads both clocks into a reused object. That is safe because each step copies the values first. */
-  private instant(): ClockReading {
+  private readClocks(): ClockReading {
     const { clock } = this.options;
-    this.at.now = clock.now();
-    this.at.wall = clock.wall();
-    return this.at;
+    this.clockReading.now = clock.now();
+    this.clockReading.wall = clock.wall();
+    return this.clockReading;
   }
 
   private run(effects: Effect[]): void {
     if (!this.effects.run(effects)) return;
-    if (this.measured.isAnswering) this.measured.answered(this.options.clock.now());
-    this.tellRing();
+    if (this.stats.isAnswering) this.stats.answered(this.options.clock.now());
+    this.notifyRingChange();
   }
 
-  private tellRing(): void {
+  private notifyRingChange(): void {
     const ring = this.ring();
     if (ring === null || ring.version === this.ringVersion) return;
     this.ringVersion = ring.version;
@@ -381,5 +382,9 @@ const longQueue: NotApplied = {
   detail: 'many jobs of the queue are held, and it takes a moment to find one that is not',
 };
 /** The outcome of all requests after `end`, when the local store may already be closed. */
-const ending: NotApplied = { type: 'notApplied', reason: 'unavailable', detail: 'this worker is ending' };
+const shuttingDown: NotApplied = {
+  type: 'notApplied',
+  reason: 'unavailable',
+  detail: 'this worker is ending',
+};
 const notEmpty = { failed: 'It holds a ring, or data.', found: null, made: null };

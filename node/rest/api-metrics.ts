@@ -16,7 +16,7 @@ import { RequestCounts } from './request-counts.js';
 type FailureReason = (typeof failureReasons)[number];
 
 /** Metric label by failure reason. Null marks a client error, which is not counted as a failure. */
-const reasonOf: Record<NotAppliedReason, FailureReason | null> = {
+const failureLabels: Record<NotAppliedReason, FailureReason | null> = {
   noQuorum: 'no_quorum',
   moving: 'moving',
   moved: 'unavailable',
@@ -42,12 +42,12 @@ export class ApiMetrics {
   }
 
   /** Counts a request without recording its latency, for rejected requests and long polls. */
-  counted(method: string, status: number): void {
+  count(method: string, status: number): void {
     this.requests.count(method, status);
   }
 
   /** Counts a request and records `tookMs`, measured from when the request was fully received. */
-  answered(method: string, status: number, tookMs: number): void {
+  observe(method: string, status: number, tookMs: number): void {
     if (!this.metrics.enabled) return;
     this.requests.count(method, status);
     const row = requestMethods.indexOf(method as (typeof requestMethods)[number]);
@@ -57,7 +57,7 @@ export class ApiMetrics {
   /** Counts an outcome if the operation was not applied or its result is unknown. */
   outcome(operation: 'read' | 'write', outcome: WriteOutcome | ReadOutcome): void {
     if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') return;
-    const reason = outcome.type === 'unknown' ? 'outcome_unknown' : reasonOf[outcome.reason];
+    const reason = outcome.type === 'unknown' ? 'outcome_unknown' : failureLabels[outcome.reason];
     if (reason === null) return;
     const counts = this.failures[operation];
     counts.set(reason, (counts.get(reason) ?? 0) + 1);
@@ -80,14 +80,14 @@ export class ApiMetrics {
 /** Registers the coordinator's counters as metrics. */
 export function registerGatewayMetrics(
   metrics: Metrics,
-  gateway: { counts: CoordinatorCounts; watching: number },
+  gateway: { counts: CoordinatorCounts; watchCount: number },
 ): void {
   const { counts } = gateway;
-  metrics.gauge(requestMetrics.watches, () => gateway.watching);
+  metrics.gauge(requestMetrics.watches, () => gateway.watchCount);
   metrics.gauge(requestMetrics.inFlight, () => counts.inFlight);
   metrics.total(requestMetrics.forwards, () => counts.forwarded);
-  metrics.total(requestMetrics.forwardsBroken, () => counts.forwardsBroken);
-  metrics.total(requestMetrics.repeated, () => counts.retried);
+  metrics.total(requestMetrics.forwardFailures, () => counts.forwardFailures);
+  metrics.total(requestMetrics.retries, () => counts.retried);
   metrics.total(requestMetrics.overloaded, () => counts.overloaded);
-  metrics.total(requestMetrics.expired, () => counts.expired);
+  metrics.total(requestMetrics.timeouts, () => counts.timedOut);
 }

@@ -28,7 +28,7 @@ import type { StatusProviders } from '../telemetry/status/status-view.js';
 export interface ApiOptions extends AllowedOrigins {
   workerId: string;
   store: KvBackend;
-  views: StatusProviders;
+  statusProviders: StatusProviders;
   probes: Probes;
   limits: Limits;
   clock: Clock;
@@ -38,17 +38,17 @@ export interface ApiOptions extends AllowedOrigins {
   metrics: Metrics;
   latency: LatencyHistory;
   /** The authorizer. Without one, all requests are allowed. */
-  gate?: RequestAuthorizer | null;
+  authorizer?: RequestAuthorizer | null;
   /** URL of the controller's status page, or null if it is not configured. */
-  livePage?: string | null;
+  statusPageUrl?: string | null;
   /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
   /** Loopback authentication bypass. Disabled by default. */
-  door?: LoopbackBypass;
+  loopbackBypass?: LoopbackBypass;
   /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
   /** Overrides for the default connection limits and timeouts. */
-  bounds?: Partial<HttpLimits>;
+  httpLimits?: Partial<HttpLimits>;
 }
 
 export interface Api {
@@ -65,17 +65,17 @@ export interface Api {
 }
 
 /** Minimum interval between warnings about too many connections. */
-const crowdedToldMs = 60_000;
+const connectionWarningIntervalMs = 60_000;
 
 export function createApi(options: ApiOptions): Api {
-  const { limits, clock, logger, metrics, latency, gate = null, timers = systemTimers } = options;
+  const { limits, clock, logger, metrics, latency, authorizer = null, timers = systemTimers } = options;
   const faults = new RequestErrorBoundary(logger, metrics);
   const store = withFailStop(options.store, (error) => faults.fatal(error));
-  const { tls = new ClientTls('none', null, null), door = new LoopbackBypass(false) } = options;
+  const { tls = new ClientTls('none', null, null), loopbackBypass = new LoopbackBypass(false) } = options;
   const guard = new OriginGuard(options);
-  const bounds = { ...defaultHttpLimits, ...options.bounds };
-  const crowdedOut = metrics.counter(requestMetrics.crowdedOut);
-  let crowdedToldAt = -Infinity;
+  const httpLimits = { ...defaultHttpLimits, ...options.httpLimits };
+  const droppedConnections = metrics.counter(requestMetrics.droppedConnections);
+  let lastConnectionWarningAt = -Infinity;
   const failures = new FailureLog(logger, clock);
   const requests = new ApiMetrics(metrics);
   const service = new KvService({
@@ -84,35 +84,35 @@ export function createApi(options: ApiOptions): Api {
     clock,
     timers,
     latency,
-    authorizer: gate,
+    authorizer,
     metrics: requests,
   });
-  const shared = { faults, guard, gate, door };
+  const shared = { faults, guard, authorizer, loopbackBypass };
   const http = new HttpServer({
     routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
     service,
-    refused: (method, status) => requests.counted(method, status),
-    others: createStatusApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
+    onRejected: (method, status) => requests.count(method, status),
+    fallbackHandler: createStatusApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),
     clock,
-    bounds,
+    httpLimits,
     tls,
     ...shared,
     failed: (request) => {
       latency.failed(clock.wall());
-      failures.tell(request);
+      failures.record(request);
     },
-    crowded: (action) => {
-      crowdedOut.add({ action });
-      if (clock.now() - crowdedToldAt < crowdedToldMs) return;
-      crowdedToldAt = clock.now();
-      logger.warn('clients have too many connections', { action, most: bounds.connectionsMax });
+    onConnectionDropped: (action) => {
+      droppedConnections.add({ action });
+      if (clock.now() - lastConnectionWarningAt < connectionWarningIntervalMs) return;
+      lastConnectionWarningAt = clock.now();
+      logger.warn('clients have too many connections', { action, most: httpLimits.connectionsMax });
     },
   });
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);
-  metrics.gauge(requestMetrics.certificateEnd, () => tls.certificateEndsAt / 1_000);
-  metrics.total(requestMetrics.plain, () => [
-    [{ result: 'served' }, tls.plain.served],
-    [{ result: 'rejected' }, tls.plain.refused],
+  metrics.gauge(requestMetrics.certificateExpiration, () => tls.certificateExpiresAt / 1_000);
+  metrics.total(requestMetrics.plaintextRequests, () => [
+    [{ result: 'served' }, tls.plaintextCounts.served],
+    [{ result: 'rejected' }, tls.plaintextCounts.rejected],
   ]);
   return {
     server: http.server,

@@ -45,7 +45,7 @@ export interface DataRoute {
   /** OpenAPI path template. A trailing parameter may contain slashes. */
   path: string;
   /** OpenAPI path item. Its operations define the allowed methods. */
-  contract: object;
+  pathItem: object;
   endpoint(services: DataServices): Endpoint;
 }
 
@@ -54,34 +54,34 @@ const keys = ({ service, limits }: DataServices) => new KvEndpoint(service, limi
 export const dataRoutes: readonly DataRoute[] = [
   {
     path: '/v1/batch',
-    contract: batchOperations,
+    pathItem: batchOperations,
     endpoint: ({ service, limits }) => new BatchEndpoint(service, limits),
   },
-  { path: '/v1/keys', contract: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
+  { path: '/v1/keys', pathItem: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
   {
     path: '/v1/txn',
-    contract: transactionOperations,
+    pathItem: transactionOperations,
     endpoint: ({ service, limits }) => new TransactionEndpoint(service, limits),
   },
-  { path: '/v1/claim', contract: claimOperations, endpoint: ({ service }) => new ClaimEndpoint(service) },
+  { path: '/v1/claim', pathItem: claimOperations, endpoint: ({ service }) => new ClaimEndpoint(service) },
   {
     path: '/v1/redrive',
-    contract: redriveOperations,
+    pathItem: redriveOperations,
     endpoint: ({ service }) => new RedriveEndpoint(service),
   },
-  { path: '/v1/watch', contract: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
+  { path: '/v1/watch', pathItem: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   {
     path: '/v1/export',
-    contract: exportOperations,
+    pathItem: exportOperations,
     endpoint: ({ service, clock }) => new ExportEndpoint(service, clock),
   },
   {
     path: '/v1/history',
-    contract: historyOperations,
+    pathItem: historyOperations,
     endpoint: ({ service }) => new HistoryEndpoint(service),
   },
-  { path: '/v1/kv', contract: keyOperations(queryKey, ''), endpoint: keys },
-  { path: '/v1/kv/{key}', contract: keyOperations(pathKey, 'ByPath'), endpoint: keys },
+  { path: '/v1/kv', pathItem: keyOperations(queryKey, ''), endpoint: keys },
+  { path: '/v1/kv/{key}', pathItem: keyOperations(pathKey, 'ByPath'), endpoint: keys },
 ];
 
 export class ServedRoute {
@@ -90,10 +90,10 @@ export class ServedRoute {
   private readonly methods: readonly string[];
 
   constructor(
-    { contract }: DataRoute,
+    { pathItem }: DataRoute,
     readonly endpoint: Endpoint,
   ) {
-    this.methods = Object.keys(contract)
+    this.methods = Object.keys(pathItem)
       .filter((name) => name !== 'parameters')
       .map((name) => name.toUpperCase());
     this.allow = this.methods.join(', ');
@@ -103,28 +103,29 @@ export class ServedRoute {
   accept(head: RequestHead, target: SplitTarget): ApiRequest {
     if (!this.methods.includes(head.method))
       throw new KvorumError('method-not-allowed', `This path takes ${this.allow}, not ${head.method}.`);
-    const call = this.endpoint.accept(head, target);
+    const apiRequest = this.endpoint.accept(head, target);
     if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw this.endpoint.bodyTooLarge();
-    return call;
+    return apiRequest;
   }
 }
 
 export class ServedRoutes {
-  private readonly whole = new Map<string, ServedRoute>();
-  private readonly beginnings: { path: string; route: ServedRoute }[] = [];
+  private readonly exactRoutes = new Map<string, ServedRoute>();
+  private readonly prefixRoutes: { path: string; route: ServedRoute }[] = [];
 
   constructor(routes: readonly DataRoute[], services: DataServices) {
     for (const declared of routes) {
       const route = new ServedRoute(declared, declared.endpoint(services));
       const parameterAt = declared.path.indexOf('{');
-      if (parameterAt < 0) this.whole.set(declared.path, route);
-      else this.beginnings.push({ path: declared.path.slice(0, parameterAt), route });
+      if (parameterAt < 0) this.exactRoutes.set(declared.path, route);
+      else this.prefixRoutes.push({ path: declared.path.slice(0, parameterAt), route });
     }
   }
 
   /** Returns the route for a path, or null if it is not a data route. */
   find(path: string): ServedRoute | null {
-    for (const beginning of this.beginnings) if (path.startsWith(beginning.path)) return beginning.route;
-    return this.whole.get(path) ?? null;
+    for (const prefixRoute of this.prefixRoutes)
+      if (path.startsWith(prefixRoute.path)) return prefixRoute.route;
+    return this.exactRoutes.get(path) ?? null;
   }
 }

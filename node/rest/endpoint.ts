@@ -22,7 +22,7 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
     method: string,
     request: Request,
     body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void;
 }

@@ -36,8 +36,8 @@ export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: str
   return { versions };
 }
 
-function malformed(name: string, why: string): KvorumError {
-  return new KvorumError('malformed-header', `${name}: ${why}`);
+function malformed(name: string, reason: string): KvorumError {
+  return new KvorumError('malformed-header', `${name}: ${reason}`);
 }
 
 /** Returns the precondition of a write. Throws `malformed-header` if both headers are present. */

@@ -8,9 +8,9 @@ import type { KvBackend, Watch } from '../ports.js';
 
 /** Returns a store that passes every exception thrown by `store`, or by one of its watches, to `fatal`. */
 export function withFailStop(store: KvBackend, fatal: (error: unknown) => never): KvBackend {
-  const guarded = <T>(call: () => T): T => {
+  const guarded = <T>(apiRequest: () => T): T => {
     try {
-      return call();
+      return apiRequest();
     } catch (error) {
       return fatal(error);
     }

@@ -29,9 +29,9 @@ export function splitTarget(target: string): SplitTarget {
     const match = /^https?:\/\/[^/?#]*/i.exec(target);
     if (match !== null) start = match[0].length;
   }
-  const mark = target.indexOf('?', start);
-  if (mark < 0) return { path: start === 0 ? target : target.slice(start), query: '' };
-  return { path: target.slice(start, mark), query: target.slice(mark + 1) };
+  const queryStart = target.indexOf('?', start);
+  if (queryStart < 0) return { path: start === 0 ? target : target.slice(start), query: '' };
+  return { path: target.slice(start, queryStart), query: target.slice(queryStart + 1) };
 }
 
 function hexValue(code: number): number {
@@ -41,7 +41,7 @@ function hexValue(code: number): number {
 }
 
 /** Percent-decodes latin1 text to bytes. Returns null if a `%` is not followed by two hex digits. */
-function percentDecoded(text: string): Buffer | null {
+function percentDecode(text: string): Buffer | null {
   const bytes = Buffer.from(text, 'latin1');
   let to = bytes.indexOf(0x25);
   if (to < 0) return bytes;
@@ -89,7 +89,7 @@ export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): 
   // A byte takes at most three characters, so longer input can be rejected without decoding.
   if (encoded.length > 3 * maxKeyBytes)
     throw malformedKey(`it is longer than ${maxKeyBytes} bytes (--max-key-bytes)`);
-  const key = percentDecoded(encoded);
+  const key = percentDecode(encoded);
   if (key === null) throw malformedKey('a % is not followed by two hexadecimal digits');
   return validateKey(key, maxKeyBytes);
 }
@@ -103,8 +103,8 @@ export function validateKey(key: Buffer, maxKeyBytes: number): Buffer {
   return key;
 }
 
-function malformedKey(why: string): KvorumError {
-  return new KvorumError('malformed-key', `The key is refused: ${why}.`);
+function malformedKey(reason: string): KvorumError {
+  return new KvorumError('malformed-key', `The key is refused: ${reason}.`);
 }
 
 /** Decodes query parameters. Throws if any is unknown (listing all of those), repeated or malformed. */
@@ -158,7 +158,7 @@ const plainText = /^[!-$&-*,-~]*$/;
 
 function decodeComponent(text: string): string {
   if (plainText.test(text)) return text;
-  const bytes = percentDecoded(text.replaceAll('+', ' '));
+  const bytes = percentDecode(text.replaceAll('+', ' '));
   if (bytes === null || !isUtf8(bytes))
     throw new KvorumError('malformed-query', 'the query is not percent-encoded UTF-8');
   return bytes.toString('utf8');

@@ -35,7 +35,7 @@ export class FailureLog {
     private readonly clock: Pick<Clock, 'now'>,
   ) {}
 
-  tell(failed: FailedRequest): void {
+  record(failed: FailedRequest): void {
     const now = this.clock.now();
     if (now - this.since >= secondMs) {
       this.since = now;

@@ -10,7 +10,7 @@ import type { Change } from '../cluster/watch/change.js';
 export interface WaitingClaim {
   queue: Uint8Array;
   waitMs: number;
-  caller: { readonly isGone: boolean; whenBarred(end: () => void): void };
+  caller: { readonly isGone: boolean; onRevoked(end: () => void): void };
   /** Attempts the claim, and calls back once. `isEmpty` means that no job was available. */
   attempt(done: (isEmpty: boolean) => void): void;
   /** Called once, with the time between the arrival of the request and its last attempt. */
@@ -76,7 +76,7 @@ class WaitList implements WatchSink {
       isLast: false,
       cancelTimer: timers.after(claim.waitMs, () => this.attemptLast(waiter)),
     };
-    claim.caller.whenBarred(() => this.stop(waiter));
+    claim.caller.onRevoked(() => this.stop(waiter));
     this.waiters.push(waiter);
     if (this.waiters.length > this.sweepAt) this.sweep();
     // The request may be a retry that has already claimed a job, so it must not wait behind the others.

@@ -7,6 +7,6 @@ export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
 }
 
 /** Returns a `malformed-body` error. `where` is the position of the row, such as `operation 3`. */
-export function malformedBody(where: string, why: string): KvorumError {
-  return new KvorumError('malformed-body', `Nothing was applied: ${where}: ${why}.`);
+export function malformedBody(where: string, reason: string): KvorumError {
+  return new KvorumError('malformed-body', `Nothing was applied: ${where}: ${reason}.`);
 }

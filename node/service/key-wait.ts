@@ -34,14 +34,14 @@ export class KeyWait<Result extends object> implements WatchSink {
   constructor(
     private readonly request: WaitRequest<Result>,
     private readonly context: Pick<OperationContext, 'store' | 'clock' | 'timers'>,
-    private readonly caller: Pick<Caller, 'isGone' | 'whenBarred'>,
+    private readonly caller: Pick<Caller, 'isGone' | 'onRevoked'>,
   ) {
     this.startedAt = context.clock.now();
   }
 
   start(): void {
     // Permissions can be revoked during the first attempt too.
-    this.caller.whenBarred(() => this.stop());
+    this.caller.onRevoked(() => this.stop());
     this.attempt();
   }
 

@@ -24,20 +24,20 @@ export interface Authorizer {
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: Tagged): void;
   /** Returns whether a caller that passed {@link check} has another permission. Records nothing. */
-  permits(caller: Caller, need: RequiredPermission): boolean;
+  permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /** Charges the request body, immediately before execution. */
   start(caller: Caller, request: Tagged, bodyBytes: number): void;
   /** Audits a completed request and charges its response. */
-  answered(caller: Caller, request: Tagged, status: number | undefined, responseBytes: number): void;
+  complete(caller: Caller, request: Tagged, status: number | undefined, responseBytes: number): void;
 }
 
 export interface ServiceMetrics {
   /** Counts a request and records its latency. */
-  answered(method: string, status: number, tookMs: number): void;
+  observe(method: string, status: number, tookMs: number): void;
   /** Counts a request whose duration is not a latency, such as a long poll. */
-  counted(method: string, status: number): void;
+  count(method: string, status: number): void;
   /** Counts a read or write that the store could not complete. */
   outcome(access: 'read' | 'write', failure: StoreFailure): void;
 }
@@ -71,7 +71,7 @@ export class KvService {
     const { store, limits, clock, timers } = options;
     this.context = {
       ...{ store, limits, clock, timers },
-      permits: (caller, need) => this.authorizer?.permits(caller, need) ?? true,
+      permits: (caller, permission) => this.authorizer?.permits(caller, permission) ?? true,
       claimWaiters: new ClaimWaiters({ store, clock, timers }),
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
@@ -127,8 +127,8 @@ export class KvService {
       const tookMs = clock.now() - startedAt;
       this.measure(operation, result, tookMs);
       const isTimed = operation.isLongRunning !== true && (result as Measurable).waitedMs === undefined;
-      if (isTimed) metrics.answered(caller.method, response.status, tookMs);
-      else metrics.counted(caller.method, response.status);
+      if (isTimed) metrics.observe(caller.method, response.status, tookMs);
+      else metrics.count(caller.method, response.status);
       this.record(caller, command, response);
       respond(response);
     });
@@ -167,7 +167,7 @@ export class KvService {
 
   /** Audits an authorized request and charges its response, whether or not the client is still connected. */
   record(caller: Caller, request: Tagged, { status, body }: FormattedResponse): void {
-    this.authorizer?.answered(caller, request, status, body.length);
+    this.authorizer?.complete(caller, request, status, body.length);
   }
 
   /**
@@ -187,7 +187,7 @@ export class KvService {
       ...{ ...settings, clock, limits },
       store: { write, read: (operation, done) => store.read(operation, done) },
       authorize: (row) => this.authorizer?.check(caller, row),
-      audit: (row) => this.authorizer?.answered(caller, row, undefined, 0),
+      audit: (row) => this.authorizer?.complete(caller, row, undefined, 0),
     });
   }
 

@@ -36,7 +36,7 @@ import {
 /** A key with its expiry. A permanent key has neither of the two fields. */
 export interface ExpiringRow extends RangeRow {
   /** The remaining TTL in milliseconds. */
-  leftMs?: number;
+  remainingMs?: number;
   /** The owner of a dependent key. */
   owner?: Uint8Array;
 }
@@ -117,7 +117,7 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringP
 function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): ExpiringRow {
   if (deadline === undefined) return row;
   const { owner, at } = deadline;
-  return owner === undefined ? { ...row, leftMs: at } : { ...row, owner: keyStringToBytes(owner) };
+  return owner === undefined ? { ...row, remainingMs: at } : { ...row, owner: keyStringToBytes(owner) };
 }
 
 function versionedName({ key, version }: { key: Uint8Array; version: Version | null }): string {
@@ -168,10 +168,10 @@ async function readDeadlines(
   if (span === null) return deadlines;
   const names = new Set(rows.map(versionedName));
   // Expiring keys are shorter than the limit, so a truncated bound selects the same ones.
-  const placeOf = (key: Uint8Array) => internalKey(key).subarray(0, maxRangeBoundBytes);
+  const toBound = (key: Uint8Array) => internalKey(key).subarray(0, maxRangeBoundBytes);
   const prefixBytes = internalKey(new Uint8Array(0)).length;
-  for (let start: Uint8Array | null = placeOf(span.start); start !== null;) {
-    const page = await list(store, internalQuery(query, { start, end: placeOf(span.end) }, 'values'));
+  for (let start: Uint8Array | null = toBound(span.start); start !== null;) {
+    const page = await list(store, internalQuery(query, { start, end: toBound(span.end) }, 'values'));
     for (const { key, value } of page.rows) {
       const deadline = parseExpiryRecord(value);
       const name = versionedName({ key: key.subarray(prefixBytes), version: deadline.version });
@@ -205,7 +205,7 @@ async function readAtomically(store: PageReader, key: Uint8Array): Promise<Expir
   const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
   const { rows, numbers } = await readTransaction(store, {
     conditions: [],
-    operations: [timeLeftOf(key)],
+    operations: [remainingTtlOperation(key)],
     reads,
   });
   const [row, stored] = rows;
@@ -225,15 +225,15 @@ export async function readRemainingTtl(store: PageReader, key: Uint8Array): Prom
   const conditions = [{ key, version: null, exists: true }];
   const { outcome, numbers } = await readTransaction(store, {
     conditions,
-    operations: [timeLeftOf(key)],
+    operations: [remainingTtlOperation(key)],
     reads: [],
   });
-  const [leftMs = -1] = numbers;
+  const [remainingMs = -1] = numbers;
   if (outcome !== 'done') return null;
-  return leftMs < 0 ? Infinity : leftMs;
+  return remainingMs < 0 ? Infinity : remainingMs;
 }
 
-function timeLeftOf(key: Uint8Array): Transaction['operations'][number] {
+function remainingTtlOperation(key: Uint8Array): Transaction['operations'][number] {
   return { ...defaultOperationFields, type: 'left', key };
 }
 

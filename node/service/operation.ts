@@ -28,7 +28,7 @@ export interface Caller {
   /** The request that was last authorized. Initially null; only the service sets it. */
   authorized: Tagged | null;
   /** Registers a callback that ends a waiting request if the client loses its permissions. */
-  whenBarred(end: () => void): void;
+  onRevoked(end: () => void): void;
 }
 
 /** The dependencies of operations. */
@@ -39,7 +39,7 @@ export interface OperationContext {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Returns whether an authorized caller also has a permission that its command does not require. */
-  permits(caller: Caller, need: RequiredPermission): boolean;
+  permits(caller: Caller, permission: RequiredPermission): boolean;
   readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;

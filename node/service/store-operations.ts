@@ -32,7 +32,7 @@ export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
   /** The remaining TTL in milliseconds, if the key has one and it is known. */
   expiresInMs?: number;
   /** The remaining duration of a renewed job claim, in milliseconds. */
-  heldForMs?: number;
+  claimExpiresInMs?: number;
 };
 
 export interface PreconditionFailed {
@@ -166,8 +166,8 @@ export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult 
   const applied: AppliedWrite = { ...outcome, created: result?.rows[0]?.version === null };
   // The time that remained for the first attempt would be misleading in a retry.
   const keptMs = expiry.type === 'keep' && !outcome.replayed ? (result?.numbers[0] ?? -1) : -1;
-  const leftMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;
-  if (leftMs >= 0) applied.expiresInMs = leftMs;
+  const remainingMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;
+  if (remainingMs >= 0) applied.expiresInMs = remainingMs;
   return applied;
 }
 

@@ -145,9 +145,9 @@ export function isIfAbsent({ type, versions }: Condition): boolean {
  */
 export function permissionsOfWrite(write: Write): RequiredPermission[] {
   const { type, key, condition } = write;
-  const needs: RequiredPermission[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
-  if (condition.type !== 'none') needs.push({ verb: 'read', keys: key });
+  const permissions: RequiredPermission[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
+  if (condition.type !== 'none') permissions.push({ verb: 'read', keys: key });
   if (type === 'put' && write.expiry?.type === 'owner')
-    needs.push({ verb: 'read', keys: write.expiry.owner });
-  return needs;
+    permissions.push({ verb: 'read', keys: write.expiry.owner });
+  return permissions;
 }

@@ -15,7 +15,7 @@ import type { PolicyStore } from '../ports.js';
 const fileName = 'access.json';
 
 export class PolicyFile implements PolicyStore {
-  readonly found: SerializedPolicy | null;
+  readonly stored: SerializedPolicy | null;
   /** Number of policies rejected as invalid, including the one found on disk. */
   refused = 0;
   /** Why the most recent document was rejected; '' if it was accepted. */
@@ -28,14 +28,14 @@ export class PolicyFile implements PolicyStore {
     private readonly folder: string,
     private readonly logger: Pick<Logger, 'error' | 'warn'>,
   ) {
-    this.found = this.read();
+    this.stored = this.read();
   }
 
   /**
    * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
    * faulty disk cannot block a revocation.
    */
-  keep(copy: SerializedPolicy, done: (isGood: boolean) => void): void {
+  save(copy: SerializedPolicy, done: (isGood: boolean) => void): void {
     const fault = faultOf(copy);
     this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
     if (fault !== '') {

@@ -132,7 +132,7 @@ export class TableStore implements Table {
     return this.reader.valueBytes(partition, key);
   }
 
-  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     this.snapshot.begin();
     return this.reader.getReply(partition, idempotencyKey);
   }
@@ -171,12 +171,12 @@ export class TableStore implements Table {
     this.thread.post({ type: 'checkpoint', id: this.expect('synced', ({ positions }) => done(positions)) });
   }
 
-  openCopy(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void {
+  openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void {
     const id = this.expect('copyOpened', ({ handle, atSeq }) => done({ handle, atSeq }));
     this.thread.post({ type: 'openCopy', id, partition });
   }
 
-  readCopy(
+  readSnapshot(
     handle: number,
     bytesMax: number,
     done: (chunk: { rows: Uint8Array; last: boolean }) => void,
@@ -185,7 +185,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'readCopy', id, handle, bytesMax });
   }
 
-  closeCopy(handle: number): void {
+  closeSnapshot(handle: number): void {
     this.thread.post({ type: 'closeCopy', handle });
   }
 
@@ -200,7 +200,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'stage', id, partition, part: { ...stage, rows } }, [rows.buffer]);
   }
 
-  installCopy(partition: number, stageNumber: number, done: (logTime: number) => void): void {
+  installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void {
     const id = this.expect('installed', ({ logTime }) => done(logTime));
     this.thread.post({ type: 'installCopy', id, partition, stageNumber });
   }

@@ -64,8 +64,8 @@ export class AccessChanges {
     let busyUntil = 0;
     this.adopted.delete(node.id);
     return {
-      found,
-      keep: (copy, done) => {
+      stored: found,
+      save: (copy, done) => {
         busyUntil = Math.max(scheduler.now, busyUntil) + this.random.between(0.1, keptMsMax);
         process.later(busyUntil - scheduler.now, 'access kept', () => {
           // A superseded process writes to a different disk.

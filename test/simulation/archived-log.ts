@@ -50,9 +50,9 @@ export class ArchivedLog {
       startChild: (told) => new SimulatedChild(this, run.process, told),
     });
     return {
-      order: () => undefined,
-      orderLog: (controller, order) => host.order(controller, order),
-      controllerGone: (controller) => host.controllerGone(controller),
+      handleCommand: () => undefined,
+      handleLogCommand: (controller, order) => host.order(controller, order),
+      controllerDisconnected: (controller) => host.controllerGone(controller),
     };
   }
 

@@ -162,7 +162,7 @@ export class BackupRestoration extends Restoration {
   }
 
   override restorerOf(run: WorkerRun): Restorer {
-    return { take: (_wanted, order) => this.take(run, order) };
+    return { advance: (_wanted, order) => this.take(run, order) };
   }
 
   private take(run: WorkerRun, order: RestoreCommand | null): RestoreState {

@@ -374,9 +374,7 @@ export class Nemesis {
       if (other === node) return true;
       const { run } = other;
       return (
-        run !== null &&
-        !run.process.paused &&
-        (run.worker.rememberedRun(node.id)?.bootCount ?? 0) >= bootCount
+        run !== null && !run.process.paused && (run.worker.recordedBoot(node.id)?.bootCount ?? 0) >= bootCount
       );
     });
   }

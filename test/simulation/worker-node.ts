@@ -171,14 +171,14 @@ export class WorkerRun implements Endpoint {
         },
       },
       controllers: { send: (controller, report) => queue(this.reportOutbox, controller, report) },
-      archives: world.archivedLog.hostOf(this, (controller, report) =>
+      backups: world.archivedLog.hostOf(this, (controller, report) =>
         queue(this.reportOutbox, controller, { type: 'log', report }),
       ),
       access: world.access.keeperOf(this),
       checksum,
       defer: (run) => this.process.defer(run),
       observe: (note) => this.observed(note),
-      deletePutAside: () => undefined,
+      deleteQuarantined: () => undefined,
       stop: (reason, isKept) => world.crashed(this, reason, isKept ? 'kept' : 'disowned'),
     });
     this.gateway = new Gateway({
@@ -189,7 +189,7 @@ export class WorkerRun implements Endpoint {
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
       hasCapability: (peer, capability) =>
-        hasCapability(this.worker.rememberedRun(peer)?.runId ?? '', capability),
+        hasCapability(this.worker.recordedBoot(peer)?.runId ?? '', capability),
       defer: (run) => this.process.defer(run),
       checksum,
     });
@@ -254,7 +254,7 @@ export class WorkerRun implements Endpoint {
       return this.worker.controllerConnected(peer.name, this.world.controllerRunId);
     this.worker.peerConnected({ ...peer.identity });
     // The peer's handshake includes the last boot of this worker that it has recorded.
-    const seen = peer.worker.rememberedRun(this.name, this.identity.storeId);
+    const seen = peer.worker.recordedBoot(this.name, this.identity.storeId);
     if (seen !== null) {
       const { storeId, bootCount, runId } = seen;
       this.worker.peerMessages(peer.name, [{ type: 'remembered', storeId, bootCount, runId }]);

@@ -17,7 +17,7 @@ it.each<[TransactionOperation['type'], number]>([
 ])('keeps the version for %s, and %d bytes of the value', (type, bytes) => {
   const stored = new KeyLookup({ get: () => row } as never, { context: {} } as never, () => undefined);
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
-  const rows = stored.rowsOf(
+  const rows = stored.transactionRows(
     0,
     transactionOperation({ conditions: [], operations, reads: [] }, '', defaultLimits),
   );

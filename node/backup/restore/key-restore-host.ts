@@ -54,7 +54,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
 
   constructor(private readonly options: KeyRestoreSupervisorOptions) {}
 
-  order(controller: string, order: KeyRestoreCommand): void {
+  handleCommand(controller: string, order: KeyRestoreCommand): void {
     if (order.type === 'end') return this.end(order.run);
     if (this.runs.has(order.run)) return;
     const report = begunReport(order);
@@ -87,7 +87,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
           store: store(),
           clock: new SystemClock(),
           limits,
-          existing,
+          onConflict: existing,
           isDryRun,
         });
         const ownerless = await writer.write(rows.map((row) => importRowOf(row, limits)));
@@ -126,7 +126,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
     this.timer = null;
   }
 
-  controllerGone(controller: string): void {
+  controllerDisconnected(controller: string): void {
     for (const [run, hosted] of this.runs) if (hosted.controller === controller) this.end(run);
   }
 }

@@ -52,7 +52,7 @@ export class LocalStoreRestorer implements Restorer {
     this.state = { failed: '', found, made: { ...order, loaded, storeId } };
   }
 
-  take(wanted: string, order: RestoreCommand | null): RestoreState {
+  advance(wanted: string, order: RestoreCommand | null): RestoreState {
     // Discard the progress of a different restore request.
     if (this.wanted !== wanted) this.state = nothing;
     this.wanted = wanted;

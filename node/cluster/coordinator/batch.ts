@@ -8,8 +8,8 @@ export interface ItemRunner<Item> {
   keyOf(item: Item): string;
   /** Returns how much of `thresholds.batchWritesInFlight` an item uses while it runs. */
   weightOf(item: Item): number;
-  /** Runs an item and calls `performed` once, possibly before returning. */
-  perform(item: Item, index: number, performed: () => void): void;
+  /** Runs an item and calls `onItemDone` once, possibly before returning. */
+  run(item: Item, index: number, onItemDone: () => void): void;
   /** Called once, after all items were performed. */
   done(): void;
 }
@@ -21,7 +21,7 @@ export class KeyOrderedRun<Item> {
   private readonly keys: string[];
   private next = 0;
   private inFlight = 0;
-  private left: number;
+  private remaining: number;
   private isDispatching = false;
 
   constructor(
@@ -29,11 +29,11 @@ export class KeyOrderedRun<Item> {
     private readonly runner: ItemRunner<Item>,
   ) {
     this.keys = items.map((item) => runner.keyOf(item));
-    this.left = items.length;
+    this.remaining = items.length;
   }
 
   start(): void {
-    if (this.left === 0) return this.runner.done();
+    if (this.remaining === 0) return this.runner.done();
     this.dispatch();
   }
 
@@ -47,7 +47,7 @@ export class KeyOrderedRun<Item> {
       const item = this.items[index] as Item;
       const weight = this.runner.weightOf(item);
       this.inFlight += weight;
-      this.runner.perform(item, index, () => this.performed(index, weight));
+      this.runner.run(item, index, () => this.onItemDone(index, weight));
     }
     this.isDispatching = false;
   }
@@ -68,14 +68,14 @@ export class KeyOrderedRun<Item> {
     return null;
   }
 
-  private performed(index: number, weight: number): void {
+  private onItemDone(index: number, weight: number): void {
     this.inFlight -= weight;
-    this.left -= 1;
+    this.remaining -= 1;
     const key = this.keys[index] ?? '';
-    const following = this.waiting.get(key)?.shift();
-    if (following === undefined) this.waiting.delete(key);
-    else this.ready.push(following);
-    if (this.left === 0) this.runner.done();
+    const nextIndex = this.waiting.get(key)?.shift();
+    if (nextIndex === undefined) this.waiting.delete(key);
+    else this.ready.push(nextIndex);
+    if (this.remaining === 0) this.runner.done();
     else this.dispatch();
   }
 }

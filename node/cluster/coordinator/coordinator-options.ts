@@ -21,16 +21,16 @@ export interface CoordinatorOptions {
    * Calls `run` when the connection to a peer has capacity for a large message. It is never called if the
    * connection closes first.
    */
-  whenRoom?: (peer: WorkerId, run: () => void) => void;
+  whenWritable?: (peer: WorkerId, run: () => void) => void;
   /** If true, the trace context of forwarded writes is sent to peers. */
   traces?: boolean;
   /**
    * Maximum number of requests in flight. It applies separately to client requests and to requests forwarded
    * by peers.
    */
-  requestsMax?: number;
-  /** Maximum total size of the values in flight. Like `requestsMax`, it applies to both groups separately. */
-  requestBytesMax?: number;
+  maxRequests?: number;
+  /** Maximum total size of the values in flight. Like `maxRequests`, it applies to both groups separately. */
+  maxRequestBytes?: number;
 }
 
 /** Request counters. `inFlight` is a gauge; the others are totals since startup. */
@@ -38,8 +38,8 @@ export interface CoordinatorCounts {
   inFlight: number;
   forwarded: number;
   /** Forwarded requests whose connection closed before the response arrived. */
-  forwardsBroken: number;
+  forwardFailures: number;
   retried: number;
   overloaded: number;
-  expired: number;
+  timedOut: number;
 }

@@ -32,10 +32,10 @@ import {
   adjustForUnknownAttempt,
   allowsAnyVoter,
   isRetryable,
-  readRequest,
+  createReadRequest,
   readTimedOut,
   valueBytes,
-  writeRequest,
+  createWriteRequest,
   writeTimedOut,
   type ReadRequest,
   type Request,
@@ -45,43 +45,43 @@ import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
 
-const requestsMaxDefault = 8_192;
-const requestBytesMaxDefault = 32 * 1024 * 1024;
+const defaultMaxRequests = 8_192;
+const defaultMaxRequestBytes = 32 * 1024 * 1024;
 
 /** Routes and retries single-key reads and writes. */
 export class Coordinator {
   readonly counts: CoordinatorCounts = {
     inFlight: 0,
     forwarded: 0,
-    forwardsBroken: 0,
+    forwardFailures: 0,
     retried: 0,
     overloaded: 0,
-    expired: 0,
+    timedOut: 0,
   };
   private readonly requests = new InFlightRequests();
-  private readonly waiting: RetryQueue;
-  private readonly forwards: OutboundForwards;
+  private readonly retryQueue: RetryQueue;
+  private readonly outbound: OutboundForwards;
   /** Requests that other workers forwarded to this one. */
-  private readonly forwarded: InboundForwards;
+  private readonly inbound: InboundForwards;
   private readonly largeWrites: LargeWriteLimiter;
-  private readonly standstill: StallDetector;
+  private readonly stallDetector: StallDetector;
   private readonly requestsMax: number;
   private readonly requestBytesMax: number;
 
   constructor(private readonly options: CoordinatorOptions) {
-    this.requestsMax = options.requestsMax ?? requestsMaxDefault;
-    this.requestBytesMax = options.requestBytesMax ?? requestBytesMaxDefault;
-    this.standstill = new StallDetector(options.limits, options.clock.now());
-    this.waiting = new RetryQueue(options);
-    this.forwards = new OutboundForwards(options);
+    this.requestsMax = options.maxRequests ?? defaultMaxRequests;
+    this.requestBytesMax = options.maxRequestBytes ?? defaultMaxRequestBytes;
+    this.stallDetector = new StallDetector(options.limits, options.clock.now());
+    this.retryQueue = new RetryQueue(options);
+    this.outbound = new OutboundForwards(options);
     this.largeWrites = new LargeWriteLimiter(options);
-    this.forwarded = new InboundForwards({
+    this.inbound = new InboundForwards({
       limits: options.limits,
       local: options.local,
       send: options.send,
       bulkBytesTo: options.bulkBytesTo ?? (() => 0),
-      requestsMax: this.requestsMax,
-      requestBytesMax: this.requestBytesMax,
+      maxRequests: this.requestsMax,
+      maxRequestBytes: this.requestBytesMax,
       largeWrites: this.largeWrites,
     });
   }
@@ -92,12 +92,12 @@ export class Coordinator {
    */
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     const deadline = this.deadline();
-    const mayHaveWaited = this.standstill.isJustOver(deadline - this.options.limits.requestDeadlineMs);
+    const mayHaveWaited = this.stallDetector.hasJustResumed(deadline - this.options.limits.requestDeadlineMs);
     if (mayHaveWaited && isRuleEnabled('no-writes-after-long-pause')) {
       const detail = 'this worker stood still, and the write may be older than the store remembers';
       return done({ type: 'notApplied', reason: 'unavailable', detail });
     }
-    this.begin(writeRequest(operation, deadline, done));
+    this.begin(createWriteRequest(operation, deadline, done));
   }
 
   /**
@@ -105,28 +105,28 @@ export class Coordinator {
    * a frame: use it in the current event loop iteration or copy it.
    */
   read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
-    this.begin(readRequest(operation, this.deadline(), done));
+    this.begin(createReadRequest(operation, this.deadline(), done));
   }
 
   peerMessage(from: WorkerId, message: PeerMessage): void {
     switch (message.type) {
       case 'forwardWrite':
-        return this.forwarded.write(from, message);
+        return this.inbound.write(from, message);
       case 'forwardRead':
-        return this.forwarded.read(from, message);
+        return this.inbound.read(from, message);
       case 'trace':
-        return this.forwarded.trace(from, message);
+        return this.inbound.trace(from, message);
       case 'writeReply':
       case 'transactionReply':
-        return this.writeReplied(from, message);
+        return this.onWriteReply(from, message);
       case 'readReply':
-        return this.readReplied(from, message);
+        return this.onReadReply(from, message);
       default:
     }
   }
 
   peerConnected(_peer: WorkerId): void {
-    for (const request of this.waiting.forConnection()) this.retry(request);
+    for (const request of this.retryQueue.forConnection()) this.retry(request);
   }
 
   /**
@@ -134,13 +134,13 @@ export class Coordinator {
    * unknown outcome.
    */
   peerDisconnected(peer: WorkerId): void {
-    this.forwarded.peerDisconnected(peer);
-    for (const request of this.waiting.forRoomTo(peer)) this.retry(request);
-    for (const request of this.forwards.takeAllOf(peer)) {
-      this.counts.forwardsBroken += 1;
+    this.inbound.peerDisconnected(peer);
+    for (const request of this.retryQueue.waitingForCapacity(peer)) this.retry(request);
+    for (const request of this.outbound.takeAllOf(peer)) {
+      this.counts.forwardFailures += 1;
       const detail = `the connection to ${peer} ended before it answered`;
-      if (request.kind === 'write') this.writeAnswered(request, { type: 'unknown', reason: detail }, 0);
-      else this.waiting.pause(request, 'unavailable', detail, 0);
+      if (request.kind === 'write') this.onWriteOutcome(request, { type: 'unknown', reason: detail }, 0);
+      else this.retryQueue.pause(request, 'unavailable', detail, 0);
     }
   }
 
@@ -148,25 +148,25 @@ export class Coordinator {
   ringChanged(): void {
     const ring = this.options.local.ring();
     if (ring === null) return;
-    for (const request of this.waiting.forRing(ring)) {
-      request.pauseMs = 0;
+    for (const request of this.retryQueue.forRing(ring)) {
+      request.backoffMs = 0;
       this.retry(request);
     }
-    for (const request of this.forwards.reads()) {
+    for (const request of this.outbound.reads()) {
       const isMoved = ring.partitions[request.partition]?.epoch !== request.epochTried;
-      if (isMoved && !allowsAnyVoter(request)) this.askAgain(request);
+      if (isMoved && !allowsAnyVoter(request)) this.resendRead(request);
     }
   }
 
   /** Processes deadlines and retries. */
   tick(): void {
     const now = this.options.clock.now();
-    this.standstill.tick(now);
+    this.stallDetector.tick(now);
     this.largeWrites.tick();
     for (let next = this.requests.first; next !== null && next.deadline <= now; next = this.requests.first)
       this.expire(next);
-    for (const request of this.waiting.due(now)) this.retry(request);
-    for (const request of this.forwards.lateReads(now)) this.askAgain(request);
+    for (const request of this.retryQueue.due(now)) this.retry(request);
+    for (const request of this.outbound.overdueReads(now)) this.resendRead(request);
   }
 
   private deadline(): number {
@@ -195,41 +195,41 @@ export class Coordinator {
     const { local } = this.options;
     const ring = local.ring();
     if (ring === null)
-      return this.waiting.pause(request, 'unavailable', 'this worker has not received a ring yet', 0);
+      return this.retryQueue.pause(request, 'unavailable', 'this worker has not received a ring yet', 0);
     if (request.partition < 0) request.partition = partitionOf(request.operation.key, ring.partitionCount);
     const { partition } = request;
     const record = ring.partitions[partition];
     if (record === undefined)
-      return this.waiting.pause(request, 'unavailable', `no partition ${partition}`, 0);
+      return this.retryQueue.pause(request, 'unavailable', `no partition ${partition}`, 0);
     const route = allowsAnyVoter(request)
       ? routeToVoter(this.options, partition, record, request.attempts)
       : routeToPrimary(this.options, partition, record);
     request.attempts += 1;
     request.epochTried = record.epoch;
-    if (route.type === 'none') return this.waiting.pause(request, route.reason, route.detail, 0);
+    if (route.type === 'none') return this.retryQueue.pause(request, route.reason, route.detail, 0);
     if (route.type === 'peer') {
       const capability = request.kind === 'write' ? request.operation.capability : undefined;
       if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true)
-        return this.waiting.pause(
+        return this.retryQueue.pause(
           request,
           'unavailable',
           `${route.peer} must be upgraded for this request`,
           0,
         );
       if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
-      else this.forwardWhenRoom(request, route.peer, record);
+      else this.forwardWhenWritable(request, route.peer, record);
       return;
     }
     request.stage = { type: 'local' };
     if (request.kind === 'write') {
       const { operation } = request;
-      const done = (outcome: WriteOutcome) => this.writeAnswered(request, outcome, 0);
+      const done = (outcome: WriteOutcome) => this.onWriteOutcome(request, outcome, 0);
       if (operation.value.length < largeValueThresholdBytes)
         local.write(partition, record.epoch, operation, done);
       else this.largeWrites.write(partition, record.epoch, operation, this.timeLeftMs(request), done);
     } else {
       local.read(partition, record.epoch, request.operation, (outcome) =>
-        this.readAnswered(request, outcome, 0),
+        this.onReadOutcome(request, outcome, 0),
       );
     }
   }
@@ -237,10 +237,10 @@ export class Coordinator {
   /**
    * Forwards a large write once the connection has capacity. Until it is sent, it is definitely not applied.
    */
-  private forwardWhenRoom(request: Request, peer: WorkerId, record: PartitionRecord): void {
-    if (this.options.whenRoom === undefined) return this.forward(request, peer, record);
+  private forwardWhenWritable(request: Request, peer: WorkerId, record: PartitionRecord): void {
+    if (this.options.whenWritable === undefined) return this.forward(request, peer, record);
     let hasWaited = false;
-    this.waiting.pauseForRoom(request, peer, () => {
+    this.retryQueue.pauseUntilWritable(request, peer, () => {
       // With so little time left, the primary would most likely reject it.
       if (hasWaited && this.largeWrites.isTooLate(this.timeLeftMs(request))) this.expire(request);
       else this.forward(request, peer, record);
@@ -250,48 +250,48 @@ export class Coordinator {
 
   private forward(request: Request, peer: WorkerId, record: PartitionRecord): void {
     this.counts.forwarded += 1;
-    this.forwards.send(request, peer, record.epoch);
+    this.outbound.send(request, peer, record.epoch);
   }
 
-  private writeReplied(from: WorkerId, message: PeerMessageOf<'writeReply' | 'transactionReply'>): void {
-    const request = this.forwards.take(from, message.id);
+  private onWriteReply(from: WorkerId, message: PeerMessageOf<'writeReply' | 'transactionReply'>): void {
+    const request = this.outbound.take(from, message.id);
     if (request?.kind === 'write')
-      this.writeAnswered(request, replyToOutcome(message, request.partition), message.ringVersion);
+      this.onWriteOutcome(request, replyToOutcome(message, request.partition), message.ringVersion);
   }
 
-  private readReplied(from: WorkerId, message: PeerMessageOf<'readReply'>): void {
-    const newest = this.forwards.take(from, message.id);
-    const request = newest ?? this.forwards.takeEarlier(from, message.id);
+  private onReadReply(from: WorkerId, message: PeerMessageOf<'readReply'>): void {
+    const current = this.outbound.take(from, message.id);
+    const request = current ?? this.outbound.takeSuperseded(from, message.id);
     if (request?.kind !== 'read') return;
     const outcome = toReadOutcome(message, request.partition);
     // Ignore the rejection of an earlier attempt, because the read has already been retried.
-    if (newest === null && outcome.type === 'notApplied') return;
-    this.readAnswered(request, outcome, message.ringVersion);
+    if (current === null && outcome.type === 'notApplied') return;
+    this.onReadOutcome(request, outcome, message.ringVersion);
   }
 
-  private writeAnswered(request: WriteRequest, outcome: WriteOutcome, ringVersion: number): void {
+  private onWriteOutcome(request: WriteRequest, outcome: WriteOutcome, ringVersion: number): void {
     if (request.stage.type === 'finished') return;
     if (outcome.type === 'unknown' && request.operation.idempotencyKey !== '') {
       request.mayBeApplied = true;
-      this.waiting.pause(request, 'unavailable', outcome.reason, ringVersion);
+      this.retryQueue.pause(request, 'unavailable', outcome.reason, ringVersion);
       return;
     }
     if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
-      return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
+      return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(request.mayBeApplied ? adjustForUnknownAttempt(outcome) : outcome);
   }
 
-  private readAnswered(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
+  private onReadOutcome(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
     if (request.stage.type === 'finished') return;
     if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
-      return this.waiting.pause(request, outcome.reason, outcome.detail, ringVersion);
+      return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(outcome);
   }
 
   private retry(request: Request): void {
-    this.waiting.delete(request);
+    this.retryQueue.delete(request);
     assert(request.stage.type !== 'finished', 'what was answered is not tried again');
     this.counts.retried += 1;
     this.attempt(request);
@@ -301,14 +301,14 @@ export class Coordinator {
    * Retries a read whose previous attempt is still outstanding. This is unsafe for writes, which could be
    * applied twice.
    */
-  private askAgain(request: ReadRequest): void {
-    this.forwards.supersede(request);
+  private resendRead(request: ReadRequest): void {
+    this.outbound.supersede(request);
     this.retry(request);
   }
 
   private expire(request: Request): void {
     const deadlineMs = this.options.limits.requestDeadlineMs;
-    this.counts.expired += 1;
+    this.counts.timedOut += 1;
     if (request.kind === 'write') {
       const outcome = writeTimedOut(request, deadlineMs);
       this.finish(request);
@@ -322,8 +322,8 @@ export class Coordinator {
 
   private finish(request: Request): void {
     assert(request.stage.type !== 'finished', 'a request is answered once');
-    this.forwards.forget(request);
-    this.waiting.delete(request);
+    this.outbound.remove(request);
+    this.retryQueue.delete(request);
     request.stage = { type: 'finished' };
     this.requests.delete(request);
     this.counts.inFlight = this.requests.size;

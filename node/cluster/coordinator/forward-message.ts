@@ -74,8 +74,8 @@ export function toForwardReadMessage(
 }
 
 export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
-  const { key, consistency, atLeast, headOnly } = message;
-  return { key, consistency, atLeast, headOnly };
+  const { key, consistency, atLeast: minVersion, headOnly } = message;
+  return { key, consistency, atLeast: minVersion, headOnly };
 }
 
 export function toWriteReply(
@@ -153,7 +153,7 @@ export function toReadReply(
   ringVersion: number,
 ): PeerMessageOf<'readReply'> {
   const row = outcome.type === 'found' ? outcome.row : null;
-  const isRefused = outcome.type === 'notApplied';
+  const isRejected = outcome.type === 'notApplied';
   return {
     type: 'readReply',
     id,
@@ -162,10 +162,10 @@ export function toReadReply(
     contentType: row === null ? '' : row.contentType,
     value: row === null || headOnly ? noValue : row.value,
     valueBytes: outcome.type === 'found' ? outcome.valueBytes : 0,
-    staleMs: isRefused ? null : outcome.staleMs,
+    staleMs: isRejected ? null : outcome.staleMs,
     ringVersion,
-    reason: isRefused ? outcome.reason : 'unavailable',
-    detail: isRefused ? wireText(outcome.detail) : '',
+    reason: isRejected ? outcome.reason : 'unavailable',
+    detail: isRejected ? wireText(outcome.detail) : '',
   };
 }
 

@@ -34,7 +34,7 @@ export interface GatewayOptions extends CoordinatorOptions {
 export class Gateway implements KvBackend {
   private readonly coordinator: Coordinator;
   private readonly expiry: ExpirySweeper;
-  private readonly questions: PeerRpc;
+  private readonly rpc: PeerRpc;
   private readonly listings: RangeScanService;
   private readonly watches: WatchService;
   private readonly histories: HistoryService;
@@ -44,12 +44,12 @@ export class Gateway implements KvBackend {
     this.expiry = new ExpirySweeper(id, clock, options.local);
     const local = this.expiry.replicas;
     this.coordinator = new Coordinator({ ...options, local });
-    this.questions = new PeerRpc({ clock, send, isConnected });
-    const turns = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
-    const questions = this.questions;
-    this.listings = new RangeScanService({ id, clock, local, isConnected, questions, turns }, limits);
-    this.histories = new HistoryService({ id, clock, local, isConnected, questions }, limits);
-    this.watches = new WatchService({ id, clock, local, isConnected, checksum, defer, questions });
+    this.rpc = new PeerRpc({ clock, send, isConnected });
+    const budget = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
+    const rpc = this.rpc;
+    this.listings = new RangeScanService({ id, clock, local, isConnected, rpc, budget }, limits);
+    this.histories = new HistoryService({ id, clock, local, isConnected, rpc }, limits);
+    this.watches = new WatchService({ id, clock, local, isConnected, checksum, defer, rpc });
   }
 
   get counts(): CoordinatorCounts {
@@ -57,8 +57,8 @@ export class Gateway implements KvBackend {
   }
 
   get isIdle(): boolean {
-    const isAnswered = this.counts.inFlight === 0 && this.listings.isIdle && this.histories.isIdle;
-    return isAnswered && this.expiry.isIdle;
+    const hasNoRequests = this.counts.inFlight === 0 && this.listings.isIdle && this.histories.isIdle;
+    return hasNoRequests && this.expiry.isIdle;
   }
 
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
@@ -86,12 +86,12 @@ export class Gateway implements KvBackend {
   }
 
   /** Number of open watches. */
-  get watching(): number {
+  get watchCount(): number {
     return this.watches.size;
   }
 
   peerMessage(from: WorkerId, message: PeerMessage): void {
-    if (message.type === 'ask' || message.type === 'answer') this.questions.message(from, message);
+    if (message.type === 'ask' || message.type === 'answer') this.rpc.peerMessage(from, message);
     else this.coordinator.peerMessage(from, message);
   }
 
@@ -103,7 +103,7 @@ export class Gateway implements KvBackend {
 
   peerDisconnected(peer: WorkerId): void {
     this.coordinator.peerDisconnected(peer);
-    this.questions.peerDisconnected(peer);
+    this.rpc.peerDisconnected(peer);
   }
 
   ringChanged(): void {
@@ -121,7 +121,7 @@ export class Gateway implements KvBackend {
   tick(): void {
     this.coordinator.tick();
     this.expiry.tick();
-    this.questions.tick();
+    this.rpc.tick();
     this.listings.tick();
     this.histories.tick();
     this.watches.tick();

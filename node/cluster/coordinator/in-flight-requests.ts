@@ -12,9 +12,9 @@ export class InFlightRequests {
   bytes = 0;
 
   add(request: Request): void {
-    request.earlier = this.last;
+    request.previous = this.last;
     if (this.last === null) this.first = request;
-    else this.last.later = request;
+    else this.last.next = request;
     this.last = request;
     this.size += 1;
     this.bytes += valueBytes(request);
@@ -22,13 +22,13 @@ export class InFlightRequests {
 
   /** Removes a request. Call this exactly once for each added request. */
   delete(request: Request): void {
-    const { earlier, later } = request;
-    if (earlier === null) this.first = later;
-    else earlier.later = later;
-    if (later === null) this.last = earlier;
-    else later.earlier = earlier;
-    request.earlier = null;
-    request.later = null;
+    const { previous, next } = request;
+    if (previous === null) this.first = next;
+    else previous.next = next;
+    if (next === null) this.last = previous;
+    else next.previous = previous;
+    request.previous = null;
+    request.next = null;
     this.size -= 1;
     this.bytes -= valueBytes(request);
   }

@@ -29,8 +29,8 @@ import {
  * milliseconds times 1,000, so this corresponds to one second. A duplicate on one connection is never that
  * far behind.
  */
-const runDistance = 1_000_000;
-const runsMax = 4;
+const minBootDistance = 1_000_000;
+const maxTrackedBoots = 4;
 /** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
 const bulkBytesMax = 32 * 1024 * 1024;
 /** Higher than the limit for reads, which are cheaper to repeat than transactions. */
@@ -43,11 +43,11 @@ export interface InboundForwardsOptions {
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo: (peer: WorkerId) => number;
   /**
-   * Maximum number of forwarded requests in progress. `requestBytesMax` limits the total size of their
+   * Maximum number of forwarded requests in progress. `maxRequestBytes` limits the total size of their
    * values.
    */
-  requestsMax: number;
-  requestBytesMax: number;
+  maxRequests: number;
+  maxRequestBytes: number;
   largeWrites: LargeWriteLimiter;
 }
 
@@ -56,8 +56,8 @@ export class InboundForwards {
   private readonly highestIds = new Map<WorkerId, number[]>();
   /** The trace context of each peer's next write. */
   private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
-  private inWork = 0;
-  private bytesInWork = 0;
+  private inFlight = 0;
+  private bytesInFlight = 0;
 
   constructor(private readonly options: InboundForwardsOptions) {}
 
@@ -72,30 +72,30 @@ export class InboundForwards {
   }
 
   write(from: WorkerId, message: PeerMessageOf<'forwardWrite'>): void {
-    if (this.isRepeated(from, message.id)) return;
+    if (this.isDuplicate(from, message.id)) return;
     const { local, limits, send } = this.options;
     const operation = fromForwardWriteMessage(message);
-    const answerOf = operation.type === 'transaction' ? toTransactionReply : toWriteReply;
+    const toReply = operation.type === 'transaction' ? toTransactionReply : toWriteReply;
     const reply = (outcome: WriteOutcome) =>
-      send(from, answerOf(message.id, outcome, local.ring()?.version ?? 0));
+      send(from, toReply(message.id, outcome, local.ring()?.version ?? 0));
     const size = message.value.length;
-    const besides = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
-    const refusal =
-      size > limits.maxValueBytes + besides
-        ? refused('unavailable', 'the value is too large')
-        : this.refuse(message, size);
-    if (refusal !== null) {
-      reply(refusal);
+    const overheadBytes = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
+    const rejection =
+      size > limits.maxValueBytes + overheadBytes
+        ? notApplied('unavailable', 'the value is too large')
+        : this.validate(message, size);
+    if (rejection !== null) {
+      reply(rejection);
       return;
     }
-    this.inWork += 1;
-    this.bytesInWork += size;
+    this.inFlight += 1;
+    this.bytesInFlight += size;
     const traced = this.traces.get(from);
     if (traced?.id === message.id) operation.trace = traced.traceparent;
     const done = (outcome: WriteOutcome) => {
-      this.inWork -= 1;
-      this.bytesInWork -= size;
-      reply(this.deliverable(from, outcome));
+      this.inFlight -= 1;
+      this.bytesInFlight -= size;
+      reply(this.limitResult(from, outcome));
     };
     const { partition, epoch, deadlineMs } = message;
     if (size < largeValueThresholdBytes) return local.write(partition, epoch, operation, done);
@@ -103,48 +103,48 @@ export class InboundForwards {
   }
 
   read(from: WorkerId, message: PeerMessageOf<'forwardRead'>): void {
-    if (this.isRepeated(from, message.id)) return;
+    if (this.isDuplicate(from, message.id)) return;
     const { local, send } = this.options;
-    const answerTo = (outcome: ReadOutcome) => toReadReply(message, outcome, local.ring()?.version ?? 0);
+    const toReply = (outcome: ReadOutcome) => toReadReply(message, outcome, local.ring()?.version ?? 0);
     const reply = (outcome: ReadOutcome) => {
-      const answer = answerTo(outcome);
+      const response = toReply(outcome);
       // Check the queue at response time, because many reads that waited for one quorum round complete
       // together.
-      const isRefused =
-        answer.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
-      send(from, isRefused ? answerTo(tooManyWaiting) : answer);
+      const isRejected =
+        response.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
+      send(from, isRejected ? toReply(sendQueueFull) : response);
     };
-    const refusal = this.refuse(message, 0);
-    if (refusal !== null) {
-      reply(refusal);
+    const rejection = this.validate(message, 0);
+    if (rejection !== null) {
+      reply(rejection);
       return;
     }
-    this.inWork += 1;
+    this.inFlight += 1;
     local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
-      this.inWork -= 1;
+      this.inFlight -= 1;
       reply(outcome);
     });
   }
 
   /** Returns the outcome, or a failure if it has a large result and the queue to the peer is full. */
-  private deliverable(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
+  private limitResult(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
     const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;
     if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
-    return outcome.type === 'applied' ? { type: 'unknown', reason: tooManyWaiting.detail } : tooManyWaiting;
+    return outcome.type === 'applied' ? { type: 'unknown', reason: sendQueueFull.detail } : sendQueueFull;
   }
 
-  private isRepeated(from: WorkerId, id: number): boolean {
-    const runs = this.highestIds.get(from) ?? [];
-    for (let index = 0; index < runs.length; index += 1) {
-      const highest = runs[index] ?? 0;
-      if (Math.abs(id - highest) >= runDistance) continue;
-      if (id > highest) runs[index] = id;
+  private isDuplicate(from: WorkerId, id: number): boolean {
+    const highestPerBoot = this.highestIds.get(from) ?? [];
+    for (let index = 0; index < highestPerBoot.length; index += 1) {
+      const highest = highestPerBoot[index] ?? 0;
+      if (Math.abs(id - highest) >= minBootDistance) continue;
+      if (id > highest) highestPerBoot[index] = id;
       return id <= highest;
     }
-    runs.push(id);
-    if (runs.length > runsMax) runs.shift();
-    this.highestIds.set(from, runs);
+    highestPerBoot.push(id);
+    if (highestPerBoot.length > maxTrackedBoots) highestPerBoot.shift();
+    this.highestIds.set(from, highestPerBoot);
     return false;
   }
 
@@ -152,26 +152,26 @@ export class InboundForwards {
    * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
    * are validated too, because a key stored in the wrong partition could never be found.
    */
-  private refuse(
+  private validate(
     message: PeerMessageOf<'forwardWrite'> | PeerMessageOf<'forwardRead'>,
     size: number,
   ): NotApplied | null {
-    const { local, requestsMax, requestBytesMax } = this.options;
-    if (this.inWork >= requestsMax || this.bytesInWork + size > inFlightByteLimit(size, requestBytesMax))
-      return refused('overloaded', 'the primary has too many forwarded requests in work');
+    const { local, maxRequests, maxRequestBytes } = this.options;
+    if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
+      return notApplied('overloaded', 'the primary has too many forwarded requests in work');
     const ring = local.ring();
-    if (ring === null) return refused('unavailable', 'the primary has not received a ring yet');
+    if (ring === null) return notApplied('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
     if (key.length === 0 || key.length > keyBytesUpperBound)
-      return refused('unavailable', 'the key is malformed');
+      return notApplied('unavailable', 'the key is malformed');
     if (partitionOf(key, ring.partitionCount) !== partition)
-      return refused('unavailable', 'the key belongs to another partition');
+      return notApplied('unavailable', 'the key belongs to another partition');
     return null;
   }
 }
 
-const tooManyWaiting = refused('overloaded', 'too many values wait to be sent by the primary');
+const sendQueueFull = notApplied('overloaded', 'too many values wait to be sent by the primary');
 
-function refused(reason: NotApplied['reason'], detail: string): NotApplied {
+function notApplied(reason: NotApplied['reason'], detail: string): NotApplied {
   return { type: 'notApplied', reason, detail };
 }

@@ -14,11 +14,11 @@ import type { Clock, LocalReplicas } from '../../ports.js';
  */
 const targetShare = 1 / 20;
 /** Minimum and maximum fraction of the request deadline that is reserved for the commit of a queued write. */
-const commitShare = { least: 1 / 2, most: 9 / 10 };
+const commitShare = { min: 1 / 2, max: 9 / 10 };
 /** Safety factor applied to the latest commit latency, because the next commit may be slower. */
 const commitSlack = 1.5;
 /** How long the latest commit latency is used as an estimate, in milliseconds. */
-const rememberedMs = 10_000;
+const estimateTtlMs = 10_000;
 /**
  * Fraction of the request deadline after which a write counts as stuck and leaves the window. A partition
  * without a quorum must not block the writes of other partitions.
@@ -36,9 +36,9 @@ interface LargeWrite {
   done: (outcome: WriteOutcome) => void;
 }
 
-interface UnderWay {
+interface InFlightWrite {
   bytes: number;
-  beganAt: number;
+  startedAt: number;
 }
 
 /** Returns the in-flight byte limit that applies to a new value of this size. */
@@ -49,12 +49,12 @@ export function inFlightByteLimit(valueBytes: number, bytesMax: number): number 
 export class LargeWriteLimiter {
   private readonly window: WriteWindow;
   private waiting: LargeWrite[] = [];
-  private isGoingOn = false;
+  private isAdmitting = false;
   /** The writes that count against the window. */
-  private readonly underWay = new Set<UnderWay>();
+  private readonly inFlight = new Set<InFlightWrite>();
   /** Number of submitted writes without a response, including stuck ones. */
-  private unanswered = 0;
-  private newest = { beganAt: -Infinity, committedAt: -Infinity };
+  private outstanding = 0;
+  private latestCommit = { startedAt: -Infinity, committedAt: -Infinity };
 
   constructor(private readonly options: { limits: Limits; clock: Clock; local: LocalReplicas }) {
     this.window = new WriteWindow(options.limits.requestDeadlineMs * targetShare);
@@ -75,86 +75,86 @@ export class LargeWriteLimiter {
     const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
     const isFree = this.waiting.length === 0 && this.window.hasRoomFor(operation.value.length);
     // If nothing is in flight, always admit the write, to find out whether commits are faster now.
-    const mayBegin = this.unanswered === 0 || timeLeftMs >= this.slowCommitMs(now);
-    if (isFree && mayBegin) return this.begin(write, now);
+    const hasTime = this.outstanding === 0 || timeLeftMs >= this.slowCommitMs(now);
+    if (isFree && hasTime) return this.submit(write, now);
     this.waiting.push(write);
-    this.goOn();
+    this.admitQueued();
   }
 
   /** Returns whether the remaining time is less than the minimum that any worker reserves for a commit. */
   isTooLate(timeLeftMs: number): boolean {
-    return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.least;
+    return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.min;
   }
 
   /** Returns the time that a queued write must have left to be admitted, in milliseconds. */
   private commitMs(now: number): number {
-    return Math.max(this.options.limits.requestDeadlineMs * commitShare.least, this.slowCommitMs(now));
+    return Math.max(this.options.limits.requestDeadlineMs * commitShare.min, this.slowCommitMs(now));
   }
 
   /** Estimates the commit latency from the latest commit. Returns 0 if there is no recent one. */
   private slowCommitMs(now: number): number {
-    const { beganAt, committedAt } = this.newest;
-    if (now - committedAt > rememberedMs) return 0;
-    const mostMs = this.options.limits.requestDeadlineMs * commitShare.most;
-    return Math.min(mostMs, commitSlack * (committedAt - beganAt));
+    const { startedAt, committedAt } = this.latestCommit;
+    if (now - committedAt > estimateTtlMs) return 0;
+    const maxMs = this.options.limits.requestDeadlineMs * commitShare.max;
+    return Math.min(maxMs, commitSlack * (committedAt - startedAt));
   }
 
   tick(): void {
-    if (this.underWay.size + this.waiting.length === 0) return;
+    if (this.inFlight.size + this.waiting.length === 0) return;
     const now = this.options.clock.now();
     const stuckMs = stuckShare * this.options.limits.requestDeadlineMs;
-    for (const write of this.underWay) {
-      if (write.beganAt + stuckMs > now) continue;
-      this.underWay.delete(write);
+    for (const write of this.inFlight) {
+      if (write.startedAt + stuckMs > now) continue;
+      this.inFlight.delete(write);
       this.window.left(write.bytes);
       // If no later write has committed either, assume overload rather than a lost quorum.
-      if (write.beganAt >= this.newest.beganAt) this.window.late(write.beganAt, now);
+      if (write.startedAt >= this.latestCommit.startedAt) this.window.late(write.startedAt, now);
     }
-    this.goOn();
+    this.admitQueued();
     const commitMs = this.commitMs(now);
     const late = this.waiting.filter(({ deadline }) => deadline - now < commitMs);
     if (late.length === 0) return;
     this.waiting = this.waiting.filter((write) => !late.includes(write));
-    for (const { done } of late) done(tooMany);
+    for (const { done } of late) done(overloaded);
   }
 
   /** Admits queued writes. It guards against re-entry, because a write can complete synchronously. */
-  private goOn(): void {
-    if (this.isGoingOn) return;
-    this.isGoingOn = true;
+  private admitQueued(): void {
+    if (this.isAdmitting) return;
+    this.isAdmitting = true;
     const now = this.options.clock.now();
     for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
       const isLate = next.deadline - now < this.commitMs(now);
       if (!isLate && !this.window.hasRoomFor(next.operation.value.length)) break;
       this.waiting.shift();
-      if (isLate) next.done(tooMany);
-      else this.begin(next, now);
+      if (isLate) next.done(overloaded);
+      else this.submit(next, now);
     }
-    this.isGoingOn = false;
+    this.isAdmitting = false;
   }
 
-  private begin({ partition, epoch, operation, done }: LargeWrite, beganAt: number): void {
-    const write: UnderWay = { bytes: operation.value.length, beganAt };
-    this.underWay.add(write);
-    this.unanswered += 1;
-    this.window.began(write.bytes, beganAt);
+  private submit({ partition, epoch, operation, done }: LargeWrite, startedAt: number): void {
+    const write: InFlightWrite = { bytes: operation.value.length, startedAt };
+    this.inFlight.add(write);
+    this.outstanding += 1;
+    this.window.began(write.bytes, startedAt);
     this.options.local.write(partition, epoch, operation, (outcome) => {
-      this.unanswered -= 1;
-      if (outcome.type === 'applied' && beganAt >= this.newest.beganAt)
-        this.newest = { beganAt, committedAt: this.options.clock.now() };
-      if (this.underWay.delete(write)) this.ended(write, outcome);
+      this.outstanding -= 1;
+      if (outcome.type === 'applied' && startedAt >= this.latestCommit.startedAt)
+        this.latestCommit = { startedAt, committedAt: this.options.clock.now() };
+      if (this.inFlight.delete(write)) this.onOutcome(write, outcome);
       done(outcome);
-      this.goOn();
+      this.admitQueued();
     });
   }
 
-  private ended({ bytes, beganAt }: UnderWay, { type }: WriteOutcome): void {
-    if (type === 'applied') this.window.committed(bytes, beganAt, this.options.clock.now());
+  private onOutcome({ bytes, startedAt }: InFlightWrite, { type }: WriteOutcome): void {
+    if (type === 'applied') this.window.committed(bytes, startedAt, this.options.clock.now());
     else this.window.left(bytes);
   }
 }
 
-const tooMany: WriteOutcome = {
+const overloaded: WriteOutcome = {
   type: 'notApplied',
   reason: 'overloaded',
   detail: 'more large values arrive than the disks take',

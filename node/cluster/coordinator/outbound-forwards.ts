@@ -9,12 +9,12 @@ import type { ReadRequest, Request } from './request.js';
  * Time after which an unanswered read is sent again, in milliseconds. The message may have been dropped from
  * a full queue.
  */
-const askAgainMs = 1_000;
+const resendAfterMs = 1_000;
 
 export class OutboundForwards {
   /** Outstanding requests by offset from `firstId`. The IDs themselves are too large to be fast map keys. */
-  private readonly open = new Map<number, Request>();
-  private readonly earlier = new SupersededReads();
+  private readonly pending = new Map<number, Request>();
+  private readonly superseded = new SupersededReads();
   /**
    * The first request ID. It is derived from the wall clock, so that a late response to an earlier boot
    * matches no request of this one.
@@ -34,7 +34,7 @@ export class OutboundForwards {
     this.nextNumber += 1;
     const id = this.firstId + number;
     request.stage = { type: 'forwarded', peer, number, at: now };
-    this.open.set(number, request);
+    this.pending.set(number, request);
     const deadlineMs = Math.max(0, Math.ceil(request.deadline - now));
     const header = { id, partition: request.partition, epoch, deadlineMs };
     if (request.kind === 'read') return send(peer, toForwardReadMessage(header, request.operation));
@@ -50,15 +50,15 @@ export class OutboundForwards {
    */
   take(from: WorkerId, id: number): Request | null {
     const number = id - this.firstId;
-    const request = this.open.get(number);
+    const request = this.pending.get(number);
     if (request?.stage.type !== 'forwarded' || request.stage.peer !== from) return null;
-    this.open.delete(number);
+    this.pending.delete(number);
     return request;
   }
 
   /** Removes and returns the read for a response to one of its earlier attempts, or null if there is none. */
-  takeEarlier(from: WorkerId, id: number): ReadRequest | null {
-    return this.earlier.take(id - this.firstId, from);
+  takeSuperseded(from: WorkerId, id: number): ReadRequest | null {
+    return this.superseded.take(id - this.firstId, from);
   }
 
   /**
@@ -66,7 +66,7 @@ export class OutboundForwards {
    * checks each request just before yielding it, because handling one request can change others.
    */
   *takeAllOf(peer: WorkerId): Generator<Request> {
-    for (const request of [...this.open.values()]) {
+    for (const request of [...this.pending.values()]) {
       if (request.stage.type !== 'forwarded' || request.stage.peer !== peer) continue;
       this.close(request);
       yield request;
@@ -75,16 +75,16 @@ export class OutboundForwards {
 
   /** Yields the outstanding reads. Only reads may be resent, because a write could be applied twice. */
   *reads(): Generator<ReadRequest> {
-    for (const request of [...this.open.values()])
+    for (const request of [...this.pending.values()])
       if (request.kind === 'read' && request.stage.type === 'forwarded') yield request;
   }
 
   /** Yields the reads whose retry timeout has passed. */
-  *lateReads(now: number): Generator<ReadRequest> {
+  *overdueReads(now: number): Generator<ReadRequest> {
     for (const request of this.reads()) {
       // Back off exponentially, because more requests do not help a slow primary.
-      const patienceMs = askAgainMs * 2 ** request.earlierQuestions.length;
-      if (request.stage.type === 'forwarded' && request.stage.at + patienceMs <= now) yield request;
+      const timeoutMs = resendAfterMs * 2 ** request.supersededAttempts.length;
+      if (request.stage.type === 'forwarded' && request.stage.at + timeoutMs <= now) yield request;
     }
   }
 
@@ -92,17 +92,17 @@ export class OutboundForwards {
   supersede(request: ReadRequest): void {
     const { stage } = request;
     if (stage.type !== 'forwarded') return;
-    this.open.delete(stage.number);
-    this.earlier.add(stage.number, stage.peer, request);
+    this.pending.delete(stage.number);
+    this.superseded.add(stage.number, stage.peer, request);
   }
 
   /** Stops tracking a request that has completed or timed out. */
-  forget(request: Request): void {
+  remove(request: Request): void {
     this.close(request);
-    if (request.kind === 'read') this.earlier.forget(request);
+    if (request.kind === 'read') this.superseded.remove(request);
   }
 
   private close({ stage }: Request): void {
-    if (stage.type === 'forwarded') this.open.delete(stage.number);
+    if (stage.type === 'forwarded') this.pending.delete(stage.number);
   }
 }

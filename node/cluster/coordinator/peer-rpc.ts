@@ -13,7 +13,7 @@ import type { Clock } from '../../ports.js';
  */
 export type RpcFailure = 'late' | 'gone' | 'overloaded' | 'unsupported';
 /** The reason for an error message, to follow the peer's name. */
-export const describeRpcFailure: Record<RpcFailure, string> = {
+export const rpcFailureMessages: Record<RpcFailure, string> = {
   late: 'has not answered in time',
   gone: 'cannot be reached',
   overloaded: 'is overloaded',
@@ -30,22 +30,22 @@ export interface PeerRpcOptions {
   isConnected: (peer: WorkerId) => boolean;
 }
 
-interface Question {
+interface PendingCall {
   peer: WorkerId;
-  giveUpAt: number;
-  answered: RpcCallback;
+  deadline: number;
+  callback: RpcCallback;
 }
 
 /**
  * Maximum number of incoming RPCs in progress per kind. The limit is per kind so that long polls cannot block
  * other RPCs.
  */
-const inWorkMax = 256;
+const maxInFlight = 256;
 const noBody = new Uint8Array(0);
 
 export class PeerRpc {
-  private readonly open = new Map<number, Question>();
-  private readonly answerers = new Map<string, { answerer: RpcHandler; inWork: number }>();
+  private readonly pending = new Map<number, PendingCall>();
+  private readonly handlers = new Map<string, { handler: RpcHandler; inFlight: number }>();
   private nextId: number;
 
   constructor(private readonly options: PeerRpcOptions) {
@@ -54,79 +54,79 @@ export class PeerRpc {
     this.nextId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
   }
 
-  answer(kind: string, answerer: RpcHandler): void {
-    this.answerers.set(kind, { answerer, inWork: 0 });
+  register(kind: string, handler: RpcHandler): void {
+    this.handlers.set(kind, { handler, inFlight: 0 });
   }
 
   /**
-   * Sends an RPC with a timeout of `patienceMs`. `answered` is called exactly once, and never synchronously.
+   * Sends an RPC with a timeout of `timeoutMs`. `callback` is called exactly once, and never synchronously.
    */
-  ask(peer: WorkerId, kind: string, body: Uint8Array, patienceMs: number, answered: RpcCallback): void {
+  call(peer: WorkerId, kind: string, body: Uint8Array, timeoutMs: number, callback: RpcCallback): void {
     const { clock, send, isConnected } = this.options;
     const id = this.nextId;
     this.nextId += 1;
-    const canAnswer = isConnected(peer);
-    this.open.set(id, { peer, giveUpAt: canAnswer ? clock.now() + patienceMs : -Infinity, answered });
-    if (canAnswer)
-      send(peer, { type: 'ask', id, kind, body, deadlineMs: Math.max(0, Math.ceil(patienceMs)) });
+    const isReachable = isConnected(peer);
+    this.pending.set(id, { peer, deadline: isReachable ? clock.now() + timeoutMs : -Infinity, callback });
+    if (isReachable)
+      send(peer, { type: 'ask', id, kind, body, deadlineMs: Math.max(0, Math.ceil(timeoutMs)) });
   }
 
-  message(from: WorkerId, message: PeerMessage): void {
-    if (message.type === 'ask') this.asked(from, message);
-    else if (message.type === 'answer') this.take(from, message);
+  peerMessage(from: WorkerId, peerMessage: PeerMessage): void {
+    if (peerMessage.type === 'ask') this.onRequest(from, peerMessage);
+    else if (peerMessage.type === 'answer') this.onResponse(from, peerMessage);
   }
 
   peerDisconnected(peer: WorkerId): void {
-    for (const [id, question] of [...this.open]) if (question.peer === peer) this.settle(id, 'gone');
+    for (const [id, call] of [...this.pending]) if (call.peer === peer) this.settle(id, 'gone');
   }
 
   get isIdle(): boolean {
-    return this.open.size === 0;
+    return this.pending.size === 0;
   }
 
   tick(): void {
-    if (this.open.size === 0) return;
+    if (this.pending.size === 0) return;
     const { clock, isConnected } = this.options;
     const now = clock.now();
-    for (const [id, { giveUpAt, peer }] of [...this.open]) {
-      if (giveUpAt > now) continue;
+    for (const [id, { deadline, peer }] of [...this.pending]) {
+      if (deadline > now) continue;
       this.settle(id, isConnected(peer) ? 'late' : 'gone');
     }
   }
 
   private settle(id: number, answer: Uint8Array | RpcFailure): void {
-    const question = this.open.get(id);
-    if (question === undefined) return;
-    this.open.delete(id);
-    question.answered(answer);
+    const call = this.pending.get(id);
+    if (call === undefined) return;
+    this.pending.delete(id);
+    call.callback(answer);
   }
 
-  private take(from: WorkerId, { id, result, body }: PeerMessageOf<'answer'>): void {
-    if (this.open.get(id)?.peer !== from) return;
+  private onResponse(from: WorkerId, { id, result, body }: PeerMessageOf<'answer'>): void {
+    if (this.pending.get(id)?.peer !== from) return;
     // Copy the body, which would otherwise keep a much larger buffer alive. See `byte-arena.ts`.
     if (result === 'answered') this.settle(id, body.slice());
     else this.settle(id, result === 'unknownKind' ? 'unsupported' : 'overloaded');
   }
 
-  private asked(from: WorkerId, { id, kind, body }: PeerMessageOf<'ask'>): void {
+  private onRequest(from: WorkerId, { id, kind, body }: PeerMessageOf<'ask'>): void {
     const { send } = this.options;
-    const known = this.answerers.get(kind);
-    if (known === undefined || known.inWork >= inWorkMax) {
-      const result = known === undefined ? 'unknownKind' : 'overloaded';
+    const registered = this.handlers.get(kind);
+    if (registered === undefined || registered.inFlight >= maxInFlight) {
+      const result = registered === undefined ? 'unknownKind' : 'overloaded';
       send(from, { type: 'answer', id, result, body: noBody });
       return;
     }
-    known.inWork += 1;
+    registered.inFlight += 1;
     try {
-      known.answerer(body.slice(), (answer) => {
-        known.inWork -= 1;
+      registered.handler(body.slice(), (answer) => {
+        registered.inFlight -= 1;
         send(from, { type: 'answer', id, result: 'answered', body: answer });
       });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       // Another release may use a different request format. That must not close the connection, which writes
       // also use.
-      known.inWork -= 1;
+      registered.inFlight -= 1;
       send(from, { type: 'answer', id, result: 'unknownKind', body: noBody });
     }
   }

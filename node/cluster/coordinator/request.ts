@@ -16,7 +16,7 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
  *      +----------+  not applied, and retryable
  */
 type Stage =
-  | { type: 'waiting'; retryAt: number; ringVersion: number; roomTo?: WorkerId }
+  | { type: 'waiting'; retryAt: number; ringVersion: number; blockedOnPeer?: WorkerId }
   | { type: 'local' }
   | { type: 'forwarded'; peer: WorkerId; number: number; at: number }
   | { type: 'finished' };
@@ -29,13 +29,13 @@ interface RequestState {
   attempts: number;
   /** The epoch used to route the last attempt, or 0 before the first. */
   epochTried: number;
-  pauseMs: number;
+  backoffMs: number;
   /** Why the last attempt failed. */
   reason: NotAppliedReason;
   detail: string;
   /** The previous and next requests in arrival order. */
-  earlier: Request | null;
-  later: Request | null;
+  previous: Request | null;
+  next: Request | null;
 }
 
 export interface WriteRequest extends RequestState {
@@ -54,16 +54,16 @@ export interface ReadRequest extends RequestState {
   operation: ReadOperation;
   done: (outcome: ReadOutcome) => void;
   /** The numbers of the earlier attempts that were retried before they got a response. */
-  earlierQuestions: readonly number[];
+  supersededAttempts: readonly number[];
 }
 
 export type Request = WriteRequest | ReadRequest;
 
 const notTried: Stage = { type: 'waiting', retryAt: 0, ringVersion: 0 };
 const notTriedYet = 'not tried yet';
-const noQuestions: readonly number[] = [];
+const noAttempts: readonly number[] = [];
 
-export function writeRequest(
+export function createWriteRequest(
   operation: WriteOperation,
   deadline: number,
   done: (outcome: WriteOutcome) => void,
@@ -78,15 +78,15 @@ export function writeRequest(
     stage: notTried,
     attempts: 0,
     epochTried: 0,
-    pauseMs: 0,
+    backoffMs: 0,
     reason: 'unavailable',
     detail: notTriedYet,
-    earlier: null,
-    later: null,
+    previous: null,
+    next: null,
   };
 }
 
-export function readRequest(
+export function createReadRequest(
   operation: ReadOperation,
   deadline: number,
   done: (outcome: ReadOutcome) => void,
@@ -95,17 +95,17 @@ export function readRequest(
     kind: 'read',
     operation,
     done,
-    earlierQuestions: noQuestions,
+    supersededAttempts: noAttempts,
     partition: -1,
     deadline,
     stage: notTried,
     attempts: 0,
     epochTried: 0,
-    pauseMs: 0,
+    backoffMs: 0,
     reason: 'unavailable',
     detail: notTriedYet,
-    earlier: null,
-    later: null,
+    previous: null,
+    next: null,
   };
 }
 
@@ -118,8 +118,8 @@ export function valueBytes(request: Request): number {
  * `peer` is omitted.
  */
 export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boolean {
-  if (stage.type !== 'waiting' || stage.roomTo === undefined) return false;
-  return peer === undefined || stage.roomTo === peer;
+  if (stage.type !== 'waiting' || stage.blockedOnPeer === undefined) return false;
+  return peer === undefined || stage.blockedOnPeer === peer;
 }
 
 /** Returns whether any voter may serve the request. */

@@ -23,7 +23,7 @@ export function routeToPrimary(peers: KnownPeers, partition: number, record: Par
   const primary = record.primary.id;
   if (primary === peers.id) return local;
   if (peers.isConnected(primary)) return { type: 'peer', peer: primary };
-  return { type: 'none', ...explainAbsence(peers, partition, record) };
+  return { type: 'none', ...explainUnreachable(peers, partition, record) };
 }
 
 /**
@@ -42,11 +42,11 @@ export function routeToVoter(
     .filter((id) => id === peers.id || peers.isConnected(id))
     .sort((a, b) => rank(a) - rank(b));
   const chosen = candidates[attempt % Math.max(1, candidates.length)];
-  if (chosen === undefined) return { type: 'none', ...explainAbsence(peers, partition, record) };
+  if (chosen === undefined) return { type: 'none', ...explainUnreachable(peers, partition, record) };
   return chosen === peers.id ? local : { type: 'peer', peer: chosen };
 }
 
-function explainAbsence(
+function explainUnreachable(
   peers: KnownPeers,
   partition: number,
   record: PartitionRecord,

@@ -12,22 +12,22 @@ const catchUpMs = 1_000;
  * Pause threshold, as a fraction of the minimum retention of idempotency records. A client sends its last
  * retry when most of that time has passed, so even a short pause can exceed it.
  */
-const longPart = 1 / 6;
+const thresholdShare = 1 / 6;
 
 export class StallDetector {
-  private readonly longMs: number;
-  private overSince = -Infinity;
+  private readonly thresholdMs: number;
+  private resumedAt = -Infinity;
 
   constructor(
     { idempotencyTtlMs, idempotencyMinTtlMs }: Limits,
     private tickedAt: number,
   ) {
-    this.longMs = longPart * Math.min(idempotencyTtlMs, idempotencyMinTtlMs);
+    this.thresholdMs = thresholdShare * Math.min(idempotencyTtlMs, idempotencyMinTtlMs);
   }
 
   /** Records that the process is running. Called on every tick. */
   tick(now: number): void {
-    if (now - this.tickedAt > this.longMs) this.overSince = now;
+    if (now - this.tickedAt > this.thresholdMs) this.resumedAt = now;
     this.tickedAt = now;
   }
 
@@ -35,7 +35,7 @@ export class StallDetector {
    * Returns whether a long pause has just ended. This also works before the first tick after the pause, when
    * requests may already be read.
    */
-  isJustOver(now: number): boolean {
-    return now - this.tickedAt > this.longMs || now - this.overSince < catchUpMs;
+  hasJustResumed(now: number): boolean {
+    return now - this.tickedAt > this.thresholdMs || now - this.resumedAt < catchUpMs;
   }
 }

@@ -7,23 +7,23 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { ReadRequest } from './request.js';
 
 export class SupersededReads {
-  private readonly questions = new Map<number, { request: ReadRequest; peer: WorkerId }>();
+  private readonly attempts = new Map<number, { request: ReadRequest; peer: WorkerId }>();
 
   add(number: number, peer: WorkerId, request: ReadRequest): void {
-    this.questions.set(number, { request, peer });
-    request.earlierQuestions = [...request.earlierQuestions, number];
+    this.attempts.set(number, { request, peer });
+    request.supersededAttempts = [...request.supersededAttempts, number];
   }
 
   /** Removes and returns the read that was sent to `from` under this number, or null if there is none. */
   take(number: number, from: WorkerId): ReadRequest | null {
-    const question = this.questions.get(number);
-    if (question?.peer !== from) return null;
-    this.questions.delete(number);
-    return question.request;
+    const attempt = this.attempts.get(number);
+    if (attempt?.peer !== from) return null;
+    this.attempts.delete(number);
+    return attempt.request;
   }
 
   /** Removes all attempts of a read. Call this when it completes or times out. */
-  forget(request: ReadRequest): void {
-    for (const number of request.earlierQuestions) this.questions.delete(number);
+  remove(request: ReadRequest): void {
+    for (const number of request.supersededAttempts) this.attempts.delete(number);
   }
 }

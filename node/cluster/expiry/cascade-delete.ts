@@ -28,12 +28,12 @@ import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { scanFirstRows } from './scan-first-rows.js';
 
-type Group = Transaction;
+type Batch = Transaction;
 type Done = (outcome: WriteOutcome) => void;
 /**
  * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
  */
-type Ended = (progress: Progress) => void;
+type BatchCallback = (progress: Progress) => void;
 type Progress = 'done' | 'later' | Extract<WriteOutcome, { type: 'notApplied' | 'unknown' }>;
 
 /** A request that is waiting for the deletion of dependent keys. */
@@ -42,21 +42,21 @@ interface Cascade {
   epoch: number;
   operation: WriteOperation;
   done: Done;
-  giveUpAt: number;
+  deadline: number;
   /** Whether a batch may have been applied on behalf of the request. */
   mayHaveDeleted: boolean;
 }
 
 /** Time limit for a cascade. After it, the request fails and the caller may retry. */
-const patienceMs = 5_000;
-const nothing = new Uint8Array(0);
-const plain = { contentType: '', value: nothing, by: 0, min: null, max: null };
+const timeoutMs = 5_000;
+const noBytes = new Uint8Array(0);
+const defaultFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class CascadeDeleter {
   /** Partitions known to have no dependent keys. */
-  private readonly free = new Set<number>();
-  private tiesSeen = 0;
+  private readonly withoutDependents = new Set<number>();
+  private dependentWrites = 0;
   /** Number of in-flight writes that create dependent keys, by partition. Reads do not see them yet. */
   private readonly inFlight = new Map<number, number>();
   /** Retries to run on the next tick. */
@@ -68,14 +68,14 @@ export class CascadeDeleter {
   ) {}
 
   /** Discards the cached knowledge that a partition has no dependent keys. */
-  forget(partition: number): void {
-    this.free.delete(partition);
+  invalidate(partition: number): void {
+    this.withoutDependents.delete(partition);
   }
 
   /** Checks whether a partition has any dependent keys. Called once after this worker becomes primary. */
-  look(partition: number, epoch: number): void {
+  checkForDependents(partition: number, epoch: number): void {
     if (this.inFlight.has(partition)) return;
-    const seen = this.tiesSeen;
+    const seen = this.dependentWrites;
     // An eventual read suffices: the primary has every entry committed before it started serving.
     const read = {
       range: allDependentRecordsRange,
@@ -84,7 +84,7 @@ export class CascadeDeleter {
     } as const;
     scanFirstRows(this.local, partition, epoch, read, (outcome) => {
       const isFree = outcome.type === 'found' && outcome.rows.length === 0;
-      if (isFree && this.tiesSeen === seen) this.free.add(partition);
+      if (isFree && this.dependentWrites === seen) this.withoutDependents.add(partition);
     });
   }
 
@@ -101,8 +101,8 @@ export class CascadeDeleter {
   write(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
     this.attempt(partition, epoch, operation, (outcome) => {
       if (blockingOwners(outcome) === null) return done(outcome);
-      const giveUpAt = this.clock.now() + patienceMs;
-      this.advance({ partition, epoch, operation, done, giveUpAt, mayHaveDeleted: false }, outcome);
+      const deadline = this.clock.now() + timeoutMs;
+      this.advance({ partition, epoch, operation, done, deadline, mayHaveDeleted: false }, outcome);
     });
   }
 
@@ -112,35 +112,35 @@ export class CascadeDeleter {
     const owners = blockingOwners(outcome);
     if (owners === null || outcome.type !== 'notApplied') return finish(cascade, outcome);
     const { type, reason, detail } = outcome;
-    if (this.clock.now() >= cascade.giveUpAt) return finish(cascade, { type, reason, detail });
-    const again = () => this.attempt(partition, epoch, operation, (next) => this.advance(cascade, next));
-    const ended: Ended = (progress) => {
-      if (progress === 'done') again();
-      else if (progress === 'later') this.waiting.push(again);
+    if (this.clock.now() >= cascade.deadline) return finish(cascade, { type, reason, detail });
+    const retry = () => this.attempt(partition, epoch, operation, (next) => this.advance(cascade, next));
+    const onBatch: BatchCallback = (progress) => {
+      if (progress === 'done') retry();
+      else if (progress === 'later') this.waiting.push(retry);
       else if (progress.type === 'notApplied') finish(cascade, progress);
       // The batch's outcome is unknown, but the request itself was not applied.
       else finish(cascade, { type: 'notApplied', reason: 'unavailable', detail: progress.reason });
     };
     // The dependents of an expired owner are due for deletion whether or not the request is applied.
     const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
-    this.readBatch(partition, epoch, owners, (group) => {
-      if ('type' in group) finish(cascade, group);
-      else if (isExpiry) this.submit(partition, epoch, group, ended);
-      else this.submitWithRequest(cascade, group, ended);
+    this.readBatch(partition, epoch, owners, (batch) => {
+      if ('type' in batch) finish(cascade, batch);
+      else if (isExpiry) this.submit(partition, epoch, batch, onBatch);
+      else this.submitWithRequest(cascade, batch, onBatch);
     });
   }
 
   private attempt(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
     // Record new dependents before the write is queued, because a later delete is evaluated after it.
-    const ties = operation.type === 'transaction' && hasTies(operation);
-    if (ties) {
-      this.tiesSeen += 1;
-      this.free.delete(partition);
-      this.count(partition, 1);
+    const dependents = operation.type === 'transaction' && addsDependents(operation);
+    if (dependents) {
+      this.dependentWrites += 1;
+      this.withoutDependents.delete(partition);
+      this.countInFlight(partition, 1);
     }
-    if (!this.free.has(partition)) operation.mayHaveTies = true;
+    if (!this.withoutDependents.has(partition)) operation.mayHaveTies = true;
     this.local.write(partition, epoch, operation, (outcome) => {
-      if (ties) this.count(partition, -1);
+      if (dependents) this.countInFlight(partition, -1);
       done(outcome);
     });
   }
@@ -149,21 +149,21 @@ export class CascadeDeleter {
    * Submits a batch under the conditions of a request, and the request directly after it. No other write can
    * then make the request fail once its last batch is applied.
    *
-   * @param ended - Called if the request has to be repeated. Otherwise the cascade is finished.
+   * @param onBatch - Called if the request has to be repeated. Otherwise the cascade is finished.
    */
-  private submitWithRequest(cascade: Cascade, group: Group, ended: Ended): void {
+  private submitWithRequest(cascade: Cascade, batch: Batch, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
     const own = operation.type === 'transaction' ? (tryDecodeTransaction(operation)?.conditions ?? []) : [];
-    const conditions = [...group.conditions, ...own].slice(0, transactionItemsMax);
+    const conditions = [...batch.conditions, ...own].slice(0, transactionItemsMax);
     let progress: Progress | null = null;
     let outcome: WriteOutcome | null = null;
     // A rejection can be reported only when it is known whether the batch was applied.
     const join = () => {
       if (progress === null || outcome === null) return;
-      if (outcome.type === 'notApplied') ended(progress);
+      if (outcome.type === 'notApplied') onBatch(progress);
       else finish(cascade, outcome);
     };
-    this.submit(partition, epoch, { ...group, conditions }, (result) => {
+    this.submit(partition, epoch, { ...batch, conditions }, (result) => {
       progress = result;
       cascade.mayHaveDeleted ||= result === 'done' || (result !== 'later' && result.type === 'unknown');
       join();
@@ -175,8 +175,8 @@ export class CascadeDeleter {
     });
   }
 
-  private count(partition: number, more: number): void {
-    const left = (this.inFlight.get(partition) ?? 0) + more;
+  private countInFlight(partition: number, delta: number): void {
+    const left = (this.inFlight.get(partition) ?? 0) + delta;
     if (left > 0) this.inFlight.set(partition, left);
     else this.inFlight.delete(partition);
   }
@@ -186,30 +186,30 @@ export class CascadeDeleter {
     partition: number,
     epoch: number,
     owners: readonly BlockingOwner[],
-    done: (batch: Group | NotApplied) => void,
+    done: (batch: Batch | NotApplied) => void,
   ): void {
-    const group: Group = { conditions: [], operations: [], reads: [] };
+    const batch: Batch = { conditions: [], operations: [], reads: [] };
     const gather = ([owner, ...others]: readonly BlockingOwner[]): void => {
-      const room = thresholds.dependentKeysPerWrite - group.operations.length;
-      if (owner === undefined || room <= 0) return done(group);
-      const read = { range: dependentRecordRange(owner.key), consistency, limit: room + 1 };
+      const capacity = thresholds.dependentKeysPerWrite - batch.operations.length;
+      if (owner === undefined || capacity <= 0) return done(batch);
+      const read = { range: dependentRecordRange(owner.key), consistency, limit: capacity + 1 };
       scanFirstRows(this.local, partition, epoch, read, (outcome) => {
         if (outcome.type === 'notApplied') return done(outcome);
-        addTies(group, owner, outcome);
+        addDependentDeletes(batch, owner, outcome);
         gather(others);
       });
     };
     gather(owners);
   }
 
-  private submit(partition: number, epoch: number, group: Group, done: Ended): void {
-    const [first] = group.operations;
+  private submit(partition: number, epoch: number, batch: Batch, done: BatchCallback): void {
+    const [first] = batch.operations;
     // The remaining dependents are not committed yet.
     if (first === undefined) return done('later');
     const operation: WriteOperation = {
       type: 'transaction',
       key: first.key,
-      value: encodeTransaction(group),
+      value: encodeTransaction(batch),
       contentType: '',
       precondition: { type: 'none', versions: null },
       idempotencyKey: '',
@@ -228,7 +228,7 @@ function finish({ done, mayHaveDeleted }: Cascade, outcome: WriteOutcome): void 
   done({ type: 'unknown', reason: `dependent keys may have been deleted without their owner (${cause})` });
 }
 
-function hasTies(operation: WriteOperation): boolean {
+function addsDependents(operation: WriteOperation): boolean {
   return tryDecodeTransaction(operation)?.operations.some(({ type }) => type === 'tie') === true;
 }
 
@@ -236,17 +236,21 @@ function hasTies(operation: WriteOperation): boolean {
  * Adds the deletion of an owner's dependents to an atomic batch. The batch's conditions fail, causing a
  * retry, if the owner has changed or has gained dependents.
  */
-function addTies({ conditions, operations }: Group, owner: BlockingOwner, { rows, next }: RangeChunk): void {
+function addDependentDeletes(
+  { conditions, operations }: Batch,
+  owner: BlockingOwner,
+  { rows, next }: RangeChunk,
+): void {
   const { key, version, dueAt } = owner;
-  const [mark, ...ties] = rows;
-  if (mark === undefined) return;
+  const [marker, ...dependents] = rows;
+  if (marker === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
-  if (dueAt !== null) operations.push({ ...plain, type: 'close', key, by: dueAt });
-  const endOf = ({ key: name }: { key: Uint8Array }): TransactionOperation => {
-    return { ...plain, type: 'endTied', key: parseDependentKey(name, key), value: key };
+  if (dueAt !== null) operations.push({ ...defaultFields, type: 'close', key, by: dueAt });
+  const toDelete = ({ key: name }: { key: Uint8Array }): TransactionOperation => {
+    return { ...defaultFields, type: 'endTied', key: parseDependentKey(name, key), value: key };
   };
-  operations.push(...ties.map(endOf));
+  operations.push(...dependents.map(toDelete));
   if (next !== null) return;
-  conditions.push({ key: dependentsMarkerKey(key), version: mark.version, exists: true });
-  operations.push({ ...plain, type: 'delete', key: dependentsMarkerKey(key) });
+  conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
+  operations.push({ ...defaultFields, type: 'delete', key: dependentsMarkerKey(key) });
 }

@@ -19,41 +19,41 @@ import { CascadeDeleter } from './cascade-delete.js';
 
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
-const patienceMs = 100;
-const nothing = new Uint8Array(0);
-const plain = { contentType: '', value: nothing, min: null, max: null };
+const batchDelayMs = 100;
+const noBytes = new Uint8Array(0);
+const defaultFields = { contentType: '', value: noBytes, min: null, max: null };
 
 export class ExpirySweeper {
   /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
-  private readonly lookAt = new Map<number, number>();
+  private readonly scanAt = new Map<number, number>();
   /** Current epoch of each partition that this worker leads. */
-  private readonly led = new Map<number, number>();
+  private readonly ledEpochs = new Map<number, number>();
   /** Partitions that have been checked for dependent keys in the current epoch. */
-  private readonly looked = new Set<number>();
+  private readonly checkedForDependents = new Set<number>();
   /** Wraps the local replicas to observe new expiry times and to cascade deletes to dependent keys. */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
-  private readonly tied: CascadeDeleter;
+  private readonly cascades: CascadeDeleter;
 
   constructor(
     private readonly id: WorkerId,
     private readonly clock: Clock,
     private readonly local: LocalReplicas,
   ) {
-    this.tied = new CascadeDeleter(local, clock);
+    this.cascades = new CascadeDeleter(local, clock);
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
     this.replicas = {
       write: (partition, epoch, operation, done) => {
         if (operation.type === 'put') return local.write(partition, epoch, operation, done);
-        this.tied.write(partition, epoch, operation, (outcome) => {
-          if (outcome.type === 'applied') this.written(partition, operation);
+        this.cascades.write(partition, epoch, operation, (outcome) => {
+          if (outcome.type === 'applied') this.onWrite(partition, operation);
           done(outcome);
         });
       },
       read: (...call) => local.read(...call),
       readRange: (...call) => local.readRange(...call),
       readChanges: (...call) => local.readChanges(...call),
-      readPast: (...call) => local.readPast(...call),
+      readHistory: (...call) => local.readHistory(...call),
       awaitCommit: (...call) => local.awaitCommit(...call),
       logTime: (partition) => local.logTime(partition),
       ring: () => local.ring(),
@@ -65,104 +65,110 @@ export class ExpirySweeper {
     this.clockCheckpoints.expedite();
     for (const [partition, { epoch, primary }] of this.local.ring()?.partitions.entries() ?? []) {
       if (primary.id !== this.id) {
-        this.led.delete(partition);
-        this.lookAt.delete(partition);
+        this.ledEpochs.delete(partition);
+        this.scanAt.delete(partition);
         this.clockCheckpoints.setEnabled(partition, false);
-        this.tied.forget(partition);
-      } else if (this.led.get(partition) !== epoch) {
-        this.led.set(partition, epoch);
-        this.looked.delete(partition);
-        this.tied.forget(partition);
-        this.lookAt.set(partition, this.clock.now());
+        this.cascades.invalidate(partition);
+      } else if (this.ledEpochs.get(partition) !== epoch) {
+        this.ledEpochs.set(partition, epoch);
+        this.checkedForDependents.delete(partition);
+        this.cascades.invalidate(partition);
+        this.scanAt.set(partition, this.clock.now());
       }
     }
   }
 
   /** Whether no cascading delete is waiting for the next tick. */
   get isIdle(): boolean {
-    return this.tied.isIdle;
+    return this.cascades.isIdle;
   }
 
   tick(): void {
-    this.tied.tick();
+    this.cascades.tick();
     this.clockCheckpoints.tick();
-    if (this.lookAt.size === 0) return;
+    if (this.scanAt.size === 0) return;
     const now = this.clock.now();
-    for (const [partition, lookAt] of [...this.lookAt]) if (lookAt <= now) this.look(partition);
+    for (const [partition, scanAt] of [...this.scanAt]) if (scanAt <= now) this.scan(partition);
   }
 
-  private written(partition: number, { transaction }: WriteOperation): void {
+  private onWrite(partition: number, { transaction }: WriteOperation): void {
     for (const operation of transaction?.operations ?? []) {
       const dueInMs = earliestDeadlineMs(operation);
       if (dueInMs === null) continue;
-      this.lookWithin(partition, dueInMs + patienceMs);
-      this.clockCheckpoints.setEnabled(partition, this.led.has(partition));
+      this.scheduleScan(partition, dueInMs + batchDelayMs);
+      this.clockCheckpoints.setEnabled(partition, this.ledEpochs.has(partition));
     }
   }
 
   private checkpointClock(partition: number): void {
-    const epoch = this.led.get(partition);
+    const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
-    const operation = operationOf([{ ...plain, type: 'checkpointClock', key: logClockKey, by: 0 }]);
+    const operation = toWriteOperation([
+      { ...defaultFields, type: 'checkpointClock', key: logClockKey, by: 0 },
+    ]);
     this.local.write(partition, epoch, operation, () => undefined);
   }
 
-  private lookWithin(partition: number, ms: number): void {
-    if (!this.led.has(partition)) return;
-    const lookAt = this.clock.now() + ms;
-    this.lookAt.set(partition, Math.min(lookAt, this.lookAt.get(partition) ?? Infinity));
+  private scheduleScan(partition: number, ms: number): void {
+    if (!this.ledEpochs.has(partition)) return;
+    const scanAt = this.clock.now() + ms;
+    this.scanAt.set(partition, Math.min(scanAt, this.scanAt.get(partition) ?? Infinity));
   }
 
-  private look(partition: number): void {
-    const epoch = this.led.get(partition);
+  private scan(partition: number): void {
+    const epoch = this.ledEpochs.get(partition);
     const logTime = this.local.logTime(partition);
     // Any expiry time written from here on schedules a new scan.
-    this.lookAt.delete(partition);
+    this.scanAt.delete(partition);
     if (epoch === undefined) return;
-    if (logTime === null) return this.lookWithin(partition, retryMs);
-    if (!this.looked.has(partition)) this.tied.look(partition, epoch);
-    this.looked.add(partition);
+    if (logTime === null) return this.scheduleScan(partition, retryMs);
+    if (!this.checkedForDependents.has(partition)) this.cascades.checkForDependents(partition, epoch);
+    this.checkedForDependents.add(partition);
     // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
     // before deletion.
     const range = {
-      start: expiryIndexKey(0, nothing),
-      end: expiryIndexKey(Number.MAX_SAFE_INTEGER, nothing),
+      start: expiryIndexKey(0, noBytes),
+      end: expiryIndexKey(Number.MAX_SAFE_INTEGER, noBytes),
     };
     const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
     scanFirstRows(this.local, partition, epoch, read, (outcome) => {
-      if (outcome.type === 'notApplied') return this.lookWithin(partition, retryMs);
+      if (outcome.type === 'notApplied') return this.scheduleScan(partition, retryMs);
       const deadlines = outcome.rows.map(({ key }) => parseExpiryIndexKey(key));
       const due = deadlines.filter(({ at }) => at <= logTime);
       const next = deadlines[due.length];
       // A TTL that was written during this read has scheduled another scan.
-      const hasDeadlines = deadlines.length > 0 || this.lookAt.has(partition);
-      this.clockCheckpoints.setEnabled(partition, hasDeadlines && this.led.has(partition));
-      if (due.length > 0) return this.end(partition, epoch, due);
-      if (next !== undefined) this.lookWithin(partition, next.at - logTime + patienceMs);
+      const hasDeadlines = deadlines.length > 0 || this.scanAt.has(partition);
+      this.clockCheckpoints.setEnabled(partition, hasDeadlines && this.ledEpochs.has(partition));
+      if (due.length > 0) return this.deleteExpired(partition, epoch, due);
+      if (next !== undefined) this.scheduleScan(partition, next.at - logTime + batchDelayMs);
     });
   }
 
   /**
    * Submits the deletes and claim releases. The primary rechecks each, because the TTL may have been renewed.
    */
-  private end(partition: number, epoch: number, due: readonly { at: number; key: Uint8Array }[]): void {
+  private deleteExpired(
+    partition: number,
+    epoch: number,
+    due: readonly { at: number; key: Uint8Array }[],
+  ): void {
     const keys: TransactionOperation[] = [];
     const claims: TransactionOperation[] = [];
     for (const { at, key } of due) {
       const job = jobOfClaim(key);
-      if (job === null) keys.push({ ...plain, type: 'end', key, by: at });
-      else claims.push({ ...plain, type: 'release', key: job, by: at });
+      if (job === null) keys.push({ ...defaultFields, type: 'end', key, by: at });
+      else claims.push({ ...defaultFields, type: 'release', key: job, by: at });
     }
-    const together = keys.length > 0 ? [keys] : [];
+    const batches = keys.length > 0 ? [keys] : [];
     for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)
-      together.push(claims.slice(at, at + thresholds.expiredClaimsPerWrite));
-    let left = together.length;
+      batches.push(claims.slice(at, at + thresholds.expiredClaimsPerWrite));
+    let left = batches.length;
     let isDone = true;
-    for (const operations of together)
-      this.tied.write(partition, epoch, operationOf(operations), (outcome: WriteOutcome) => {
+    for (const operations of batches)
+      this.cascades.write(partition, epoch, toWriteOperation(operations), (outcome: WriteOutcome) => {
         isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
         left -= 1;
-        if (left === 0) this.lookWithin(partition, isDone ? 0 : retryMs);
+        if (left === 0) this.scheduleScan(partition, isDone ? 0 : retryMs);
       });
   }
 }
@@ -175,10 +181,10 @@ function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
   return type === 'defer' || type === 'release' ? 0 : null;
 }
 
-function operationOf(operations: TransactionOperation[]): WriteOperation {
+function toWriteOperation(operations: TransactionOperation[]): WriteOperation {
   return {
     type: 'transaction',
-    key: operations[0]?.key ?? nothing,
+    key: operations[0]?.key ?? noBytes,
     value: encodeTransaction({ conditions: [], operations, reads: [] }),
     contentType: '',
     precondition: { type: 'none', versions: null },

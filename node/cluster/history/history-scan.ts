@@ -13,62 +13,62 @@ import type {
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
 
-export type HistoryCallback = (answer: HistoryResponse) => void;
+export type HistoryCallback = (respond: HistoryResponse) => void;
 
 /** Number of entries after which a scan stops. The next request continues from `nextSeq`. */
 const entriesMax = 16_384;
-const firstStretch = 64;
-const stretchMax = 1_024;
-const stretchBytesMax = 1024 * 1024;
+const minChunkEntries = 64;
+const maxChunkEntries = 1_024;
+const maxChunkBytes = 1024 * 1024;
 /** Soft limit on the total size of values in one response. At least one change is always returned. */
 const valueBytesMax = 4 * 1024 * 1024;
 const noValue = new Uint8Array(0);
-const nothing: HistoryResponse = { state: 'found', changes: [], nextSeq: 0, detail: '' };
+const emptyResponse: HistoryResponse = { state: 'found', changes: [], nextSeq: 0, detail: '' };
 
-export function scanHistory(local: LocalReplicas, question: HistoryRequest, done: HistoryCallback): void {
-  const { partition, epoch, version, throughSeq } = question;
-  if (version !== null) return lookAt(local, question, version, done);
-  if (throughSeq > 0) return new LookBack(local, question, throughSeq, done).step();
+export function scanHistory(local: LocalReplicas, request: HistoryRequest, done: HistoryCallback): void {
+  const { partition, epoch, version, throughSeq } = request;
+  if (version !== null) return readVersion(local, request, version, done);
+  if (throughSeq > 0) return new BackwardScan(local, request, throughSeq, done).step();
   // Start at the commit position, to cover every write acknowledged before this request.
-  local.readChanges(partition, epoch, { after: null, bytesMax: 0 }, (newest) => {
-    if (newest.type !== 'found') return done(refused(newest.type === 'gone' ? 'it is gone' : newest.detail));
-    new LookBack(local, question, newest.through.seq, done).step();
+  local.readChanges(partition, epoch, { after: null, bytesMax: 0 }, (latest) => {
+    if (latest.type !== 'found') return done(rejected(latest.type === 'gone' ? 'it is gone' : latest.detail));
+    new BackwardScan(local, request, latest.through.seq, done).step();
   });
 }
 
-function refused(detail: string): HistoryResponse {
-  return { ...nothing, state: 'refused', detail };
+function rejected(detail: string): HistoryResponse {
+  return { ...emptyResponse, state: 'refused', detail };
 }
 
-function lookAt(
+function readVersion(
   local: LocalReplicas,
-  question: HistoryRequest,
+  request: HistoryRequest,
   { epoch, seq }: Version,
   done: HistoryCallback,
 ): void {
-  const { partition } = question;
-  local.readPast(partition, { fromSeq: seq, throughSeq: seq, bytesMax: 1 }, (outcome) => {
-    if (outcome.type === 'notApplied') return done(refused(outcome.detail));
+  const { partition } = request;
+  local.readHistory(partition, { fromSeq: seq, throughSeq: seq, bytesMax: 1 }, (outcome) => {
+    if (outcome.type === 'notApplied') return done(rejected(outcome.detail));
     const [entry] = outcome.entries;
-    if (entry !== undefined) return done({ ...nothing, changes: changesIn(entry, question, epoch) });
-    if (seq <= outcome.lastSeq) return done({ ...nothing, state: 'gone' });
+    if (entry !== undefined) return done({ ...emptyResponse, changes: changesIn(entry, request, epoch) });
+    if (seq <= outcome.lastSeq) return done({ ...emptyResponse, state: 'gone' });
     // The version either does not exist or has not reached this replica. Only a confirmed primary can decide.
-    local.readChanges(partition, question.epoch, { after: null, bytesMax: 0 }, (newest) => {
-      const isUnknown = newest.type === 'found' && newest.through.seq < seq;
-      done(isUnknown ? nothing : refused('this replica has not come so far'));
+    local.readChanges(partition, request.epoch, { after: null, bytesMax: 0 }, (latest) => {
+      const isUnknown = latest.type === 'found' && latest.through.seq < seq;
+      done(isUnknown ? emptyResponse : rejected('this replica has not come so far'));
     });
   });
 }
 
-class LookBack {
+class BackwardScan {
   private readonly changes: HistoricalVersion[] = [];
   private bytes = 0;
-  private looked = 0;
-  private stretch = firstStretch;
+  private scanned = 0;
+  private chunkEntries = minChunkEntries;
 
   constructor(
     private readonly local: LocalReplicas,
-    private readonly question: HistoryRequest,
+    private readonly request: HistoryRequest,
     /** Highest sequence number that has not been scanned yet. */
     private through: number,
     private readonly done: HistoryCallback,
@@ -76,35 +76,35 @@ class LookBack {
 
   step(): void {
     const throughSeq = this.through;
-    const fromSeq = Math.max(1, throughSeq - this.stretch + 1);
-    const read = { fromSeq, throughSeq, bytesMax: stretchBytesMax };
-    this.local.readPast(this.question.partition, read, (outcome) => this.take(fromSeq, outcome));
+    const fromSeq = Math.max(1, throughSeq - this.chunkEntries + 1);
+    const read = { fromSeq, throughSeq, bytesMax: maxChunkBytes };
+    this.local.readHistory(this.request.partition, read, (outcome) => this.onChunk(fromSeq, outcome));
   }
 
-  private take(fromSeq: number, outcome: HistoryReadOutcome): void {
-    if (outcome.type === 'notApplied') return this.done(refused(outcome.detail));
+  private onChunk(fromSeq: number, outcome: HistoryReadOutcome): void {
+    if (outcome.type === 'notApplied') return this.done(rejected(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
     if (this.through > lastSeq) {
       this.through = lastSeq;
       return this.step();
     }
-    const isCut = (entries.at(-1)?.seq ?? 0) < this.through;
-    if (this.through <= baseSeq || (isCut && this.stretch === 1)) return this.answer(0);
-    if (isCut) {
-      this.stretch = Math.max(1, Math.floor(this.stretch / 8));
+    const isTruncated = (entries.at(-1)?.seq ?? 0) < this.through;
+    if (this.through <= baseSeq || (isTruncated && this.chunkEntries === 1)) return this.respond(0);
+    if (isTruncated) {
+      this.chunkEntries = Math.max(1, Math.floor(this.chunkEntries / 8));
       return this.step();
     }
     for (let at = entries.length - 1; at >= 0; at -= 1) {
       const entry = entries[at];
       if (entry === undefined) continue;
-      for (const change of changesIn(entry, this.question, entry.epoch)) this.add(change);
-      if (this.isEnough) return this.answer(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
+      for (const change of changesIn(entry, this.request, entry.epoch)) this.add(change);
+      if (this.isEnough) return this.respond(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
     }
-    this.looked += entries.length;
+    this.scanned += entries.length;
     this.through = Math.max(fromSeq, baseSeq + 1) - 1;
-    if (this.through <= baseSeq) return this.answer(0);
-    if (this.looked >= entriesMax) return this.answer(this.through);
-    this.stretch = Math.min(stretchMax, this.stretch * 4);
+    if (this.through <= baseSeq) return this.respond(0);
+    if (this.scanned >= entriesMax) return this.respond(this.through);
+    this.chunkEntries = Math.min(maxChunkEntries, this.chunkEntries * 4);
     this.step();
   }
 
@@ -114,11 +114,11 @@ class LookBack {
   }
 
   private get isEnough(): boolean {
-    return this.changes.length >= this.question.limit || this.bytes >= valueBytesMax;
+    return this.changes.length >= this.request.limit || this.bytes >= valueBytesMax;
   }
 
-  private answer(nextSeq: number): void {
-    this.done({ ...nothing, changes: this.changes, nextSeq });
+  private respond(nextSeq: number): void {
+    this.done({ ...emptyResponse, changes: this.changes, nextSeq });
   }
 }
 
@@ -129,10 +129,10 @@ function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: numb
   return entryChanges(entry)
     .filter((change) => toKeyString(change.key) === text)
     .slice(-1)
-    .map((change) => told(change, hasValues));
+    .map((change) => toHistoricalVersion(change, hasValues));
 }
 
-function told(
+function toHistoricalVersion(
   { kind, version, created, contentType, value }: EntryChange,
   hasValue: boolean,
 ): HistoricalVersion {

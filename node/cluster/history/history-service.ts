@@ -23,16 +23,16 @@ export interface HistoryServiceOptions {
   clock: Clock;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: PeerRpc;
+  rpc: PeerRpc;
 }
 
 const historyKind = 'history';
 /** Maximum number of concurrent history reads from this worker's clients. */
-const inWorkMax = 64;
-const patienceMs = 2_000;
-const pauseMs = 50;
+const maxInFlight = 64;
+const timeoutMs = 2_000;
+const retryDelayMs = 50;
 
-interface Asked {
+interface PendingRead {
   query: HistoryQuery;
   deadline: number;
   /** Time of the next attempt, or Infinity while a request is in flight. */
@@ -51,16 +51,16 @@ interface Round {
 }
 
 export class HistoryService {
-  private readonly open = new Set<Asked>();
+  private readonly open = new Set<PendingRead>();
 
   constructor(
     private readonly options: HistoryServiceOptions,
     private readonly limits: Limits,
   ) {
-    const { questions, local } = options;
-    questions.answer(historyKind, (body, answer) =>
+    const { rpc, local } = options;
+    rpc.register(historyKind, (body, response) =>
       scanHistory(local, decode(historyRequestCodec, body), (found) =>
-        answer(encode(historyResponseCodec, found)),
+        response(encode(historyResponseCodec, found)),
       ),
     );
   }
@@ -71,77 +71,77 @@ export class HistoryService {
 
   /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
-    if (this.open.size >= inWorkMax)
+    if (this.open.size >= maxInFlight)
       return done({ type: 'notApplied', reason: 'overloaded', detail: 'too many read the history' });
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
-    const asked = { query, deadline, retryAt: Infinity, detail: 'not asked yet', done };
-    this.open.add(asked);
-    this.ask(asked);
+    const pending = { query, deadline, retryAt: Infinity, detail: 'not asked yet', done };
+    this.open.add(pending);
+    this.attempt(pending);
   }
 
   tick(): void {
     if (this.open.size === 0) return;
     const now = this.options.clock.now();
-    for (const asked of [...this.open]) {
-      if (asked.deadline <= now)
-        this.finish(asked, { type: 'notApplied', reason: 'unavailable', detail: asked.detail });
-      else if (asked.retryAt <= now) this.ask(asked);
+    for (const pending of [...this.open]) {
+      if (pending.deadline <= now)
+        this.finish(pending, { type: 'notApplied', reason: 'unavailable', detail: pending.detail });
+      else if (pending.retryAt <= now) this.attempt(pending);
     }
   }
 
-  private finish(asked: Asked, result: HistoryResult): void {
-    if (this.open.delete(asked)) asked.done(result);
+  private finish(pending: PendingRead, result: HistoryResult): void {
+    if (this.open.delete(pending)) pending.done(result);
   }
 
-  private ask(asked: Asked): void {
+  private attempt(pending: PendingRead): void {
     const { id, local, isConnected } = this.options;
-    asked.retryAt = Infinity;
+    pending.retryAt = Infinity;
     const ring = local.ring();
     // An internal key is stored in the partition of the key that it belongs to.
-    const partition = partitionOf(dataKeyOf(asked.query.key), ring?.partitionCount ?? 1);
+    const partition = partitionOf(dataKeyOf(pending.query.key), ring?.partitionCount ?? 1);
     const record = ring?.partitions[partition];
     const primary = record?.primary.id ?? '';
-    const canAsk = (worker: WorkerId) => worker === id || isConnected(worker);
-    if (record === undefined || !canAsk(primary))
-      return this.pause(asked, `the primary of partition ${partition} cannot be reached`);
+    const isReachable = (worker: WorkerId) => worker === id || isConnected(worker);
+    if (record === undefined || !isReachable(primary))
+      return this.pause(pending, `the primary of partition ${partition} cannot be reached`);
     const others = record.voters.map((voter) => voter.id).filter((voter) => voter !== primary);
     // Only the primary can list versions authoritatively. Any voter can serve a specific version.
-    const workers = [primary, ...(asked.query.version === null ? [] : others.filter(canAsk))];
-    this.askNext(asked, { partition, epoch: record.epoch, workers, gone: 0 }, 0);
+    const workers = [primary, ...(pending.query.version === null ? [] : others.filter(isReachable))];
+    this.queryNext(pending, { partition, epoch: record.epoch, workers, gone: 0 }, 0);
   }
 
-  private pause(asked: Asked, detail: string): void {
-    asked.detail = detail;
-    asked.retryAt = this.options.clock.now() + pauseMs;
+  private pause(pending: PendingRead, detail: string): void {
+    pending.detail = detail;
+    pending.retryAt = this.options.clock.now() + retryDelayMs;
   }
 
-  private askNext(asked: Asked, round: Round, at: number): void {
-    if (!this.open.has(asked)) return;
+  private queryNext(pending: PendingRead, round: Round, at: number): void {
+    if (!this.open.has(pending)) return;
     const { partition, epoch, workers, gone } = round;
     const worker = workers[at];
     if (worker === undefined) {
-      if (gone === workers.length) this.finish(asked, { type: 'gone' });
-      else this.pause(asked, asked.detail);
+      if (gone === workers.length) this.finish(pending, { type: 'gone' });
+      else this.pause(pending, pending.detail);
       return;
     }
-    const { id, local, questions, clock } = this.options;
-    const question = { ...asked.query, partition, epoch };
-    const answered = (answer: HistoryResponse | null) => {
-      if (answer?.state === 'found') {
-        this.finish(asked, { type: 'found', ...answer });
+    const { id, local, rpc, clock } = this.options;
+    const request = { ...pending.query, partition, epoch };
+    const onResponse = (response: HistoryResponse | null) => {
+      if (response?.state === 'found') {
+        this.finish(pending, { type: 'found', ...response });
         return;
       }
-      if (answer?.state === 'gone') round.gone += 1;
-      else asked.detail = answer?.detail ?? `${worker} has not answered in time`;
-      this.askNext(asked, round, at + 1);
+      if (response?.state === 'gone') round.gone += 1;
+      else pending.detail = response?.detail ?? `${worker} has not answered in time`;
+      this.queryNext(pending, round, at + 1);
     };
     if (worker === id) {
-      scanHistory(local, question, answered);
+      scanHistory(local, request, onResponse);
       return;
     }
-    const leftMs = Math.min(patienceMs, asked.deadline - clock.now());
-    questions.ask(worker, historyKind, encode(historyRequestCodec, question), leftMs, (answer) => {
-      answered(answer instanceof Uint8Array ? decodeAnswer(answer) : null);
+    const remainingMs = Math.min(timeoutMs, pending.deadline - clock.now());
+    rpc.call(worker, historyKind, encode(historyRequestCodec, request), remainingMs, (response) => {
+      onResponse(response instanceof Uint8Array ? decodeAnswer(response) : null);
     });
   }
 }

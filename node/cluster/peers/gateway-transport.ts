@@ -3,7 +3,7 @@ import { hasCapability } from '../../../core/protocol/model/boot-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import type { TcpPeers } from './tcp-peers.js';
 
-type Ways = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenRoom';
+type Ways = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenWritable';
 
 export function createGatewayTransport(peers: TcpPeers): Required<Pick<GatewayOptions, Ways>> {
   return {
@@ -11,6 +11,6 @@ export function createGatewayTransport(peers: TcpPeers): Required<Pick<GatewayOp
     isConnected: (peer) => peers.pidOf(peer) !== null,
     hasCapability: (peer, capability) => hasCapability(peers.runIdOf(peer), capability),
     bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
-    whenRoom: (peer, run) => peers.whenRoom(peer, run),
+    whenWritable: (peer, run) => peers.whenWritable(peer, run),
   };
 }

@@ -20,7 +20,7 @@ const controllersMax = 16;
  * state and may be unresponsive for a while. Closing its connection would delay failovers, whereas keeping a
  * dead one open is harmless.
  */
-const silenceFactor = 3;
+const idleTimeoutFactor = 3;
 
 export class TcpControllers implements Controllers {
   private readonly streams = new Map<string, FramedStream>();
@@ -41,22 +41,22 @@ export class TcpControllers implements Controllers {
   }
 
   /** Returns why a controller's connection must be rejected, or null if it is accepted. */
-  judge(hello: Hello): HandshakeRejection | null {
+  checkHandshake(hello: Hello): HandshakeRejection | null {
     return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'too_many_connections' : null;
   }
 
-  take(stream: FramedStream, hello: Hello, ended: (end: StreamClosure) => void): void {
+  accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
     const { id } = hello;
     this.streams.get(id)?.close('replaced', `by run ${hello.runId}`);
     this.streams.set(id, stream);
-    stream.silentMsMax *= silenceFactor;
+    stream.silentMsMax *= idleTimeoutFactor;
     stream.handler = {
       frame: (payload) => {
         const requests = decode(controlRequestFrameCodec, payload);
         for (const request of requests) this.inbox().controllerRequest(id, request);
       },
       closed: (end) => {
-        ended(end);
+        onClose(end);
         if (this.streams.get(id) !== stream) return;
         this.streams.delete(id);
         this.inbox().controllerDisconnected(id);

@@ -25,9 +25,9 @@ export class TcpListener {
     const ownerOf = (hello: Hello) => (hello.role === 'worker' ? peers : controllers);
     this.server = new StreamServer(options, {
       seen: (hello) => (hello.role === 'worker' ? options.seen(hello.id, hello.storeId) : null),
-      judge: (hello) => ownerOf(hello).judge(hello),
+      judge: (hello) => ownerOf(hello).checkHandshake(hello),
       opened: (stream: FramedStream, hello) =>
-        ownerOf(hello).take(stream, hello, (end) => this.ended(hello, end)),
+        ownerOf(hello).accept(stream, hello, (end) => this.onClose(hello, end)),
     });
   }
 
@@ -40,7 +40,7 @@ export class TcpListener {
     this.server.close();
   }
 
-  private ended(hello: Hello, { reason, detail }: StreamClosure): void {
+  private onClose(hello: Hello, { reason, detail }: StreamClosure): void {
     this.options.metrics.countClosed(reason);
     this.options.logger.info('stream closed', { peer: hello.id, role: hello.role, reason, detail });
   }

@@ -18,7 +18,7 @@ const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
 
 interface PeerStream {
   stream: FramedStream;
-  run: PeerBoot;
+  boot: PeerBoot;
   pid: number;
 }
 
@@ -56,7 +56,7 @@ export class TcpPeers implements Peers {
       dialer.stop();
     }
     for (const [id, member] of members) {
-      if (!this.opensTo(id) || this.dialers.has(id)) continue;
+      if (!this.isDialerFor(id) || this.dialers.has(id)) continue;
       this.dial(id, { host: member.host, port: member.peerPort });
     }
   }
@@ -66,12 +66,12 @@ export class TcpPeers implements Peers {
     try {
       // Log entries and leases have priority over snapshot chunks, which have priority over large read
       // responses.
-      const isCopy = message.type === 'copyChunk';
+      const isSnapshot = message.type === 'copyChunk';
       const isRead =
         (message.type === 'readReply' && message.value.length >= largeValueThresholdBytes) ||
         ((message.type === 'answer' || message.type === 'transactionReply') &&
           message.body.length >= largeValueThresholdBytes);
-      if (isCopy || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isCopy);
+      if (isSnapshot || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isSnapshot);
       else stream?.sendMessage(peerMessageCodec, message);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
@@ -84,7 +84,7 @@ export class TcpPeers implements Peers {
    * Calls `run` when the connection has capacity for a large message. It is never called if there is no
    * connection, or if the connection closes first.
    */
-  whenRoom(peer: WorkerId, run: () => void): void {
+  whenWritable(peer: WorkerId, run: () => void): void {
     this.streams.get(peer)?.stream.whenRoom(run);
   }
 
@@ -100,29 +100,29 @@ export class TcpPeers implements Peers {
 
   /** Returns the run ID of a peer, or '' if it is not connected. */
   runIdOf(peer: WorkerId): string {
-    return this.streams.get(peer)?.run.runId ?? '';
+    return this.streams.get(peer)?.boot.runId ?? '';
   }
 
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
-  judge(hello: Hello): HandshakeRejection | null {
-    if (this.opensTo(hello.id)) return 'wrong_direction';
-    const run = this.streams.get(hello.id)?.run;
-    const isOlder = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
-    return isOlder ? 'stale_boot' : null;
+  checkHandshake(hello: Hello): HandshakeRejection | null {
+    if (this.isDialerFor(hello.id)) return 'wrong_direction';
+    const run = this.streams.get(hello.id)?.boot;
+    const isStale = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
+    return isStale ? 'stale_boot' : null;
   }
 
   /** Registers an incoming or outgoing connection after its handshake. */
-  take(stream: FramedStream, hello: Hello, ended: (end: StreamClosure) => void): void {
+  accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
     const { id, storeId, bootCount, runId } = hello;
     this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
-    const peer: PeerStream = { stream, run: { id, storeId, bootCount, runId }, pid: hello.pid };
+    const peer: PeerStream = { stream, boot: { id, storeId, bootCount, runId }, pid: hello.pid };
     this.streams.set(id, peer);
     stream.aliveFrame = aliveFrame;
     stream.handler = {
       frame: (payload) => this.inbox().peerMessages(id, decode(peerFrameCodec, payload)),
-      closed: (end) => this.lost(peer, end, ended),
+      closed: (end) => this.onClosed(peer, end, onClose),
     };
-    this.inbox().peerConnected(peer.run);
+    this.inbox().peerConnected(peer.boot);
     // The handshake includes the peer's record of this worker's latest boot. Process it like a `remembered`
     // message.
     if (hello.seen !== null) this.inbox().peerMessages(id, [{ type: 'remembered', ...hello.seen }]);
@@ -135,23 +135,23 @@ export class TcpPeers implements Peers {
     for (const { stream } of [...this.streams.values()]) stream.close('stopped');
   }
 
-  private opensTo(peer: WorkerId): boolean {
+  private isDialerFor(peer: WorkerId): boolean {
     return this.options.self.id < peer;
   }
 
   private dial(id: WorkerId, address: StreamDialer['address']): void {
     const dialer = new StreamDialer(address, id, this.options, {
       seen: () => this.options.seen(id),
-      opened: (stream, hello) => this.take(stream, hello, (end) => dialer.lost(end)),
+      opened: (stream, hello) => this.accept(stream, hello, (end) => dialer.lost(end)),
     });
     this.dialers.set(id, dialer);
     dialer.start();
   }
 
-  private lost(peer: PeerStream, end: StreamClosure, ended: (end: StreamClosure) => void): void {
-    ended(end);
-    if (this.streams.get(peer.run.id) !== peer) return;
-    this.streams.delete(peer.run.id);
-    this.inbox().peerDisconnected(peer.run.id);
+  private onClosed(peer: PeerStream, end: StreamClosure, onClose: (end: StreamClosure) => void): void {
+    onClose(end);
+    if (this.streams.get(peer.boot.id) !== peer) return;
+    this.streams.delete(peer.boot.id);
+    this.inbox().peerDisconnected(peer.boot.id);
   }
 }

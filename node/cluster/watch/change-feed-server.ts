@@ -17,10 +17,10 @@ const quorumWaitMs = 1_000;
 
 export type PartitionChangesCallback = (parts: PartitionChanges[]) => void;
 
-interface Waiting {
+interface PendingPoll {
   partitions: Map<number, ChangesRequest['partitions'][number]>;
   bytesMax: number;
-  giveUpAt: number;
+  deadline: number;
   /** Partitions that may have new commits since they were last read. */
   changed: Set<number>;
   /** The results so far. */
@@ -33,10 +33,10 @@ interface Waiting {
 }
 
 export class ChangeFeedServer {
-  private readonly waiting = new Set<Waiting>();
+  private readonly waiting = new Set<PendingPoll>();
   /** One callback per partition, which the replica invokes on the next commit. */
-  private readonly alarms = new Map<number, () => void>();
-  private isPlanned = false;
+  private readonly commitListeners = new Map<number, () => void>();
+  private isScheduled = false;
 
   constructor(
     private readonly local: LocalReplicas,
@@ -46,11 +46,11 @@ export class ChangeFeedServer {
   ) {}
 
   /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
-  answer({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
-    const waiting: Waiting = {
-      partitions: new Map(partitions.map((asked) => [asked.partition, asked])),
+  serve({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
+    const waiting: PendingPoll = {
+      partitions: new Map(partitions.map((requested) => [requested.partition, requested])),
       bytesMax,
-      giveUpAt: this.clock.now() + waitMs,
+      deadline: this.clock.now() + waitMs,
       changed: new Set(partitions.map(({ partition }) => partition)),
       parts: [],
       reads: 0,
@@ -59,15 +59,15 @@ export class ChangeFeedServer {
       done,
     };
     this.waiting.add(waiting);
-    this.look(waiting);
+    this.readChanged(waiting);
   }
 
   tick(): void {
     const now = this.clock.now();
     for (const waiting of [...this.waiting]) {
-      const { reads, confirmations, parts, readAt, giveUpAt } = waiting;
+      const { reads, confirmations, parts, readAt, deadline } = waiting;
       const isBlocked = reads === confirmations && parts.length > 0 && now - readAt >= quorumWaitMs;
-      if (isBlocked || (reads === 0 && giveUpAt <= now)) this.finish(waiting);
+      if (isBlocked || (reads === 0 && deadline <= now)) this.finish(waiting);
     }
   }
 
@@ -75,12 +75,12 @@ export class ChangeFeedServer {
     return this.waiting.size === 0;
   }
 
-  private finish(waiting: Waiting): void {
+  private finish(waiting: PendingPoll): void {
     if (this.waiting.delete(waiting)) waiting.done([...waiting.parts]);
   }
 
   /** Reads the partitions that may have changed, and keeps waiting if there is nothing to return. */
-  private look(waiting: Waiting): void {
+  private readChanged(waiting: PendingPoll): void {
     const { changed, parts } = waiting;
     waiting.changed = new Set();
     waiting.readAt = this.clock.now();
@@ -89,20 +89,20 @@ export class ChangeFeedServer {
     const settle = () => {
       waiting.reads -= 1;
       if (waiting.reads > 0) return;
-      if (parts.length > 0 || waiting.giveUpAt <= this.clock.now()) this.finish(waiting);
-      else if (waiting.changed.size > 0) this.look(waiting);
+      if (parts.length > 0 || waiting.deadline <= this.clock.now()) this.finish(waiting);
+      else if (waiting.changed.size > 0) this.readChanged(waiting);
     };
     for (const partition of changed) {
-      const asked = waiting.partitions.get(partition);
-      if (asked === undefined) continue;
+      const requested = waiting.partitions.get(partition);
+      if (requested === undefined) continue;
       waiting.reads += 1;
       // Register before reading, so that no commit is missed.
-      this.local.awaitCommit(partition, this.alarmOf(partition));
-      const { epoch, after } = asked;
+      this.local.awaitCommit(partition, this.commitListenerFor(partition));
+      const { epoch, after } = requested;
       if (after === null) waiting.confirmations += 1;
       this.local.readChanges(partition, epoch, { after, bytesMax: waiting.bytesMax }, (outcome) => {
         if (after === null) waiting.confirmations -= 1;
-        const part = partOf(partition, outcome, after === null);
+        const part = toPartitionChanges(partition, outcome, after === null);
         if (part !== null && bytes < thresholds.watchResponseBytes) parts.push(part);
         for (const entry of part?.entries ?? []) bytes += entry.length;
         settle();
@@ -111,27 +111,27 @@ export class ChangeFeedServer {
     settle();
   }
 
-  private alarmOf(partition: number): () => void {
-    let alarm = this.alarms.get(partition);
-    if (alarm === undefined) {
-      alarm = () => {
+  private commitListenerFor(partition: number): () => void {
+    let listener = this.commitListeners.get(partition);
+    if (listener === undefined) {
+      listener = () => {
         for (const waiting of this.waiting)
           if (waiting.partitions.has(partition)) waiting.changed.add(partition);
-        this.plan();
+        this.scheduleRead();
       };
-      this.alarms.set(partition, alarm);
+      this.commitListeners.set(partition, listener);
     }
-    return alarm;
+    return listener;
   }
 
   /** Defers reading, so that all commits of one event loop iteration go into one response. */
-  private plan(): void {
-    if (this.isPlanned) return;
-    this.isPlanned = true;
+  private scheduleRead(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.defer(() => {
-      this.isPlanned = false;
+      this.isScheduled = false;
       for (const waiting of [...this.waiting]) {
-        if (waiting.changed.size > 0 && waiting.reads === 0) this.look(waiting);
+        if (waiting.changed.size > 0 && waiting.reads === 0) this.readChanged(waiting);
       }
     });
   }
@@ -141,7 +141,11 @@ export class ChangeFeedServer {
  * Converts a read outcome to a response part, or to null if there is nothing to report. `isFirst` means that
  * the request asked for the current position, which is reported even without entries.
  */
-function partOf(partition: number, outcome: ChangesOutcome, isFirst: boolean): PartitionChanges | null {
+function toPartitionChanges(
+  partition: number,
+  outcome: ChangesOutcome,
+  isFirst: boolean,
+): PartitionChanges | null {
   const nothing = { partition, entries: [], through: emptyLogPosition, detail: '' };
   if (outcome.type === 'gone') return { ...nothing, state: 'gone' };
   if (outcome.type === 'notApplied') return { ...nothing, state: 'refused', detail: outcome.detail };

@@ -23,7 +23,7 @@ import type { ChangeFeedServer } from './change-feed-server.js';
 export const changesRpcKind = 'changes';
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
-const answerMs = 1_500;
+const responseTimeoutMs = 1_500;
 const retryMs = 50;
 
 export interface ChangeFeedOptions {
@@ -32,8 +32,8 @@ export interface ChangeFeedOptions {
   checksum: Checksum;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: PeerRpc;
-  answers: ChangeFeedServer;
+  rpc: PeerRpc;
+  server: ChangeFeedServer;
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
 }
@@ -47,21 +47,21 @@ export interface FeedListener {
   sending?(): void;
 }
 
-interface Fed {
+interface PartitionFeed {
   /** Last delivered position, or null to start at the primary's current position. */
   position: Version | null;
   /** Number of the request in flight, or 0 if there is none. */
-  question: number;
-  askedWorker: WorkerId;
+  requestNumber: number;
+  primary: WorkerId;
   retryAt: number;
 }
 
 type Group = ChangesRequest['partitions'];
 
 export class ChangeFeed {
-  private readonly fed = new Map<number, Fed>();
-  private lastQuestion = 0;
-  private isPlanned = false;
+  private readonly feeds = new Map<number, PartitionFeed>();
+  private lastRequestNumber = 0;
+  private isScheduled = false;
   private isPaused = false;
 
   constructor(
@@ -71,21 +71,21 @@ export class ChangeFeed {
 
   /** Returns a partition's position: undefined if it is not in the feed, null if not yet known. */
   positionOf(partition: number): Version | null | undefined {
-    const fed = this.fed.get(partition);
-    return fed === undefined ? undefined : fed.position;
+    const feed = this.feeds.get(partition);
+    return feed === undefined ? undefined : feed.position;
   }
 
   add(partition: number, position: Version | null): void {
-    this.fed.set(partition, { position, question: 0, askedWorker: '', retryAt: 0 });
-    this.plan();
+    this.feeds.set(partition, { position, requestNumber: 0, primary: '', retryAt: 0 });
+    this.schedulePoll();
   }
 
   remove(partition: number): void {
-    this.fed.delete(partition);
+    this.feeds.delete(partition);
   }
 
   get size(): number {
-    return this.fed.size;
+    return this.feeds.size;
   }
 
   /** Stops sending requests until {@link resume} is called. Responses in flight are still delivered. */
@@ -96,7 +96,7 @@ export class ChangeFeed {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
-    this.plan();
+    this.schedulePoll();
   }
 
   /**
@@ -104,32 +104,32 @@ export class ChangeFeed {
    */
   ringChanged(): void {
     const ring = this.options.local.ring();
-    for (const [partition, fed] of this.fed) {
-      if (ring?.partitions[partition]?.primary.id !== fed.askedWorker) fed.question = 0;
-      fed.retryAt = 0;
+    for (const [partition, feed] of this.feeds) {
+      if (ring?.partitions[partition]?.primary.id !== feed.primary) feed.requestNumber = 0;
+      feed.retryAt = 0;
     }
-    this.plan();
+    this.schedulePoll();
   }
 
   /** Sends retries that are due. Must be called periodically. */
   tick(): void {
-    if (this.fed.size > 0) this.ask();
+    if (this.feeds.size > 0) this.poll();
   }
 
   /** Defers polling to the end of the event loop iteration, to batch partitions into one request. */
-  private plan(): void {
-    if (this.isPlanned) return;
-    this.isPlanned = true;
+  private schedulePoll(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.options.defer(() => {
-      this.isPlanned = false;
-      this.ask();
+      this.isScheduled = false;
+      this.poll();
     });
   }
 
   /** Polls all partitions that have no request in flight, with one request per primary. */
-  private ask(): void {
+  private poll(): void {
     if (this.isPaused) return;
-    for (const [worker, group] of this.groups()) this.askWorker(worker, group);
+    for (const [worker, group] of this.groups()) this.pollWorker(worker, group);
   }
 
   private groups(): Map<WorkerId, Group> {
@@ -137,84 +137,85 @@ export class ChangeFeed {
     const ring = local.ring();
     const groups = new Map<WorkerId, Group>();
     const now = clock.now();
-    for (const [partition, fed] of this.fed) {
+    for (const [partition, feed] of this.feeds) {
       const record = ring?.partitions[partition];
-      if (fed.question !== 0 || fed.retryAt > now || record === undefined) continue;
+      if (feed.requestNumber !== 0 || feed.retryAt > now || record === undefined) continue;
       const route = routeToPrimary(this.options, partition, record);
       if (route.type === 'none') {
-        fed.retryAt = now + retryMs;
+        feed.retryAt = now + retryMs;
         continue;
       }
       const worker = route.type === 'local' ? id : route.peer;
-      const asked = { partition, epoch: record.epoch, after: fed.position };
+      const requested = { partition, epoch: record.epoch, after: feed.position };
       const group = groups.get(worker);
-      if (group === undefined) groups.set(worker, [asked]);
-      else group.push(asked);
+      if (group === undefined) groups.set(worker, [requested]);
+      else group.push(requested);
     }
     return groups;
   }
 
-  private askWorker(worker: WorkerId, partitions: Group): void {
-    const { id, questions, answers } = this.options;
+  private pollWorker(worker: WorkerId, partitions: Group): void {
+    const { id, rpc, server } = this.options;
     this.listener.sending?.();
-    this.lastQuestion += 1;
-    const number = this.lastQuestion;
+    this.lastRequestNumber += 1;
+    const number = this.lastRequestNumber;
     for (const { partition } of partitions) {
-      const fed = this.fed.get(partition);
-      if (fed !== undefined) Object.assign(fed, { question: number, askedWorker: worker });
+      const feed = this.feeds.get(partition);
+      if (feed !== undefined) Object.assign(feed, { request: number, primary: worker });
     }
-    const question = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
-    const answered = (parts: readonly PartitionChanges[] | null) => this.answered(number, partitions, parts);
-    if (worker === id) return answers.answer(question, answered);
-    const body = encode(changesRequestCodec, question);
-    questions.ask(worker, changesRpcKind, body, waitMs + answerMs, (answer) =>
-      answered(answer instanceof Uint8Array ? decodeParts(answer) : null),
+    const request = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
+    const onResponse = (parts: readonly PartitionChanges[] | null) =>
+      this.onResponse(number, partitions, parts);
+    if (worker === id) return server.serve(request, onResponse);
+    const body = encode(changesRequestCodec, request);
+    rpc.call(worker, changesRpcKind, body, waitMs + responseTimeoutMs, (answer) =>
+      onResponse(answer instanceof Uint8Array ? decodeParts(answer) : null),
     );
   }
 
   /** Handles a response. `parts` is null if the request failed. */
-  private answered(number: number, asked: Group, parts: readonly PartitionChanges[] | null): void {
+  private onResponse(number: number, requested: Group, parts: readonly PartitionChanges[] | null): void {
     const now = this.options.clock.now();
-    const askedFrom = new Map<number, Version | null>();
-    for (const { partition, after } of asked) {
-      const fed = this.fed.get(partition);
-      const isCurrent = fed?.question === number;
+    const requestedFrom = new Map<number, Version | null>();
+    for (const { partition, after } of requested) {
+      const feed = this.feeds.get(partition);
+      const isCurrent = feed?.requestNumber === number;
       // A superseded request may predate the feed, so its result does not show where the log ends now.
-      const isUsable = isCurrent || (after !== null && fed?.position !== null);
-      if (isUsable || !isRuleEnabled('feed-without-gaps')) askedFrom.set(partition, after);
+      const isUsable = isCurrent || (after !== null && feed?.position !== null);
+      if (isUsable || !isRuleEnabled('feed-without-gaps')) requestedFrom.set(partition, after);
       if (!isCurrent) continue;
-      fed.question = 0;
-      if (parts === null) fed.retryAt = now + retryMs;
+      feed.requestNumber = 0;
+      if (parts === null) feed.retryAt = now + retryMs;
     }
     for (const part of parts ?? []) {
-      const after = askedFrom.get(part.partition);
-      if (after !== undefined) this.take(part, after, now);
+      const after = requestedFrom.get(part.partition);
+      if (after !== undefined) this.applyChanges(part, after, now);
     }
-    this.plan();
+    this.schedulePoll();
   }
 
   /** Applies one partition's result. `after` is the requested start position, or null for the latest. */
-  private take(
+  private applyChanges(
     { partition, state, entries, through }: PartitionChanges,
     after: Version | null,
     now: number,
   ): void {
-    const fed = this.fed.get(partition);
-    if (fed === undefined) return;
+    const feed = this.feeds.get(partition);
+    if (feed === undefined) return;
     if (state === 'refused') {
-      fed.retryAt = now + retryMs;
+      feed.retryAt = now + retryMs;
       return;
     }
     if (state === 'gone') return this.listener.gone(partition);
-    const { position } = fed;
+    const { position } = feed;
     // Responses can arrive out of order, or belong to a request from before the feed was restarted. Ignore
     // those that would cause a gap or duplicates.
-    const isApart =
+    const isDiscontinuous =
       position !== null && (after === null || after.seq > position.seq || through.seq <= position.seq);
-    if (isApart && isRuleEnabled('feed-without-gaps')) return;
+    if (isDiscontinuous && isRuleEnabled('feed-without-gaps')) return;
     // Drop entries that were already delivered, for example by a previous primary.
     const fresh = this.parsed(entries).filter(({ seq }) => position !== null && seq > position.seq);
-    fed.position = through;
+    feed.position = through;
     this.listener.changes(partition, fresh, through);
   }
 

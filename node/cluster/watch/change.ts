@@ -7,7 +7,7 @@ import { claimRecordPrefix } from '../../../core/protocol/model/queue.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 
 export class Change {
-  private readonly written = new Map<string, Buffer>();
+  private readonly serialized = new Map<string, Buffer>();
 
   constructor(
     private readonly content: EntryChange,
@@ -37,12 +37,12 @@ export class Change {
     return this.content.value;
   }
 
-  /** Returns the change serialized by `write`, cached by the format name `form`. */
-  as(form: string, write: (change: Change) => string): Buffer {
-    let bytes = this.written.get(form);
+  /** Returns the change serialized by `write`, cached by the format name `format`. */
+  serialize(format: string, write: (change: Change) => string): Buffer {
+    let bytes = this.serialized.get(format);
     if (bytes === undefined) {
       bytes = Buffer.from(write(this));
-      this.written.set(form, bytes);
+      this.serialized.set(format, bytes);
     }
     return bytes;
   }
@@ -50,17 +50,17 @@ export class Change {
 
 /** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
 export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
-  const isShown = ({ key }: EntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
+  const isVisible = ({ key }: EntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
   const changes = entryChanges(entry);
-  if (changes.length === 1) return changes.filter(isShown).map((change) => new Change(change, false));
-  const ended = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
-  const hasEnded = (change: EntryChange) => ended.includes(toKeyString(expiryRecordKey(change.key)));
+  if (changes.length === 1) return changes.filter(isVisible).map((change) => new Change(change, false));
+  const deleted = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
+  const isExpired = (change: EntryChange) => deleted.includes(toKeyString(expiryRecordKey(change.key)));
   const claims = changes.filter(
     ({ kind, key }) => kind === 'put' && toKeyString(key).startsWith(claimRecordPrefix),
   );
   const isClaimed = ({ key }: EntryChange) =>
     claims.some((claim) => toKeyString(claim.key) === claimRecordPrefix + toKeyString(key));
-  return changes.filter(isShown).map((change) => new Change(change, hasEnded(change), isClaimed(change)));
+  return changes.filter(isVisible).map((change) => new Change(change, isExpired(change), isClaimed(change)));
 }
 
 /** Returns whether the change after index `at` belongs to the same transaction. */

@@ -15,7 +15,7 @@ import type { Version } from '../../../core/protocol/model/operation.js';
 /** Log position by partition. */
 export type Positions = ReadonlyMap<number, Version>;
 
-const form = '1.';
+const formatPrefix = '1.';
 /**
  * Varint base (LEB128): seven bits per byte, least significant first, with the high bit as continuation flag.
  */
@@ -23,16 +23,21 @@ const base = 128;
 const partitionsMax = 65_536;
 
 /** The last encoded cursor. Identical watches share a positions object, so it is encoded once for all. */
-let newest = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
+let cached = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
 
 export function formatCursor(clusterId: string, partitionCount: number, positions: Positions): string {
-  const isNewest = newest.positions === positions && newest.partitionCount === partitionCount;
-  if (!isNewest || newest.clusterId !== clusterId)
-    newest = { clusterId, partitionCount, positions, text: write(clusterId, partitionCount, positions) };
-  return newest.text;
+  const isCached = cached.positions === positions && cached.partitionCount === partitionCount;
+  if (!isCached || cached.clusterId !== clusterId)
+    cached = {
+      clusterId,
+      partitionCount,
+      positions,
+      text: encodeCursor(clusterId, partitionCount, positions),
+    };
+  return cached.text;
 }
 
-function write(clusterId: string, partitionCount: number, positions: Positions): string {
+function encodeCursor(clusterId: string, partitionCount: number, positions: Positions): string {
   const bytes: number[] = [];
   const add = (number: number) => {
     let rest = number;
@@ -41,19 +46,19 @@ function write(clusterId: string, partitionCount: number, positions: Positions):
   };
   const isAll = positions.size === partitionCount;
   const listed = [...positions].filter(([, { seq }]) => seq > 0 || !isAll).sort(([a], [b]) => a - b);
-  add(markOf(clusterId));
+  add(hashClusterId(clusterId));
   add(partitionCount);
   add(isAll ? 1 : 0);
   add(listed.length);
   let before = { partition: -1, epoch: 0 };
   for (const [partition, { epoch, seq }] of listed) {
-    const growth = epoch - before.epoch;
+    const epochDelta = epoch - before.epoch;
     add(partition - before.partition);
-    add(growth < 0 ? -2 * growth - 1 : 2 * growth);
+    add(epochDelta < 0 ? -2 * epochDelta - 1 : 2 * epochDelta);
     add(seq);
     before = { partition, epoch };
   }
-  return form + Buffer.from(bytes).toString('base64url');
+  return formatPrefix + Buffer.from(bytes).toString('base64url');
 }
 
 /**
@@ -67,8 +72,8 @@ export function parseCursor(
   clusterId: string,
   partitionCount: number,
 ): Positions | 'elsewhere' | null {
-  if (!text.startsWith(form) || !/^[\w-]*$/.test(text.slice(form.length))) return null;
-  const bytes = Buffer.from(text.slice(form.length), 'base64url');
+  if (!text.startsWith(formatPrefix) || !/^[\w-]*$/.test(text.slice(formatPrefix.length))) return null;
+  const bytes = Buffer.from(text.slice(formatPrefix.length), 'base64url');
   let at = 0;
   const read = (): number => {
     let number = 0;
@@ -79,8 +84,8 @@ export function parseCursor(
       if (!(byte >= base)) return number;
     }
   };
-  const [mark, count] = [read(), read()];
-  if (!Number.isSafeInteger(mark) || !(count >= 1 && count <= partitionsMax)) return null;
+  const [clusterHash, count] = [read(), read()];
+  if (!Number.isSafeInteger(clusterHash) || !(count >= 1 && count <= partitionsMax)) return null;
   const positions = new Map<number, Version>();
   if (read() === 1)
     for (let partition = 0; partition < count; partition += 1) positions.set(partition, emptyLogPosition);
@@ -89,13 +94,13 @@ export function parseCursor(
   let [partition, epoch] = [-1, 0];
   for (let index = 0; index < listed; index += 1) {
     partition += read();
-    const growth = read();
-    epoch += growth % 2 === 1 ? -(growth + 1) / 2 : growth / 2;
+    const epochDelta = read();
+    epoch += epochDelta % 2 === 1 ? -(epochDelta + 1) / 2 : epochDelta / 2;
     positions.set(partition, { epoch, seq: read() });
   }
-  const isWhole = at === bytes.length && partition < count && [...positions.values()].every(isPosition);
-  if (!isWhole) return null;
-  return mark === markOf(clusterId) && count === partitionCount ? positions : 'elsewhere';
+  const isValid = at === bytes.length && partition < count && [...positions.values()].every(isPosition);
+  if (!isValid) return null;
+  return clusterHash === hashClusterId(clusterId) && count === partitionCount ? positions : 'elsewhere';
 }
 
 function isPosition({ epoch, seq }: Version): boolean {
@@ -103,6 +108,6 @@ function isPosition({ epoch, seq }: Version): boolean {
 }
 
 /** Hashes the cluster ID, to distinguish clusters without including the ID in the cursor. */
-function markOf(clusterId: string): number {
+function hashClusterId(clusterId: string): number {
   return hashBytes(Buffer.from(clusterId)).high;
 }

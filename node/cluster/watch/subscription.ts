@@ -26,7 +26,7 @@ export interface SharedFeed {
   readonly round: number;
   /** Returns true if the feed has delivered every write that was acknowledged before `round` ended. */
   isConfirmed(partitions: readonly number[], round: number): boolean;
-  /** Confirms the subscription's partitions as soon as possible, then calls its `tellIfLive`. */
+  /** Confirms the subscription's partitions as soon as possible, then calls its `notifyIfLive`. */
   requestConfirmation(subscription: Subscription): void;
   /**
    * Returns the partition in which changes are still queued for a subscription, and the position that
@@ -40,17 +40,17 @@ export interface SharedFeed {
 export class Subscription implements Watch {
   /** Own positions in partitions where it is behind. Null means starting wherever the shared feed starts. */
   private readonly behind = new Map<number, Version | null>();
-  private readonly ownFeed: ChangeFeed;
+  private readonly catchUpFeed: ChangeFeed;
   /**
    * Positions ahead of the shared feed, as in a cursor from another worker. Changes up to them are skipped.
    */
-  private readonly known = new Map<number, Version>();
+  private readonly ahead = new Map<number, Version>();
   private isPaused = false;
   private isLive = false;
-  private hasBegun = false;
+  private hasStarted = false;
   private startRound = Infinity;
   private wasConfirmed = false;
-  isOver = false;
+  isFinished = false;
 
   constructor(
     readonly request: WatchRequest,
@@ -58,8 +58,8 @@ export class Subscription implements Watch {
     private readonly shared: SharedFeed,
     options: ChangeFeedOptions,
   ) {
-    this.ownFeed = new ChangeFeed(options, {
-      changes: (partition, entries, through) => this.caughtUp(partition, entries, through),
+    this.catchUpFeed = new ChangeFeed(options, {
+      changes: (partition, entries, through) => this.onCatchUp(partition, entries, through),
       gone: () => this.gone(),
     });
   }
@@ -70,7 +70,7 @@ export class Subscription implements Watch {
     if (!confirmsLazily) this.shared.requestConfirmation(this);
     for (const partition of partitions) this.behind.set(partition, since?.get(partition) ?? null);
     for (const partition of partitions) this.tryToFollow(partition);
-    this.tellIfLive();
+    this.notifyIfLive();
   }
 
   isConfirmed(): boolean {
@@ -79,42 +79,42 @@ export class Subscription implements Watch {
   }
 
   follows(partition: number): boolean {
-    return !this.behind.has(partition) && !this.isOver;
+    return !this.behind.has(partition) && !this.isFinished;
   }
 
   /** Receives changes from the shared feed for a partition that this subscription follows. */
-  take(partition: number, changes: readonly Change[]): void {
+  deliver(partition: number, changes: readonly Change[]): void {
     // These changes were committed before the watch started.
-    if (!this.hasBegun && this.request.since === null) return;
-    const known = this.known.get(partition);
-    const fresh = known === undefined ? changes : this.withoutKnown(partition, changes, known);
-    if (fresh.length > 0 && !this.isOver && !this.sink.changes(fresh)) this.pause();
+    if (!this.hasStarted && this.request.since === null) return;
+    const ahead = this.ahead.get(partition);
+    const fresh = ahead === undefined ? changes : this.withoutDelivered(partition, changes, ahead);
+    if (fresh.length > 0 && !this.isFinished && !this.sink.changes(fresh)) this.pause();
   }
 
-  private withoutKnown(partition: number, changes: readonly Change[], known: Version): readonly Change[] {
-    const fresh = changes.filter(({ version }) => version.epoch > known.epoch || version.seq > known.seq);
+  private withoutDelivered(partition: number, changes: readonly Change[], ahead: Version): readonly Change[] {
+    const fresh = changes.filter(({ version }) => version.epoch > ahead.epoch || version.seq > ahead.seq);
     const [first] = fresh;
     if (first === undefined) return fresh;
-    this.known.delete(partition);
+    this.ahead.delete(partition);
     // A later epoch reused this sequence number, so the client saw history that was rolled back, as in a
     // restore.
-    if (first.version.seq <= known.seq) this.gone();
+    if (first.version.seq <= ahead.seq) this.gone();
     return fresh;
   }
 
   /** Called when the shared feed obtains its initial position in a partition. */
-  feedBegan(partition: number): void {
+  feedStarted(partition: number): void {
     if (this.isPaused || !this.behind.has(partition)) return;
     this.tryToFollow(partition);
-    this.tellIfLive();
+    this.notifyIfLive();
   }
 
   /** Resumes delivery after backpressure. */
   resume(): void {
-    if (!this.isPaused || this.isOver) return;
+    if (!this.isPaused || this.isFinished) return;
     this.isPaused = false;
     for (const partition of [...this.behind.keys()]) this.tryToFollow(partition);
-    this.tellIfLive();
+    this.notifyIfLive();
   }
 
   /**
@@ -123,40 +123,40 @@ export class Subscription implements Watch {
    */
   positions(): Positions {
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
-    if (this.behind.size === 0 && this.known.size === 0 && queued === null)
+    if (this.behind.size === 0 && this.ahead.size === 0 && queued === null)
       return this.shared.positionsOf(this.request.partitions);
     const positions = new Map<number, Version>();
     for (const partition of this.request.partitions) {
       const delivered = queued?.partition === partition ? queued.from : this.shared.positionOf(partition);
-      const position = this.behind.get(partition) ?? this.known.get(partition) ?? delivered;
+      const position = this.behind.get(partition) ?? this.ahead.get(partition) ?? delivered;
       if (position !== null) positions.set(partition, position);
     }
     return positions;
   }
 
   ringChanged(): void {
-    if (this.ownFeed.size > 0) this.ownFeed.ringChanged();
+    if (this.catchUpFeed.size > 0) this.catchUpFeed.ringChanged();
   }
 
   tick(): void {
-    this.ownFeed.tick();
+    this.catchUpFeed.tick();
   }
 
   stop(): void {
-    if (this.isOver) return;
-    this.isOver = true;
-    for (const partition of this.behind.keys()) this.ownFeed.remove(partition);
+    if (this.isFinished) return;
+    this.isFinished = true;
+    for (const partition of this.behind.keys()) this.catchUpFeed.remove(partition);
     this.shared.leave(this);
   }
 
   gone(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     this.stop();
     this.sink.gone();
   }
 
   end(): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     this.stop();
     this.sink.ended();
   }
@@ -167,30 +167,30 @@ export class Subscription implements Watch {
     this.isLive = false;
     for (const [partition, position] of this.positions()) this.behind.set(partition, position);
     this.shared.cancelDelivery(this);
-    for (const partition of this.request.partitions) this.ownFeed.remove(partition);
-    this.known.clear();
+    for (const partition of this.request.partitions) this.catchUpFeed.remove(partition);
+    this.ahead.clear();
   }
 
   private tryToFollow(partition: number): void {
     const position = this.behind.get(partition);
-    if (position === undefined || this.isPaused || this.isOver) return;
+    if (position === undefined || this.isPaused || this.isFinished) return;
     const shared = this.shared.positionOf(partition);
     if (shared === null) return;
     const isBehind = position !== null && position.seq < shared.seq;
     if (isBehind) {
-      if (this.ownFeed.positionOf(partition) === undefined) this.ownFeed.add(partition, position);
+      if (this.catchUpFeed.positionOf(partition) === undefined) this.catchUpFeed.add(partition, position);
       return;
     }
     // Epochs never decrease in a log, so a position at or past the feed's with an older epoch is from another
     // log.
     if (position !== null && position.epoch < shared.epoch) return this.gone();
     this.behind.delete(partition);
-    this.ownFeed.remove(partition);
-    if (position !== null && position.seq > shared.seq) this.known.set(partition, position);
+    this.catchUpFeed.remove(partition);
+    if (position !== null && position.seq > shared.seq) this.ahead.set(partition, position);
   }
 
-  private caughtUp(partition: number, entries: readonly Entry[], through: Version): void {
-    if (this.isPaused || this.isOver) return;
+  private onCatchUp(partition: number, entries: readonly Entry[], through: Version): void {
+    if (this.isPaused || this.isFinished) return;
     const shared = this.shared.positionOf(partition);
     // Stop at the shared feed's position. Later changes arrive through the shared feed.
     const isAhead = shared !== null && through.seq > shared.seq;
@@ -200,18 +200,18 @@ export class Subscription implements Watch {
     const isWatched = (key: string) =>
       watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text));
     const changes = taken.flatMap((entry) => extractChanges(entry, isWatched));
-    const goesOn = changes.length === 0 || this.sink.changes(changes);
+    const continues = changes.length === 0 || this.sink.changes(changes);
     this.tryToFollow(partition);
-    if (goesOn) this.tellIfLive();
+    if (continues) this.notifyIfLive();
     else this.pause();
   }
 
   /** Reports `live` to the sink once the subscription has caught up with a confirmed feed. */
-  tellIfLive(): void {
-    if (this.isLive || this.behind.size > 0 || this.isOver) return;
+  notifyIfLive(): void {
+    if (this.isLive || this.behind.size > 0 || this.isFinished) return;
     if (this.request.confirmsLazily !== true && !this.isConfirmed()) return;
     this.isLive = true;
-    this.hasBegun = true;
+    this.hasStarted = true;
     if (!this.sink.live()) this.pause();
   }
 }

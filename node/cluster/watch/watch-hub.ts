@@ -15,7 +15,7 @@ import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
 
 /** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
-const bytesOfOne = 16 * 1024;
+const bytesPerCostUnit = 16 * 1024;
 /** Approximate memory overhead of a queued part. */
 const partOverheadBytes = 1024;
 /**
@@ -54,17 +54,17 @@ export class WatchHub implements SharedFeed {
   private readonly unwatched = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
   /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
-  private newest: { partitions: readonly number[]; positions: Positions } | null = null;
+  private cachedPositions: { partitions: readonly number[]; positions: Positions } | null = null;
   private parts: Part[] = [];
   private queuedBytes = 0;
   private delivery: Delivery | null = null;
-  private isPlanned = false;
-  private isNotifyPlanned = false;
+  private isScheduled = false;
+  private isNotifyScheduled = false;
 
   constructor(private readonly options: ChangeFeedOptions) {
     this.feed = new ChangeFeed(options, {
       changes: (partition, entries, through) => this.enqueue(partition, entries, through),
-      gone: (partition) => this.lost(partition),
+      gone: (partition) => this.onFeedGap(partition),
       sending: () => this.freshness.advanceRound(),
     });
     this.freshness = new FeedFreshness(options, () => this.notifyUnconfirmed());
@@ -102,14 +102,14 @@ export class WatchHub implements SharedFeed {
 
   /** Runs once per event loop iteration, because one response confirms many partitions. */
   private notifyUnconfirmed(): void {
-    if (this.isNotifyPlanned || this.unconfirmed.size === 0) return;
-    this.isNotifyPlanned = true;
+    if (this.isNotifyScheduled || this.unconfirmed.size === 0) return;
+    this.isNotifyScheduled = true;
     this.options.defer(() => {
-      this.isNotifyPlanned = false;
+      this.isNotifyScheduled = false;
       for (const subscription of [...this.unconfirmed]) {
         if (!subscription.isConfirmed()) continue;
         this.unconfirmed.delete(subscription);
-        subscription.tellIfLive();
+        subscription.notifyIfLive();
       }
     });
   }
@@ -132,15 +132,15 @@ export class WatchHub implements SharedFeed {
   }
 
   positionsOf(partitions: readonly number[]): Positions {
-    if (this.newest?.partitions !== partitions) {
+    if (this.cachedPositions?.partitions !== partitions) {
       const positions = new Map<number, Version>();
       for (const partition of partitions) {
         const position = this.positions.get(partition);
         if (position !== undefined) positions.set(partition, position);
       }
-      this.newest = { partitions, positions };
+      this.cachedPositions = { partitions, positions };
     }
-    return this.newest.positions;
+    return this.cachedPositions.positions;
   }
 
   leave(subscription: Subscription): void {
@@ -155,22 +155,22 @@ export class WatchHub implements SharedFeed {
     }
   }
 
-  private endUnwatched(): void {
+  private stopUnwatchedFeeds(): void {
     const since = this.options.clock.now() - unwatchedMs;
     for (const [partition, unwatchedAt] of this.unwatched) {
       if (unwatchedAt > since) continue;
       this.unwatched.delete(partition);
       this.watchers.delete(partition);
-      this.forget(partition);
+      this.resetPartition(partition);
       this.feed.remove(partition);
       this.freshness.remove(partition);
     }
   }
 
   /** Discards a partition's position and queued changes, which do not apply to a restarted feed. */
-  private forget(partition: number): void {
+  private resetPartition(partition: number): void {
     this.positions.delete(partition);
-    this.newest = null;
+    this.cachedPositions = null;
     this.parts = this.parts.filter((part) => part.partition !== partition);
     this.queuedBytes = this.parts.reduce((sum, { bytes }) => sum + bytes, 0);
     if (this.delivery?.partition === partition) this.delivery = null;
@@ -184,27 +184,27 @@ export class WatchHub implements SharedFeed {
 
   tick(): void {
     if (this.watchers.size === 0) return;
-    this.endUnwatched();
+    this.stopUnwatchedFeeds();
     this.feed.tick();
     this.freshness.tick();
     for (const subscription of [...this.subscriptions]) subscription.tick();
-    const silent = this.freshness.stalePartitions();
-    if (silent.length > 0) this.endThoseOf(silent);
+    const stale = this.freshness.stalePartitions();
+    if (stale.length > 0) this.closeSubscriptionsOf(stale);
   }
 
   /**
    * Closes the subscriptions that include a stale partition, so that their clients reconnect to another
    * worker.
    */
-  private endThoseOf(silent: readonly number[]): void {
+  private closeSubscriptionsOf(stale: readonly number[]): void {
     for (const subscription of [...this.subscriptions])
-      if (silent.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
+      if (stale.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
   }
 
   /** Handles a feed that cannot resume from its position. All of its subscriptions have missed changes. */
-  private lost(partition: number): void {
+  private onFeedGap(partition: number): void {
     // Restart the feed first, because a client may resubscribe immediately and expects it to be running.
-    this.forget(partition);
+    this.resetPartition(partition);
     this.startFeed(partition);
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.gone();
@@ -215,11 +215,11 @@ export class WatchHub implements SharedFeed {
     this.parts.push({ partition, entries, through, bytes });
     this.queuedBytes += bytes;
     if (this.queuedBytes > thresholds.watchQueueBytes) this.feed.pause();
-    this.tell();
+    this.deliverQueued();
   }
 
   /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
-  private tell(): void {
+  private deliverQueued(): void {
     let left = thresholds.watchFanOut;
     while (left > 0) {
       if (this.delivery !== null) {
@@ -229,13 +229,13 @@ export class WatchHub implements SharedFeed {
       const part = this.parts.shift();
       if (part === undefined) return this.feed.resume();
       this.queuedBytes -= part.bytes;
-      this.begin(part);
+      this.startDelivery(part);
     }
-    if (this.isPlanned) return;
-    this.isPlanned = true;
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.options.defer(() => {
-      this.isPlanned = false;
-      this.tell();
+      this.isScheduled = false;
+      this.deliverQueued();
     });
   }
 
@@ -244,7 +244,7 @@ export class WatchHub implements SharedFeed {
     let left = budget;
     for (const [subscription, changes] of pending) {
       pending.delete(subscription);
-      subscription.take(partition, changes);
+      subscription.deliver(partition, changes);
       left -= costOf(changes);
       if (left <= 0) return left;
     }
@@ -254,15 +254,15 @@ export class WatchHub implements SharedFeed {
     return left;
   }
 
-  private begin({ partition, entries, through }: Part): void {
+  private startDelivery({ partition, entries, through }: Part): void {
     if (!this.watchers.has(partition)) return;
     const from = this.positions.get(partition);
     this.positions.set(partition, through);
-    this.newest = null;
+    this.cachedPositions = null;
     const found = new Map<Subscription, Change[]>();
     for (const entry of entries) {
       for (const change of extractChanges(entry, () => true)) {
-        for (const subscription of this.index.of(toKeyString(change.key))) {
+        for (const subscription of this.index.watchersOf(toKeyString(change.key))) {
           if (!subscription.follows(partition)) continue;
           const changes = found.get(subscription);
           if (changes === undefined) found.set(subscription, [change]);
@@ -276,12 +276,12 @@ export class WatchHub implements SharedFeed {
     }
     this.freshness.delivered(partition, through);
     for (const subscription of [...this.subscriptions])
-      if (subscription.request.partitions.includes(partition)) subscription.feedBegan(partition);
+      if (subscription.request.partitions.includes(partition)) subscription.feedStarted(partition);
   }
 }
 
 function costOf(changes: readonly Change[]): number {
   let cost = 1;
-  for (const { value } of changes) cost += value.length / bytesOfOne;
+  for (const { value } of changes) cost += value.length / bytesPerCostUnit;
   return cost;
 }

@@ -27,7 +27,7 @@ export class WatchIndex<Watcher> {
   }
 
   /** Yields the watchers of `key`. A watcher is yielded once per matching key or prefix. */
-  *of(key: string): Generator<Watcher> {
+  *watchersOf(key: string): Generator<Watcher> {
     yield* this.byKey.get(key) ?? [];
     for (const [length, texts] of this.byPrefix)
       if (length <= key.length) yield* texts.get(key.slice(0, length)) ?? [];

@@ -12,15 +12,15 @@ import { changesRpcKind, type ChangeFeedOptions } from './change-feed.js';
 import { WatchHub } from './watch-hub.js';
 
 export class WatchService {
-  private readonly answers: ChangeFeedServer;
+  private readonly server: ChangeFeedServer;
   private readonly hub: WatchHub;
 
-  constructor(options: Omit<ChangeFeedOptions, 'answers'>) {
-    const { local, clock, defer, questions } = options;
-    this.answers = new ChangeFeedServer(local, clock, defer);
-    this.hub = new WatchHub({ ...options, answers: this.answers });
-    questions.answer(changesRpcKind, (body, answer) =>
-      this.answers.answer(decode(changesRequestCodec, body), (parts) =>
+  constructor(options: Omit<ChangeFeedOptions, 'server'>) {
+    const { local, clock, defer, rpc } = options;
+    this.server = new ChangeFeedServer(local, clock, defer);
+    this.hub = new WatchHub({ ...options, server: this.server });
+    rpc.register(changesRpcKind, (body, answer) =>
+      this.server.serve(decode(changesRequestCodec, body), (parts) =>
         answer(encode(changesResponseCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
       ),
     );
@@ -39,7 +39,7 @@ export class WatchService {
   }
 
   tick(): void {
-    this.answers.tick();
+    this.server.tick();
     this.hub.tick();
   }
 }

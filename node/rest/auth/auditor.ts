@@ -15,10 +15,10 @@ export interface AuditSink {
 
 export interface Denial {
   /** The missing permission, or null if the client is unauthenticated. */
-  need: RequiredPermission | null;
+  permission: RequiredPermission | null;
   status: number;
   /** Whether the request was allowed anyway because of `observe` mode. */
-  isObserved: boolean;
+  isPermissive: boolean;
 }
 
 export class Auditor {
@@ -30,30 +30,35 @@ export class Auditor {
     return isBacklogged === true && (level === 'writes' || level === 'all');
   }
 
-  denied(subject: string, visit: AuthContext, call: ApiRequest, { need, status, isObserved }: Denial): void {
+  denied(
+    subject: string,
+    auth: AuthContext,
+    apiRequest: ApiRequest,
+    { permission, status, isPermissive }: Denial,
+  ): void {
     if (this.log.level === 'none') return;
-    const [first] = requiredPermissions(call);
-    const missing = need ?? first;
-    const what =
-      missing === undefined ? { verb: call.type } : { verb: missing.verb, ...permissionScope(missing) };
-    const audit = isObserved ? 'would-deny' : 'denied';
-    this.log.tell({ audit, subject, ...what, ...factsOf(visit, status) });
+    const [first] = requiredPermissions(apiRequest);
+    const missing = permission ?? first;
+    const action =
+      missing === undefined ? { verb: apiRequest.type } : { verb: missing.verb, ...permissionScope(missing) };
+    const audit = isPermissive ? 'would-deny' : 'denied';
+    this.log.tell({ audit, subject, ...action, ...requestFields(auth, status) });
   }
 
   /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
-  done(subject: () => string, visit: AuthContext, call: ApiRequest, status: number | undefined): void {
+  done(subject: () => string, auth: AuthContext, apiRequest: ApiRequest, status: number | undefined): void {
     const { level } = this.log;
     // A request that was admitted and later denied has already been recorded.
     const isDenied = status === 401 || status === 403;
     if (level === 'none' || level === 'denied' || isDenied) return;
-    for (const need of requiredPermissions(call)) {
-      if (level === 'writes' && !isWritePermission(need)) continue;
-      const what = { verb: need.verb, ...permissionScope(need) };
-      this.log.tell({ audit: 'allowed', subject: subject(), ...what, ...factsOf(visit, status) });
+    for (const permission of requiredPermissions(apiRequest)) {
+      if (level === 'writes' && !isWritePermission(permission)) continue;
+      const action = { verb: permission.verb, ...permissionScope(permission) };
+      this.log.tell({ audit: 'allowed', subject: subject(), ...action, ...requestFields(auth, status) });
     }
   }
 }
 
-function factsOf({ requestId, address }: AuthContext, status: number | undefined) {
+function requestFields({ requestId, address }: AuthContext, status: number | undefined) {
   return { status, requestId: requestId === '' ? undefined : requestId, address };
 }

@@ -15,37 +15,38 @@ import type { RequestAuthorizer, AuthContext } from './authorizer.js';
  * @throws KvorumError if the request is rejected.
  */
 export function authorizeRequest(
-  gate: RequestAuthorizer | null,
+  authorizer: RequestAuthorizer | null,
   request: Request,
-  call: ApiRequest,
+  apiRequest: ApiRequest,
 ): AuthContext {
   const { res: response, socket } = request;
-  const visit: AuthContext = {
-    memory: { authorization: null, client: null },
-    authorization: gate === null ? null : getAuthorizationHeader(request),
+  const auth: AuthContext = {
+    authCache: { authorization: null, client: null },
+    authorization: authorizer === null ? null : getAuthorizationHeader(request),
     requestId: sanitizeRequestId(request.get(requestIdHeader) ?? null),
     address: socket.remoteAddress ?? '',
     isLocal: usesLoopbackBypass(request),
   };
-  if (gate === null || gate.isOpen) return visit;
-  gate.check(visit, call);
-  gate.admit(visit);
-  gate.start(visit, call, 0);
-  const record = () => gate.answered(visit, call, response?.headersSent ? response.statusCode : undefined);
+  if (authorizer === null || authorizer.isOpen) return auth;
+  authorizer.check(auth, apiRequest);
+  authorizer.admit(auth);
+  authorizer.start(auth, apiRequest, 0);
+  const record = () =>
+    authorizer.complete(auth, apiRequest, response?.headersSent ? response.statusCode : undefined);
   if (socket.destroyed) record();
   else response?.once('close', record);
-  return visit;
+  return auth;
 }
 
 /**
  * Installs middleware that records whether the loopback authentication bypass applies. Call before adding
  * routes.
  */
-export function installLoopbackDetection(app: Express, door: LoopbackBypass): void {
+export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackBypass): void {
   app.use(({ socket, headers }, { locals }, next) => {
     const { host = null, origin = null } = headers;
     const isForwarded = headers.forwarded !== undefined || headers['x-forwarded-for'] !== undefined;
-    locals.isLocal = door.admits(isLoopback(socket), { isForwarded, host, origin });
+    locals.isLocal = loopbackBypass.admits(isLoopback(socket), { isForwarded, host, origin });
     next();
   });
 }

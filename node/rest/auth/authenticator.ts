@@ -26,7 +26,7 @@ import { ClientRateLimiter } from './token-bucket.js';
 
 export interface AuthenticatorOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
-  isOwn(authorization: string): boolean;
+  isInternal(authorization: string): boolean;
   /** Instructions for obtaining a token, appended to authentication errors. */
   help: string;
   /** Returns the wall-clock time, in Unix milliseconds. */
@@ -37,63 +37,67 @@ export interface AuthenticatorOptions {
   workers(): number;
 }
 
-const knownMax = 10_000;
-const refusedMax = 1_000;
+const maxCachedClients = 10_000;
+const maxCachedFailures = 1_000;
 const secondMs = 1_000;
 /** Delay until clients evicted from a full cache are rechecked, since their expiry is no longer tracked. */
 const recheckMs = 10_000;
 
-const views: readonly AccessRule[] = [{ keys: [], verbs: ['view'] }];
+const monitorRules: readonly AccessRule[] = [{ keys: [], verbs: ['view'] }];
 
 export class Authenticator {
   private grants: readonly AccessGrant[] = [];
-  private tokens = new JwtVerifier([]);
-  private round = 0;
+  private verifier = new JwtVerifier([]);
+  private generation = 0;
   /** Authenticated clients, by token hash. */
-  private readonly known = new Map<string, AuthenticatedClient>();
-  private readonly proofs = new Map<string, Promise<void>>();
+  private readonly clients = new Map<string, AuthenticatedClient>();
+  private readonly verifications = new Map<string, Promise<void>>();
   /** Rate limits by subject, because all tokens of a ServiceAccount share one limit. */
-  private readonly allowances = new Map<string, ClientRateLimiter>();
+  private readonly rateLimiters = new Map<string, ClientRateLimiter>();
   /** The error with which the verification of a token failed, by the hash of the token. */
-  private readonly refused = new Map<string, unknown>();
-  private readonly turns = new VerificationLimiter();
+  private readonly failures = new Map<string, unknown>();
+  private readonly verificationLimiter = new VerificationLimiter();
   /** Cached wall-clock time, updated every second so that requests need not read the clock. */
   private now: number;
-  private nextEnd = Infinity;
-  private seconds: NodeJS.Timeout | null = null;
+  private nextExpiry = Infinity;
+  private timer: NodeJS.Timeout | null = null;
 
   constructor(
     private readonly options: AuthenticatorOptions,
     /** Called when a credential may have expired. */
-    private readonly ended: () => void,
+    private readonly onExpiry: () => void,
   ) {
     this.now = options.wall();
   }
 
   adopt({ grants, issuers }: CompiledPolicy): void {
     this.grants = grants;
-    this.tokens = new JwtVerifier(issuers);
-    this.round += 1;
-    this.refused.clear();
-    this.allowances.clear();
+    this.verifier = new JwtVerifier(issuers);
+    this.generation += 1;
+    this.failures.clear();
+    this.rateLimiters.clear();
     // Keep verified signatures that remain valid, so that a policy change does not force reverification.
-    for (const [hash, client] of this.known)
-      if (client.signed === null || !this.tokens.isValid(client.signed)) this.known.delete(hash);
-    if (issuers.length > 0) this.seconds ??= setInterval(() => this.second(), secondMs).unref();
+    for (const [hash, client] of this.clients)
+      if (client.signed === null || !this.verifier.isValid(client.signed)) this.clients.delete(hash);
+    if (issuers.length > 0) this.timer ??= setInterval(() => this.tick(), secondMs).unref();
   }
 
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
-  identify(authorization: string | null, memory: AuthenticationCache, address: string): AuthenticatedClient {
-    const last = memory.client;
-    if (last !== null && memory.authorization === authorization && this.isCurrent(last)) return last;
-    const client = this.find(authorization, memory.authorization === authorization ? last : null, address);
-    memory.authorization = authorization;
-    memory.client = client;
+  identify(
+    authorization: string | null,
+    authCache: AuthenticationCache,
+    address: string,
+  ): AuthenticatedClient {
+    const last = authCache.client;
+    if (last !== null && authCache.authorization === authorization && this.isCurrent(last)) return last;
+    const client = this.find(authorization, authCache.authorization === authorization ? last : null, address);
+    authCache.authorization = authorization;
+    authCache.client = client;
     return client;
   }
 
-  private isCurrent({ round, endsAt }: AuthenticatedClient): boolean {
-    return round === this.round && endsAt > this.now;
+  private isCurrent({ generation, expiresAt }: AuthenticatedClient): boolean {
+    return generation === this.generation && expiresAt > this.now;
   }
 
   private find(
@@ -101,28 +105,29 @@ export class Authenticator {
     last: AuthenticatedClient | null,
     address: string,
   ): AuthenticatedClient {
-    if (authorization === null) throw this.unknown(`Send 'Authorization: Bearer' and a token.`);
-    const token = bearerIn(authorization);
-    if (token === '') throw this.unknown(`What 'Authorization' says is not 'Bearer' and a token.`);
+    if (authorization === null) throw this.unauthenticatedError(`Send 'Authorization: Bearer' and a token.`);
+    const token = parseBearerToken(authorization);
+    if (token === '')
+      throw this.unauthenticatedError(`What 'Authorization' says is not 'Bearer' and a token.`);
     const hash = hashToken(token);
-    const known = this.known.get(hash);
-    if (known !== undefined && this.isCurrent(known)) return known;
-    if (isStaticToken(token)) return this.remember(hash, this.byToken(hash));
-    if (this.options.isOwn(authorization)) return this.thisCluster();
-    const signed = known?.signed ?? last?.signed ?? null;
-    if (signed !== null && signed.endsAt > this.now && this.tokens.isValid(signed))
-      return this.remember(hash, this.bySignature(signed));
-    if (this.refused.has(hash)) this.reject(this.refused.get(hash));
-    throw new VerificationPendingError(this.prove(hash, token, address));
+    const cached = this.clients.get(hash);
+    if (cached !== undefined && this.isCurrent(cached)) return cached;
+    if (isStaticToken(token)) return this.cache(hash, this.clientForToken(hash));
+    if (this.options.isInternal(authorization)) return this.internalClient();
+    const signed = cached?.signed ?? last?.signed ?? null;
+    if (signed !== null && signed.endsAt > this.now && this.verifier.isValid(signed))
+      return this.cache(hash, this.clientForClaims(signed));
+    if (this.failures.has(hash)) this.reject(this.failures.get(hash));
+    throw new VerificationPendingError(this.startVerification(hash, token, address));
   }
 
-  private remember(hash: string, client: AuthenticatedClient): AuthenticatedClient {
-    if (this.known.size >= knownMax) {
-      this.known.clear();
-      this.nextEnd = Math.min(this.nextEnd, this.now + recheckMs);
+  private cache(hash: string, client: AuthenticatedClient): AuthenticatedClient {
+    if (this.clients.size >= maxCachedClients) {
+      this.clients.clear();
+      this.nextExpiry = Math.min(this.nextExpiry, this.now + recheckMs);
     }
-    this.known.set(hash, client);
-    this.nextEnd = Math.min(this.nextEnd, client.endsAt);
+    this.clients.set(hash, client);
+    this.nextExpiry = Math.min(this.nextExpiry, client.expiresAt);
     return client;
   }
 
@@ -132,59 +137,60 @@ export class Authenticator {
    *
    * @throws `KvorumError` if the token is invalid regardless of its signature, or too many tokens are new.
    */
-  private prove(hash: string, token: string, address: string): Promise<void> {
-    const underWay = this.proofs.get(hash);
-    if (underWay !== undefined) return underWay;
+  private startVerification(hash: string, token: string, address: string): Promise<void> {
+    const inFlight = this.verifications.get(hash);
+    if (inFlight !== undefined) return inFlight;
     this.now = this.options.wall();
     try {
-      this.tokens.expect(token, this.now);
+      this.verifier.expect(token, this.now);
     } catch (error) {
       this.reject(error);
     }
-    this.turns.take(address);
-    const proof = this.tokens
+    this.verificationLimiter.acquire(address);
+    const verification = this.verifier
       .verify(token, this.now)
       .then((signed) => {
         // The signing key may have been removed in the meantime.
-        if (this.tokens.isValid(signed)) this.remember(hash, this.bySignature(signed));
+        if (this.verifier.isValid(signed)) this.cache(hash, this.clientForClaims(signed));
       })
       .catch((error: unknown) => {
-        this.turns.failed(address);
-        if (this.refused.size >= refusedMax) this.refused.clear();
-        this.refused.set(hash, error);
+        this.verificationLimiter.failed(address);
+        if (this.failures.size >= maxCachedFailures) this.failures.clear();
+        this.failures.set(hash, error);
       })
-      .finally(() => this.proofs.delete(hash));
-    this.proofs.set(hash, proof);
-    return proof;
+      .finally(() => this.verifications.delete(hash));
+    this.verifications.set(hash, verification);
+    return verification;
   }
 
   /** Throws `unauthenticated` for an invalid token, and any other error unchanged. */
   private reject(error: unknown): never {
-    throw error instanceof TokenRejectedError ? this.unknown(error.message) : error;
+    throw error instanceof TokenRejectedError ? this.unauthenticatedError(error.message) : error;
   }
 
-  private second(): void {
-    this.turns.second();
+  private tick(): void {
+    this.verificationLimiter.tick();
     this.now = this.options.wall();
-    if (this.now < this.nextEnd) return;
-    this.nextEnd = Infinity;
-    for (const [hash, { endsAt }] of this.known) {
-      if (endsAt <= this.now) this.known.delete(hash);
-      else this.nextEnd = Math.min(this.nextEnd, endsAt);
+    if (this.now < this.nextExpiry) return;
+    this.nextExpiry = Infinity;
+    for (const [hash, { expiresAt }] of this.clients) {
+      if (expiresAt <= this.now) this.clients.delete(hash);
+      else this.nextExpiry = Math.min(this.nextExpiry, expiresAt);
     }
-    this.ended();
+    this.onExpiry();
   }
 
-  private byToken(tokenSha256: string): AuthenticatedClient {
+  private clientForToken(tokenSha256: string): AuthenticatedClient {
     const client = this.clientOf({ tokenSha256 }, tokenSha256, null);
-    if (client.access.length === 0) throw this.unknown(`Nobody is known by ${tokenName(tokenSha256)}.`);
+    if (client.access.length === 0)
+      throw this.unauthenticatedError(`Nobody is known by ${tokenName(tokenSha256)}.`);
     return { ...client, subject: `${client.access.join(' and ')}, by ${tokenName(tokenSha256)}` };
   }
 
   /**
    * Creates the client for a verified token. If no rule matches, it is authenticated but has no permissions.
    */
-  private bySignature(signed: VerifiedClaims): AuthenticatedClient {
+  private clientForClaims(signed: VerifiedClaims): AuthenticatedClient {
     const { serviceAccount, issuer, claims } = signed;
     const subject =
       serviceAccount === null
@@ -193,53 +199,57 @@ export class Authenticator {
     return this.clientOf({ signed }, subject, signed);
   }
 
-  private clientOf(proof: Credential, subject: string, signed: VerifiedClaims | null): AuthenticatedClient {
-    const own = this.grants.filter(({ subjects }) => subjects.some((one) => matchesSubject(one, proof)));
+  private clientOf(
+    credential: Credential,
+    subject: string,
+    signed: VerifiedClaims | null,
+  ): AuthenticatedClient {
+    const own = this.grants.filter(({ subjects }) => subjects.some((one) => matchesSubject(one, credential)));
     const namespace = signed?.serviceAccount?.namespace ?? null;
     const rules = own.flatMap((grant) => grant.rules).map((rule) => inNamespace(rule, namespace));
     return {
       subject,
       access: own.map(({ name }) => name),
       rules,
-      rights: new Permissions(rules.map(compileRule)),
-      round: this.round,
-      endsAt: signed?.endsAt ?? Infinity,
+      permissions: new Permissions(rules.map(compileRule)),
+      generation: this.generation,
+      expiresAt: signed?.endsAt ?? Infinity,
       signed,
-      allowance: this.allowanceOf(subject, strictestRateLimits(own.map(({ limits }) => limits))),
+      rateLimiter: this.rateLimiterFor(subject, strictestRateLimits(own.map(({ limits }) => limits))),
     };
   }
 
-  private allowanceOf(subject: string, limits: RateLimits | null): ClientRateLimiter | null {
+  private rateLimiterFor(subject: string, limits: RateLimits | null): ClientRateLimiter | null {
     if (limits === null) return null;
-    const known = this.allowances.get(subject);
-    if (known !== undefined) return known;
+    const cached = this.rateLimiters.get(subject);
+    if (cached !== undefined) return cached;
     const { options } = this;
-    const allowance = new ClientRateLimiter(
+    const rateLimiter = new ClientRateLimiter(
       limits,
       () => options.workers(),
       () => options.now(),
     );
-    if (this.allowances.size >= knownMax) this.allowances.clear();
-    this.allowances.set(subject, allowance);
-    return allowance;
+    if (this.rateLimiters.size >= maxCachedClients) this.rateLimiters.clear();
+    this.rateLimiters.set(subject, rateLimiter);
+    return rateLimiter;
   }
 
-  private thisCluster(): AuthenticatedClient {
+  private internalClient(): AuthenticatedClient {
     return {
-      ...createBuiltInClient({ subject: 'a process of this cluster', access: [], rules: views }),
-      round: this.round,
+      ...createBuiltInClient({ subject: 'a process of this cluster', access: [], rules: monitorRules }),
+      generation: this.generation,
     };
   }
 
-  private unknown(why: string): KvorumError {
-    return new KvorumError('unauthenticated', `Nothing was applied. ${why} ${this.options.help}`);
+  private unauthenticatedError(reason: string): KvorumError {
+    return new KvorumError('unauthenticated', `Nothing was applied. ${reason} ${this.options.help}`);
   }
 }
 
 /** Creates a client for a built-in identity, with no expiry and no rate limit. */
 export function createBuiltInClient(identity: ClientIdentity): AuthenticatedClient {
-  const rights = new Permissions(identity.rules.map(compileRule));
-  return { ...identity, rights, round: 0, endsAt: Infinity, signed: null, allowance: null };
+  const permissions = new Permissions(identity.rules.map(compileRule));
+  return { ...identity, permissions, generation: 0, expiresAt: Infinity, signed: null, rateLimiter: null };
 }
 
 /** Substitutes the client's namespace for the placeholder in a rule's key patterns. */
@@ -249,13 +259,13 @@ function inNamespace(rule: AccessRule, namespace: string | null): AccessRule {
 }
 
 /** Extracts the bearer token, or returns an empty string if there is none. */
-function bearerIn(authorization: string): string {
+function parseBearerToken(authorization: string): string {
   return /^Bearer {1,4}(\S+)$/i.exec(authorization)?.[1] ?? '';
 }
 
 /** Returns the audit log name of an unauthenticated client. */
 export function unauthenticatedSubject(authorization: string | null): string {
-  const token = bearerIn(authorization ?? '');
+  const token = parseBearerToken(authorization ?? '');
   return token === '' ? 'nobody' : tokenName(hashToken(token));
 }
 

@@ -23,15 +23,15 @@ export const anonymousIdentity: ClientIdentity = {
 
 /** An authenticated client. */
 export interface AuthenticatedClient extends ClientIdentity {
-  rights: Permissions;
+  permissions: Permissions;
   /** Generation of the access policy from which this client's permissions were derived. */
-  round: number;
+  generation: number;
   /** Expiry time of the credential, in Unix milliseconds. */
-  endsAt: number;
+  expiresAt: number;
   /** Verified token claims, or null if the credential is not a signed token. */
   signed: VerifiedClaims | null;
   /** Rate limit state, or null if the client is unlimited. */
-  allowance: ClientRateLimiter | null;
+  rateLimiter: ClientRateLimiter | null;
 }
 
 /** Identity of a client that uses the loopback authentication bypass without a token. */
@@ -60,7 +60,7 @@ export interface AuthContext {
   /** Remote address of the connection. */
   address: string;
   /** Cache used by the authorizer, because requests on a connection usually come from the same client. */
-  memory?: AuthenticationCache;
+  authCache?: AuthenticationCache;
   /**
    * Set by {@link RequestAuthorizer.check}: the client that this request is charged and attributed to, even if its token
    * expires or is revoked before the request completes.
@@ -76,43 +76,48 @@ export interface RequestAuthorizer {
    *
    * @throws KvorumError unless the client may access everything that the request changes or reveals.
    */
-  check(visit: AuthContext, call: ApiRequest): void;
+  check(auth: AuthContext, apiRequest: ApiRequest): void;
   /** Returns whether a client that passed {@link check} has another permission. Records nothing. */
-  permits(visit: AuthContext, need: RequiredPermission): boolean;
+  permits(auth: AuthContext, permission: RequiredPermission): boolean;
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
    *
    * @throws KvorumError `rate-limited` if the limit is exhausted.
    */
-  admit(visit: AuthContext): void;
+  admit(auth: AuthContext): void;
   /**
    * Charges the request body. Call once per request, immediately before performing it.
    *
    * @throws KvorumError `rate-limited` if the byte limit is exhausted, or `overloaded` if the request is a
    * write that the audit log has no capacity to record.
    */
-  start(visit: AuthContext, call: ApiRequest, bodyBytes: number): void;
+  start(auth: AuthContext, apiRequest: ApiRequest, bodyBytes: number): void;
   /** Charges part of a streamed request body. */
-  charge(visit: AuthContext, bytes: number): void;
+  charge(auth: AuthContext, bytes: number): void;
   /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
-  delayMs(visit: AuthContext): number;
+  delayMs(auth: AuthContext): number;
   /**
    * Audits a completed request and charges its response body. Call whether or not the client is connected.
    *
    * @param status - The HTTP status; undefined if there is none, as for a row of an import.
    */
-  answered(visit: AuthContext, call: ApiRequest, status: number | undefined, responseBytes?: number): void;
+  complete(
+    auth: AuthContext,
+    apiRequest: ApiRequest,
+    status: number | undefined,
+    responseBytes?: number,
+  ): void;
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
   identify(authorization: string | null, address: string): ClientIdentity;
   /** Resolves once any pending signature verification of the token has finished. Never rejects. */
-  proved(authorization: string | null, address: string): Promise<void>;
+  awaitVerification(authorization: string | null, address: string): Promise<void>;
   /** Registers a callback that runs whenever permissions may have changed. */
   onChange(changed: () => void): void;
 }
 
-/** Thrown while a token's signature is being verified. Repeat the check after `proof` resolves. */
+/** Thrown while a token's signature is being verified. Repeat the check after `verification` resolves. */
 export class VerificationPendingError extends KvorumError {
-  constructor(readonly proof: Promise<void>) {
+  constructor(readonly verification: Promise<void>) {
     super('unauthenticated', 'Nothing was applied. Your token has not been checked yet: ask again.');
   }
 }

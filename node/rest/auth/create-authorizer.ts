@@ -25,7 +25,7 @@ export interface AuthorizerDependencies {
   /** The cluster keys, or null if the cluster has none. */
   keys: ClusterKeys | null;
   /** Holds the policy that the cluster distributes. Undefined if the policy comes from a file. */
-  kept: PolicyFile | undefined;
+  policyFile: PolicyFile | undefined;
   metrics: Metrics;
   logger: Logger;
   /** Receives the problems of the access policy. */
@@ -42,38 +42,38 @@ const clusterHelp =
 
 export function createAuthorizer(
   settings: AuthorizerSettings,
-  parts: AuthorizerDependencies,
+  dependencies: AuthorizerDependencies,
 ): PolicyAuthorizer {
-  const { keys, kept, metrics, logger, worker } = parts;
+  const { keys, policyFile, metrics, logger, worker } = dependencies;
   const audit = new AuditLog(settings.auditLevel);
-  const gate = new PolicyAuthorizer({
-    isOwn: (authorization) => isInternalAuthorization(keys, authorization),
+  const authorizer = new PolicyAuthorizer({
+    isInternal: (authorization) => isInternalAuthorization(keys, authorization),
     audit,
     workers: () => Object.keys(worker.ring()?.members ?? {}).length,
-    ...(kept === undefined ? {} : { help: clusterHelp }),
+    ...(policyFile === undefined ? {} : { help: clusterHelp }),
   });
-  metrics.total(accessMetrics.wouldRefuse, () => [
-    [{ reason: 'unauthenticated' }, gate.wouldRefuse.unauthenticated],
-    [{ reason: 'forbidden' }, gate.wouldRefuse.forbidden],
-    [{ reason: 'rate_limited' }, gate.wouldRefuse.limited],
+  metrics.total(accessMetrics.permissiveDenials, () => [
+    [{ reason: 'unauthenticated' }, authorizer.permissiveDenials.unauthenticated],
+    [{ reason: 'forbidden' }, authorizer.permissiveDenials.forbidden],
+    [{ reason: 'rate_limited' }, authorizer.permissiveDenials.limited],
   ]);
-  metrics.total(accessMetrics.auditLost, () => audit.lostTotal);
-  metrics.total(accessMetrics.refusedDocuments, () => kept?.refused ?? 0);
+  metrics.total(accessMetrics.auditDropped, () => audit.lostTotal);
+  metrics.total(accessMetrics.policyLoadFailures, () => policyFile?.refused ?? 0);
   const problem =
-    kept === undefined
-      ? followFile(gate, settings.accessPolicyFile, logger)
-      : followCluster(gate, kept, settings.waitForAccessPolicy, parts);
-  parts.rejected?.track('access_policy', problem);
-  return gate;
+    policyFile === undefined
+      ? followFile(authorizer, settings.accessPolicyFile, logger)
+      : followCluster(authorizer, policyFile, settings.waitForAccessPolicy, dependencies);
+  dependencies.rejected?.track('access_policy', problem);
+  return authorizer;
 }
 
 /** Applies the access file whenever it changes. Returns a function that reports its current problem. */
-function followFile(gate: PolicyAuthorizer, file: string, logger: Logger): () => string {
+function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger): () => string {
   let current = '';
   watchPolicyFile(file, ({ grants, problem }) => {
     current = problem;
     // A worker that has never loaded a valid document stays unready, so that clients try another one.
-    if (grants.length > 0 || !gate.isClosed) gate.adopt(compileFilePolicy(grants));
+    if (grants.length > 0 || !authorizer.isPolicyMissing) authorizer.adopt(compileFilePolicy(grants));
     const inEffect = grants.map(({ name }) => name).join();
     if (problem === '') logger.info('who may do what has changed', { grants: inEffect });
     else
@@ -87,24 +87,24 @@ function followFile(gate: PolicyAuthorizer, file: string, logger: Logger): () =>
  * until it has a current one. Returns a function that reports the current problem of the policy.
  */
 function followCluster(
-  gate: PolicyAuthorizer,
-  kept: PolicyFile,
+  authorizer: PolicyAuthorizer,
+  policyFile: PolicyFile,
   mustWait: boolean,
   { tls, logger }: AuthorizerDependencies,
 ): () => string {
   let current = '';
-  const isNew = kept.found === null && kept.refused === 0;
-  if (!mustWait && isNew) gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
+  const isNew = policyFile.stored === null && policyFile.refused === 0;
+  if (!mustWait && isNew) authorizer.adopt({ mode: 'disabled', grants: [], issuers: [] });
   else logger.info('nobody is let in until another process has said who may do what');
-  kept.adopt = ({ version, body }) => {
+  policyFile.adopt = ({ version, body }) => {
     const { rules, leftOut } = parsePolicy(policyText(body));
     tls.mode = rules.tls ?? tls.mode;
-    gate.adopt(rules);
+    authorizer.adopt(rules);
     logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });
     const problems = [...(rules.rejected === undefined ? [] : [rules.rejected]), ...leftOut];
     for (const reason of problems)
       logger.warn('access policy rejected in part', { event: 'access_policy_rejected', reason });
     current = problems[0] ?? '';
   };
-  return () => kept.problem || current;
+  return () => policyFile.problem || current;
 }

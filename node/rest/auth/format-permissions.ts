@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { endOfPrefix, minDataKey } from '../../../core/protocol/model/key-range.js';
 
-const shownMax = 200;
+const maxQuotedLength = 200;
 
 /** The scope of a permission: one key, a prefix or a range. Empty for cluster-wide permissions. */
 export interface PermissionScope {
@@ -20,20 +20,21 @@ export function permissionScope({ keys }: RequiredPermission): PermissionScope {
   const { start, end } = keys;
   const isFirst = Buffer.compare(start, minDataKey) === 0;
   if (isFirst && end === null) return { prefix: '' };
-  const behind = endOfPrefix(start);
-  if (behind !== null && end !== null && Buffer.compare(behind, end) === 0) return { prefix: textOf(start) };
+  const prefixEnd = endOfPrefix(start);
+  if (prefixEnd !== null && end !== null && Buffer.compare(prefixEnd, end) === 0)
+    return { prefix: textOf(start) };
   return { from: isFirst ? '' : textOf(start), ...(end === null ? {} : { to: textOf(end) }) };
 }
 
 /** Formats a permission, for example `read "shop/1"`. */
-export function formatPermission(need: RequiredPermission): string {
-  const { key, prefix, from, to } = permissionScope(need);
-  const quoted = (text: string) => JSON.stringify(text.slice(0, shownMax));
-  if (key !== undefined) return `${need.verb} ${quoted(key)}`;
-  if (prefix === '') return `${need.verb} all keys`;
-  if (prefix !== undefined) return `${need.verb} all keys that begin with ${quoted(prefix)}`;
+export function formatPermission(permission: RequiredPermission): string {
+  const { key, prefix, from, to } = permissionScope(permission);
+  const quoted = (text: string) => JSON.stringify(text.slice(0, maxQuotedLength));
+  if (key !== undefined) return `${permission.verb} ${quoted(key)}`;
+  if (prefix === '') return `${permission.verb} all keys`;
+  if (prefix !== undefined) return `${permission.verb} all keys that begin with ${quoted(prefix)}`;
   if (from === undefined) return 'look at the store as a whole (view)';
-  return `${need.verb} all keys from ${quoted(from)} ${to === undefined ? 'on' : `to ${quoted(to)}`}`;
+  return `${permission.verb} all keys from ${quoted(from)} ${to === undefined ? 'on' : `to ${quoted(to)}`}`;
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -28,7 +28,7 @@ import { isWriteRequest, requiredPermissions } from './required-permissions.js';
 
 export interface PolicyAuthorizerOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
-  isOwn(authorization: string): boolean;
+  isInternal(authorization: string): boolean;
   audit: AuditSink;
   /** Instructions for obtaining a token, appended to authentication errors. */
   help?: string;
@@ -40,7 +40,7 @@ export interface PolicyAuthorizerOptions {
   workers?: () => number;
 }
 
-const usualHelp =
+const defaultHelp =
   "'kvorum token new' makes one, and whoever runs the store adds its hash to the file given with --access-policy-file.";
 
 /** How often an import checks whether the audit log has caught up. */
@@ -51,20 +51,20 @@ const localClient = createBuiltInClient(loopbackIdentity);
 export class PolicyAuthorizer implements RequestAuthorizer {
   /** Null until an access policy has been loaded. */
   private mode: AuthMode | null = null;
-  private readonly clients: Authenticator;
-  private readonly watchers: (() => void)[] = [];
+  private readonly authenticator: Authenticator;
+  private readonly listeners: (() => void)[] = [];
   private readonly auditor: Auditor;
   /** Number of requests that `observe` mode would have denied, by reason. */
-  readonly wouldRefuse = { unauthenticated: 0, forbidden: 0, limited: 0 };
+  readonly permissiveDenials = { unauthenticated: 0, forbidden: 0, limited: 0 };
 
   constructor(private readonly options: PolicyAuthorizerOptions) {
     this.auditor = new Auditor(options.audit);
-    const { help = usualHelp, wall = Date.now, now = () => performance.now(), workers = () => 1 } = options;
-    const isOwn = (authorization: string) => options.isOwn(authorization);
-    this.clients = new Authenticator({ isOwn, help, wall, now, workers }, () => this.changed());
+    const { help = defaultHelp, wall = Date.now, now = () => performance.now(), workers = () => 1 } = options;
+    const isInternal = (authorization: string) => options.isInternal(authorization);
+    this.authenticator = new Authenticator({ isInternal, help, wall, now, workers }, () => this.changed());
   }
 
-  get isClosed(): boolean {
+  get isPolicyMissing(): boolean {
     return this.mode === null;
   }
 
@@ -75,137 +75,145 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   adopt(rules: CompiledPolicy): void {
     this.mode = rules.mode;
     if (rules.audit !== undefined) this.options.audit.level = rules.audit;
-    this.clients.adopt(rules);
+    this.authenticator.adopt(rules);
     this.changed();
   }
 
   onChange(changed: () => void): void {
-    this.watchers.push(changed);
+    this.listeners.push(changed);
   }
 
   private changed(): void {
-    for (const changed of this.watchers) changed();
+    for (const changed of this.listeners) changed();
   }
 
-  check(visit: AuthContext, call: ApiRequest): void {
+  check(auth: AuthContext, apiRequest: ApiRequest): void {
     if (this.mode === 'disabled') return;
     let client: AuthenticatedClient;
     try {
-      client = this.clientOf(visit);
+      client = this.authenticate(auth);
     } catch (error) {
-      return this.refuseStranger(visit, call, error);
+      return this.denyUnauthenticated(auth, apiRequest, error);
     }
-    visit.client = client;
-    const need = client.rights.lacking(requiredPermissions(call));
-    if (need === null) return;
+    auth.client = client;
+    const permission = client.permissions.lacking(requiredPermissions(apiRequest));
+    if (permission === null) return;
     const error = new KvorumError(
       'forbidden',
-      `You are ${client.subject}, who may not ${formatPermission(need)}.`,
+      `You are ${client.subject}, who may not ${formatPermission(permission)}.`,
     );
-    const isObserved = this.mode === 'permissive';
-    this.auditor.denied(client.subject, visit, call, { need, status: error.kind.status, isObserved });
-    if (!isObserved) throw error;
-    this.wouldRefuse.forbidden += 1;
+    const isPermissive = this.mode === 'permissive';
+    this.auditor.denied(client.subject, auth, apiRequest, {
+      permission,
+      status: error.kind.status,
+      isPermissive,
+    });
+    if (!isPermissive) throw error;
+    this.permissiveDenials.forbidden += 1;
   }
 
-  permits({ client }: AuthContext, need: RequiredPermission): boolean {
-    return this.mode === 'disabled' || this.mode === 'permissive' || client?.rights.lacking([need]) === null;
+  permits({ client }: AuthContext, permission: RequiredPermission): boolean {
+    return (
+      this.mode === 'disabled' ||
+      this.mode === 'permissive' ||
+      client?.permissions.lacking([permission]) === null
+    );
   }
 
   admit({ client = null }: AuthContext): void {
-    const allowance = client?.allowance ?? null;
-    if (client === null || allowance === null) return;
-    if (allowance.isUsedUp) {
-      if (this.mode === 'enforce') throw limitReached(client);
-      this.wouldRefuse.limited += 1;
+    const rateLimiter = client?.rateLimiter ?? null;
+    if (client === null || rateLimiter === null) return;
+    if (rateLimiter.isExhausted) {
+      if (this.mode === 'enforce') throw rateLimitError(client);
+      this.permissiveDenials.limited += 1;
     }
-    allowance.spendRequest();
+    rateLimiter.spendRequest();
   }
 
-  start(visit: AuthContext, call: ApiRequest, bodyBytes: number): void {
-    if (this.auditor.isBacklogged && isWriteRequest(call))
+  start(auth: AuthContext, apiRequest: ApiRequest, bodyBytes: number): void {
+    if (this.auditor.isBacklogged && isWriteRequest(apiRequest))
       throw new KvorumError('overloaded', 'Nothing was applied: the audit log is full. Retry later.');
-    const { client = null } = visit;
+    const { client = null } = auth;
     // Concurrent uploads are all admitted before the first body is charged, so the limit is checked again.
-    if (client !== null && bodyBytes > 0 && this.byteDelayMs(visit) > 0) throw limitReached(client);
-    this.charge(visit, bodyBytes);
+    if (client !== null && bodyBytes > 0 && this.byteDelayMs(auth) > 0) throw rateLimitError(client);
+    this.charge(auth, bodyBytes);
   }
 
   charge({ client }: AuthContext, bytes: number): void {
-    client?.allowance?.spendBytes(bytes);
+    client?.rateLimiter?.spendBytes(bytes);
   }
 
-  delayMs(visit: AuthContext): number {
+  delayMs(auth: AuthContext): number {
     if (this.mode === 'disabled') return 0;
-    return this.auditor.isBacklogged ? auditPollMs : this.byteDelayMs(visit);
+    return this.auditor.isBacklogged ? auditPollMs : this.byteDelayMs(auth);
   }
 
   private byteDelayMs({ client }: AuthContext): number {
-    return this.mode === 'enforce' ? (client?.allowance?.byteDelayMs ?? 0) : 0;
+    return this.mode === 'enforce' ? (client?.rateLimiter?.byteDelayMs ?? 0) : 0;
   }
 
-  private refuseStranger(visit: AuthContext, call: ApiRequest, error: unknown): void {
-    const isObserved = this.mode === 'permissive';
+  private denyUnauthenticated(auth: AuthContext, apiRequest: ApiRequest, error: unknown): void {
+    const isPermissive = this.mode === 'permissive';
     if (!(error instanceof KvorumError)) throw error;
     // The token has not been verified yet, so this is not an authentication failure.
     if (error instanceof VerificationPendingError || error.code === 'overloaded') {
-      if (isObserved) return;
+      if (isPermissive) return;
       throw error;
     }
     const { status } = error.kind;
-    this.auditor.denied(unauthenticatedSubject(visit.authorization), visit, call, {
-      need: null,
+    this.auditor.denied(unauthenticatedSubject(auth.authorization), auth, apiRequest, {
+      permission: null,
       status,
-      isObserved,
+      isPermissive,
     });
-    if (!isObserved) throw error;
-    this.wouldRefuse.unauthenticated += 1;
+    if (!isPermissive) throw error;
+    this.permissiveDenials.unauthenticated += 1;
   }
 
-  answered(visit: AuthContext, call: ApiRequest, status: number | undefined, responseBytes = 0): void {
+  complete(auth: AuthContext, apiRequest: ApiRequest, status: number | undefined, responseBytes = 0): void {
     if (this.mode === 'disabled') return;
     this.auditor.done(
-      () => visit.client?.subject ?? unauthenticatedSubject(visit.authorization),
-      visit,
-      call,
+      () => auth.client?.subject ?? unauthenticatedSubject(auth.authorization),
+      auth,
+      apiRequest,
       status,
     );
-    this.charge(visit, responseBytes);
+    this.charge(auth, responseBytes);
   }
 
   /**
    * Authenticates a request. A token overrides the loopback bypass, so that users can test its permissions.
    */
-  private clientOf({
+  private authenticate({
     authorization,
     isLocal,
     address,
-    memory = newMemory(),
+    authCache = createAuthCache(),
   }: AuthContext): AuthenticatedClient {
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)
       throw new KvorumError('policy-not-loaded', 'Nothing was applied: the log of the worker says why.');
-    return this.clients.identify(authorization, memory, address);
+    return this.authenticator.identify(authorization, authCache, address);
   }
 
   identify(authorization: string | null, address: string): ClientIdentity {
     if (this.mode === 'disabled') return anonymousIdentity;
-    return this.clientOf({ authorization, requestId: '', address });
+    return this.authenticate({ authorization, requestId: '', address });
   }
 
-  async proved(authorization: string | null, address: string): Promise<void> {
+  async awaitVerification(authorization: string | null, address: string): Promise<void> {
     try {
       this.identify(authorization, address);
     } catch (error) {
-      if (error instanceof VerificationPendingError) await error.proof;
+      if (error instanceof VerificationPendingError) await error.verification;
     }
   }
 }
 
-function limitReached({ subject }: AuthenticatedClient): KvorumError {
+function rateLimitError({ subject }: AuthenticatedClient): KvorumError {
   return new KvorumError('rate-limited', `Nothing was applied: rate limit exceeded for ${subject}.`);
 }
 
-function newMemory(): AuthenticationCache {
+function createAuthCache(): AuthenticationCache {
   return { authorization: null, client: null };
 }

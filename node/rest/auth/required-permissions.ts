@@ -11,21 +11,21 @@ import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/import-file.js';
 import type { ApiRequest } from '../request-types.js';
 
-export function requiredPermissions(call: ApiRequest): readonly RequiredPermission[] {
-  switch (call.type) {
+export function requiredPermissions(apiRequest: ApiRequest): readonly RequiredPermission[] {
+  switch (apiRequest.type) {
     case 'row':
-      return permissionsOfRow(call);
+      return permissionsOfRow(apiRequest);
     case 'watch':
-      return permissionsOfWatch(call);
+      return permissionsOfWatch(apiRequest);
     case 'explain':
       // The response describes only the key's partition and reveals nothing about the key itself.
-      return [call.isOwn ? { verb: 'view', keys: null } : { verb: 'read', keys: call.key }];
+      return [apiRequest.isOwn ? { verb: 'view', keys: null } : { verb: 'read', keys: apiRequest.key }];
     case 'view':
       return [{ verb: 'view', keys: null }];
     case 'import':
       return [];
     default:
-      return permissionsOf(call);
+      return permissionsOf(apiRequest);
   }
 }
 
@@ -35,6 +35,6 @@ export function isWritePermission({ verb }: RequiredPermission): boolean {
 }
 
 /** Returns whether a request can change data. */
-export function isWriteRequest(call: ApiRequest): boolean {
-  return call.type === 'import' || requiredPermissions(call).some(isWritePermission);
+export function isWriteRequest(apiRequest: ApiRequest): boolean {
+  return apiRequest.type === 'import' || requiredPermissions(apiRequest).some(isWritePermission);
 }

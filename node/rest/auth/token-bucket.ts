@@ -7,31 +7,31 @@ import type { RateLimits } from '../../../platform/access/rate-limits.js';
 const msPerSecond = 1_000;
 
 export class TokenBucket {
-  private left: number;
+  private tokens: number;
 
   constructor(
     /** Refill rate, which may be changed at any time. */
     public perSecond: number,
     private at: number,
   ) {
-    this.left = perSecond;
+    this.tokens = perSecond;
   }
 
-  hasRoom(now: number): boolean {
+  hasTokens(now: number): boolean {
     if (this.perSecond === Infinity) return true;
     const gained = ((now - this.at) / msPerSecond) * this.perSecond;
-    this.left = Math.min(this.perSecond, this.left + gained);
+    this.tokens = Math.min(this.perSecond, this.tokens + gained);
     this.at = now;
-    return this.left > 0;
+    return this.tokens > 0;
   }
 
   /** Returns the milliseconds until the bucket has tokens again; 0 if it has some now. */
   delayMs(now: number): number {
-    return this.hasRoom(now) ? 0 : Math.floor((-this.left / this.perSecond) * msPerSecond) + 1;
+    return this.hasTokens(now) ? 0 : Math.floor((-this.tokens / this.perSecond) * msPerSecond) + 1;
   }
 
   take(amount: number): void {
-    this.left -= amount;
+    this.tokens -= amount;
   }
 }
 
@@ -56,10 +56,10 @@ export class ClientRateLimiter {
     this.bytes = new TokenBucket(limits.bytesPerSecond / share, this.sharedAt);
   }
 
-  get isUsedUp(): boolean {
+  get isExhausted(): boolean {
     const now = this.updateShare();
-    const [mayAsk, maySend] = [this.requests.hasRoom(now), this.bytes.hasRoom(now)];
-    return !mayAsk || !maySend;
+    const [mayRequest, maySend] = [this.requests.hasTokens(now), this.bytes.hasTokens(now)];
+    return !mayRequest || !maySend;
   }
 
   /** Milliseconds until the client may transfer more bytes; 0 if it may now. */

@@ -7,18 +7,18 @@ import { KvorumError } from '../../../core/errors.js';
 const perSecondMax = 200;
 /** Failed verifications after which an address is blocked. Legitimate clients cause none. */
 const forgedMax = 20;
-const forgottenAfterSeconds = 10;
+const blockSeconds = 10;
 
 export class VerificationLimiter {
-  private begun = 0;
+  private started = 0;
   private readonly forged = new Map<string, number>();
   private seconds = 0;
 
   /** Consumes one verification. Throws `overloaded` if the limit is reached or the address is blocked. */
-  take(address: string): void {
-    if (this.begun >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
+  acquire(address: string): void {
+    if (this.started >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
       throw new KvorumError('overloaded', 'Nothing was applied: too many tokens are new here.');
-    this.begun += 1;
+    this.started += 1;
   }
 
   failed(address: string): void {
@@ -26,9 +26,9 @@ export class VerificationLimiter {
   }
 
   /** Advances the rate limit windows. Must be called once per second. */
-  second(): void {
-    this.begun = 0;
+  tick(): void {
+    this.started = 0;
     this.seconds += 1;
-    if (this.seconds % forgottenAfterSeconds === 0) this.forged.clear();
+    if (this.seconds % blockSeconds === 0) this.forged.clear();
   }
 }

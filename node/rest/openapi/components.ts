@@ -65,7 +65,7 @@ function ownHeaders(status: number): Record<string, object> {
   return {};
 }
 
-const always = errorResponses(
+const commonErrors = errorResponses(
   'malformed-request',
   'malformed-key',
   'malformed-query',
@@ -84,9 +84,9 @@ const always = errorResponses(
   'unavailable',
   'http-version-not-supported',
 );
-export const readErrorCodes = { ...always, ...errorResponses('key-not-found', 'precondition-failed') };
+export const readErrorCodes = { ...commonErrors, ...errorResponses('key-not-found', 'precondition-failed') };
 export const writeErrorCodes = {
-  ...always,
+  ...commonErrors,
   ...errorResponses('precondition-failed', 'idempotency-key-reused', 'outcome-unknown', 'disk-full'),
 };
 

@@ -54,7 +54,7 @@ const pastVersion = queryParameter(
   'The value that the key had in this version.',
   versionParameter,
 );
-const withTime = queryParameter('includeTtl', 'With the header `Kvorum-Expires-In`.', {
+const includeTtl = queryParameter('includeTtl', 'With the header `Kvorum-Expires-In`.', {
   type: 'boolean',
   default: false,
 });
@@ -72,7 +72,7 @@ const waitForChange = queryParameter(
 const flag = { type: 'boolean', default: false };
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
-const receiptResponse = (description: string) => ({
+const writeResponse = (description: string) => ({
   description,
   headers: {
     ETag: requiredEtag,
@@ -82,8 +82,8 @@ const receiptResponse = (description: string) => ({
   content: { 'application/json': { schema: { $ref: '#/components/schemas/WriteResult' } } },
 });
 
-const postOperation = (by: string) => ({
-  operationId: `incrementValue${by}`,
+const postOperation = (idSuffix: string) => ({
+  operationId: `incrementValue${idSuffix}`,
   summary:
     'Adds to a whole number, which is 0 where the key is absent; renews a value that ends, or a claim; appends a job',
   parameters: [
@@ -124,7 +124,7 @@ const postOperation = (by: string) => ({
   ],
   requestBody: { required: false, description: 'The job that is appended, as it is.', content: rawContent },
   responses: {
-    '201': receiptResponse('Appended, under the key that it tells.'),
+    '201': writeResponse('Appended, under the key that it tells.'),
     '200': {
       description: 'The new number; or what the value has.',
       headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
@@ -137,39 +137,39 @@ const postOperation = (by: string) => ({
 });
 
 /**
- * Returns the single-key path item. `by` is a suffix for the operation IDs, which name functions in generated
+ * Returns the single-key path item. `idSuffix` is a suffix for the operation IDs, which name functions in generated
  * clients.
  */
-export const keyOperations = (parameter: object, by: string) => ({
+export const keyOperations = (parameter: object, idSuffix: string) => ({
   parameters: [parameter],
   get: {
-    operationId: `getValue${by}`,
+    operationId: `getValue${idSuffix}`,
     summary: 'Reads a value',
-    parameters: [...readParameters, waitForChange, withTime, pastVersion],
+    parameters: [...readParameters, waitForChange, includeTtl, pastVersion],
     responses: valueResponses(rawContent),
   },
   head: {
-    operationId: `headValue${by}`,
+    operationId: `headValue${idSuffix}`,
     summary: 'The headers of a value, without its length',
-    parameters: [...readParameters, waitForChange, withTime, pastVersion],
+    parameters: [...readParameters, waitForChange, includeTtl, pastVersion],
     responses: valueResponses(null),
   },
   put: {
-    operationId: `putValue${by}`,
+    operationId: `putValue${idSuffix}`,
     summary: 'Stores the body under the key',
     parameters: [timeToLive, owner, waitForLock, ifMatch, ifNoneMatch, idempotencyKey, requestId],
     requestBody: { required: true, description: 'The value, as it is.', content: rawContent },
     responses: {
-      '200': receiptResponse('Replaced.'),
-      '201': receiptResponse('Created.'),
+      '200': writeResponse('Replaced.'),
+      '201': writeResponse('Created.'),
       ...writeErrorCodes,
       ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
       ...errorResponses('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
     },
   },
-  post: postOperation(by),
+  post: postOperation(idSuffix),
   delete: {
-    operationId: `deleteValue${by}`,
+    operationId: `deleteValue${idSuffix}`,
     summary: 'Removes the key',
     parameters: [ifMatch, ifNoneMatch, idempotencyKey, requestId],
     responses: {

@@ -221,7 +221,7 @@ export const watchOperations = {
   },
 };
 
-const importing = (operationId: string) => ({
+const importOperation = (operationId: string) => ({
   operationId,
   summary: 'Stores what an export has given',
   parameters: [
@@ -262,4 +262,7 @@ const importing = (operationId: string) => ({
   },
 });
 
-export const importOperations = { put: importing('importKeys'), post: importing('importKeysByPost') };
+export const importOperations = {
+  put: importOperation('importKeys'),
+  post: importOperation('importKeysByPost'),
+};

@@ -8,7 +8,7 @@ import { importOperations } from './multi-key-operations.js';
 import { pathKey, errorResponses, queryKey } from './components.js';
 import { schemas } from './schemas.js';
 
-function view(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
+function statusOperation(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
   const content = { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } };
   const responses = {
     '200': { description: summary, content },
@@ -17,10 +17,10 @@ function view(operationId: string, summary: string, schema: string, ...codes: Er
   return { get: { operationId, summary, responses } };
 }
 
-const explanation = (parameter: object, by: string) => ({
+const explanation = (parameter: object, idSuffix: string) => ({
   parameters: [parameter],
-  ...view(
-    `explainKey${by}`,
+  ...statusOperation(
+    `explainKey${idSuffix}`,
     'Where a key lives, and whether it is safe',
     'Explanation',
     'malformed-key',
@@ -29,7 +29,7 @@ const explanation = (parameter: object, by: string) => ({
 });
 
 const activity = {
-  ...view('getActivity', 'This worker’s last minutes and its disk', 'Activity', 'malformed-query'),
+  ...statusOperation('getActivity', 'This worker’s last minutes and its disk', 'Activity', 'malformed-query'),
   parameters: [
     {
       name: 'since',
@@ -41,7 +41,7 @@ const activity = {
 };
 
 /** Paths that require no authentication because they expose no stored data. */
-const openPaths = new Set([
+const publicPaths = new Set([
   '/livez',
   '/readyz',
   '/startupz',
@@ -55,18 +55,18 @@ interface Operation {
   responses: Record<string, object>;
 }
 
-/** Adds bearer authentication and its error responses to all paths except `openPaths`. */
-function guarded<Paths extends Record<string, object>>(paths: Paths): Paths {
-  const refusals = errorResponses(
+/** Adds bearer authentication and its error responses to all paths except `publicPaths`. */
+function withAuthentication<Paths extends Record<string, object>>(paths: Paths): Paths {
+  const rejections = errorResponses(
     ...(['unauthenticated', 'forbidden', 'tls-required', 'origin-not-allowed'] as const),
     ...(['rate-limited', 'policy-not-loaded'] as const),
   );
   const all = Object.entries(paths).map(([path, item]): [string, object] => {
-    if (openPaths.has(path)) return [path, item];
+    if (publicPaths.has(path)) return [path, item];
     const parts = Object.entries(item).map(([name, part]: [string, unknown]): [string, unknown] => {
       if (name === 'parameters') return [name, part];
       const operation = part as Operation;
-      const responses = { ...refusals, ...operation.responses, '403': refusals['403'] };
+      const responses = { ...rejections, ...operation.responses, '403': rejections['403'] };
       return [name, { ...operation, responses, security: [{ token: [] }, {}] }];
     });
     return [path, Object.fromEntries(parts)];
@@ -84,18 +84,18 @@ export const openApiDocument = {
       '504 means that the outcome is unknown.',
     license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
   },
-  paths: guarded({
-    ...Object.fromEntries(dataRoutes.map(({ path, contract }) => [path, contract])),
+  paths: withAuthentication({
+    ...Object.fromEntries(dataRoutes.map(({ path, pathItem }) => [path, pathItem])),
     '/v1/import': importOperations,
     '/v1/explain': explanation(queryKey, ''),
     '/v1/explain/{key}': explanation(pathKey, 'ByPath'),
-    '/v1/ring': view('getRing', 'The ring record that this worker holds', 'Ring', 'unavailable'),
-    '/v1/status': view('getStatus', 'The cluster as this worker sees it', 'Status'),
+    '/v1/ring': statusOperation('getRing', 'The ring record that this worker holds', 'Ring', 'unavailable'),
+    '/v1/status': statusOperation('getStatus', 'The cluster as this worker sees it', 'Status'),
     '/v1/activity': activity,
-    '/v1/whoami': view('whoAmI', 'Whom the store takes you for, and what you may do', 'Identity'),
-    '/livez': view('getLiveness', 'The process is well', 'Probe', 'unavailable'),
-    '/readyz': view('getReadiness', 'The worker takes requests', 'Probe', 'unavailable'),
-    '/startupz': view('getStartup', 'The worker has started', 'Probe', 'unavailable'),
+    '/v1/whoami': statusOperation('whoAmI', 'Whom the store takes you for, and what you may do', 'Identity'),
+    '/livez': statusOperation('getLiveness', 'The process is well', 'Probe', 'unavailable'),
+    '/readyz': statusOperation('getReadiness', 'The worker takes requests', 'Probe', 'unavailable'),
+    '/startupz': statusOperation('getStartup', 'The worker has started', 'Probe', 'unavailable'),
     '/metrics': {
       get: {
         operationId: 'getMetrics',
@@ -106,9 +106,17 @@ export const openApiDocument = {
         },
       },
     },
-    '/openapi.json': view('getOpenApiDocument', 'This document, in OpenAPI 3.1', 'OpenApiDocument'),
-    '/openapi-3.0.json': view('getOpenApiDocument30', 'This document, in OpenAPI 3.0.3', 'OpenApiDocument'),
-    '/': view('getIndex', 'What there is', 'Index'),
+    '/openapi.json': statusOperation(
+      'getOpenApiDocument',
+      'This document, in OpenAPI 3.1',
+      'OpenApiDocument',
+    ),
+    '/openapi-3.0.json': statusOperation(
+      'getOpenApiDocument30',
+      'This document, in OpenAPI 3.0.3',
+      'OpenApiDocument',
+    ),
+    '/': statusOperation('getIndex', 'What there is', 'Index'),
   }),
   components: {
     schemas,

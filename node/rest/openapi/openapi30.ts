@@ -6,8 +6,8 @@ import { openApiDocument } from './openapi.js';
 
 type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-function inOldWords(value: Json): Json {
-  if (Array.isArray(value)) return value.map(inOldWords);
+function toOpenApi30(value: Json): Json {
+  if (Array.isArray(value)) return value.map(toOpenApi30);
   if (value === null || typeof value !== 'object') return value;
   const entries = Object.entries(value).flatMap(([name, part]): [string, Json][] => {
     if (name === 'contentMediaType' && part === 'application/octet-stream') return [['format', 'binary']];
@@ -18,13 +18,13 @@ function inOldWords(value: Json): Json {
       ];
     // It holds conditional rules, which 3.0 cannot express.
     if (name === 'allOf') return [];
-    return [[name, inOldWords(part)]];
+    return [[name, toOpenApi30(part)]];
   });
   return Object.fromEntries(entries);
 }
 
 export const openApi30Document: Omit<typeof openApiDocument, 'info'> & { info: object } = {
-  ...(inOldWords(JSON.parse(JSON.stringify(openApiDocument)) as Json) as unknown as typeof openApiDocument),
+  ...(toOpenApi30(JSON.parse(JSON.stringify(openApiDocument)) as Json) as unknown as typeof openApiDocument),
   openapi: '3.0.3',
   // OpenAPI 3.0 has no license `identifier` field.
   info: { ...openApiDocument.info, license: { name: openApiDocument.info.license.name } },

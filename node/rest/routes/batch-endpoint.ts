@@ -61,16 +61,16 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
     _method: string,
     command: BatchRequest,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
-    this.service.execute(caller, command, batchReply, respond);
+    this.service.execute(caller, command, batchResponse, respond);
   }
 }
 
-function batchReply(_command: BatchCommand, result: BatchResult): HttpResponse {
+function batchResponse(_command: BatchCommand, result: BatchResult): HttpResponse {
   const results = result.results.map(itemJson);
-  const status = statusOfAll(results);
+  const status = overallStatus(results);
   return jsonResponse(
     status,
     { results },
@@ -90,7 +90,7 @@ function itemJson(result: BatchItemResult): ItemJson {
         status: result.created ? 201 : 200,
         version: formatVersion(result.version),
         ...remainingTtlSeconds(result.expiresInMs),
-        ...(result.heldForMs === undefined ? {} : { claimExpiresIn: result.heldForMs / 1_000 }),
+        ...(result.claimExpiresInMs === undefined ? {} : { claimExpiresIn: result.claimExpiresInMs / 1_000 }),
         ...(result.replayed ? { replayed: true } : {}),
       };
     case 'notModified':
@@ -124,7 +124,7 @@ function failed(code: ErrorCode, detail: string): ItemJson {
  * Returns 200 if every operation completed, and otherwise a status that makes the client retry. 504 takes
  * precedence, because that operation may have been applied.
  */
-function statusOfAll(results: readonly ItemJson[]): number {
+function overallStatus(results: readonly ItemJson[]): number {
   let found = 200;
   for (const { status } of results) {
     if (status === 504) return 504;

@@ -62,11 +62,11 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     _method: string,
     command: ClaimCommand,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
     const format = (_command: ClaimCommand, result: ClaimResult) =>
-      withWaitedHeader(claimReply(command, result), result.waitedMs);
+      withWaitedHeader(claimResponse(command, result), result.waitedMs);
     this.service.execute(caller, command, format, respond);
   }
 }
@@ -89,7 +89,7 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
   return { maxAttempts: Number(attempts), retryAfterMs, maxRetryAfterMs };
 }
 
-function claimReply({ ttlMs }: ClaimCommand, result: ClaimResult): HttpResponse {
+function claimResponse({ ttlMs }: ClaimCommand, result: ClaimResult): HttpResponse {
   if (result.type === 'empty') return { status: 204, headers: [], body: '' };
   if (result.type === 'claimLost')
     return problemResponse(

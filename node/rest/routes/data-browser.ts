@@ -16,11 +16,11 @@ export const dataBrowser = {
 };
 
 /** Adds the data browser's routes. `livePage` is the URL of the status page, or null if not configured. */
-export function addDataBrowser(app: Express, livePage: string | null): void {
+export function addDataBrowser(app: Express, statusPageUrl: string | null): void {
   // A relative redirect also works behind a proxy.
   app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));
   addGetRoute(app, `${dataBrowserPath}links.json`, (_request, response) =>
-    jsonResponse(response, { livePage }),
+    jsonResponse(response, { livePage: statusPageUrl }),
   );
   serveStaticAssets(app, /^\/ui\//, dataBrowser);
   rejectOtherMethods(app, dataBrowserPath);

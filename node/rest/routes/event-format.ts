@@ -38,7 +38,7 @@ export function formatServerSentEvent(name: string, data: object, id = ''): stri
  * the same transaction follow.
  */
 export function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer {
-  return change.as(`${hasValue}${isPart}`, () =>
+  return change.serialize(`${hasValue}${isPart}`, () =>
     formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...(isPart ? { more: true } : {}) }),
   );
 }

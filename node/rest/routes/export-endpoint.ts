@@ -22,11 +22,11 @@ const pageBytesMax = 1024 * 1024;
 const retryForMs = 60_000;
 const retryPauseMs = 500;
 
-interface ExportCall extends ExportCommand {
+interface ExportRequest extends ExportCommand {
   isPaged: boolean;
 }
 
-export class ExportEndpoint implements Endpoint<ExportCall> {
+export class ExportEndpoint implements Endpoint<ExportRequest> {
   readonly executesCommands = true;
   readonly bodyBytesMax = 0;
 
@@ -39,7 +39,7 @@ export class ExportEndpoint implements Endpoint<ExportCall> {
     return new KvorumError('unexpected-body', 'GET takes no body.');
   }
 
-  accept(_head: RequestHead, target: SplitTarget): ExportCall {
+  accept(_head: RequestHead, target: SplitTarget): ExportRequest {
     const parameters = parseQuery(target.query, exportParameters);
     const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
     const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
@@ -49,20 +49,20 @@ export class ExportEndpoint implements Endpoint<ExportCall> {
   /** The first page determines the status. */
   perform(
     _method: string,
-    call: ExportCall,
+    apiRequest: ExportRequest,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
-    const format = ({ isPaged }: ExportCall, page: ExportResult) => {
+    const format = ({ isPaged }: ExportRequest, page: ExportResult) => {
       if (page.type !== 'found') return failureResponse(page);
-      return isPaged ? pageReply(page) : streamReply(new ExportStream(this.clock, page));
+      return isPaged ? pageResponse(page) : streamResponse(new ExportStream(this.clock, page));
     };
-    this.service.execute(caller, call, format, respond);
+    this.service.execute(caller, apiRequest, format, respond);
   }
 }
 
-function pageReply({ rows, omitted, after }: ExportPage): HttpResponse {
+function pageResponse({ rows, omitted, after }: ExportPage): HttpResponse {
   return rangeJsonResponse({
     keys: rows,
     omitted,
@@ -70,7 +70,7 @@ function pageReply({ rows, omitted, after }: ExportPage): HttpResponse {
   });
 }
 
-function streamReply(source: ResponseBodySource): HttpResponse {
+function streamResponse(source: ResponseBodySource): HttpResponse {
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
   return { status: 200, headers, body: '', source };
 }

@@ -15,7 +15,7 @@ import { parseBooleanParameter } from './range-request.js';
 import { failureResponse, rangeJsonResponse } from './range-response.js';
 import { valueFields } from '../../../platform/value-fields.js';
 
-const limitUsual = 100;
+const defaultLimit = 100;
 const limitMax = 1_000;
 
 export class HistoryEndpoint implements Endpoint<HistoryCommand> {
@@ -31,31 +31,38 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
     const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
-    const limit = numberIn(parameters, 'limit') ?? limitUsual;
+    const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
     if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
-    const throughSeq = numberIn(parameters, 'after') ?? 0;
-    const asked = {
+    const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
+    const historyQuery = {
       key,
       version: null,
       throughSeq,
       limit,
       hasValues: parseBooleanParameter(parameters, 'values'),
     };
-    return { type: 'history', query: asked, withExpiry: parseBooleanParameter(parameters, 'includeTtl') };
+    return {
+      type: 'history',
+      query: historyQuery,
+      includeTtl: parseBooleanParameter(parameters, 'includeTtl'),
+    };
   }
 
   perform(
     _method: string,
     command: HistoryCommand,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
-    this.service.execute(caller, command, historyReply, respond);
+    this.service.execute(caller, command, historyResponse, respond);
   }
 }
 
-function historyReply({ query: { key, hasValues } }: HistoryCommand, result: VersionsResult): HttpResponse {
+function historyResponse(
+  { query: { key, hasValues } }: HistoryCommand,
+  result: VersionsResult,
+): HttpResponse {
   if (result.type === 'notApplied') return failureResponse(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
@@ -75,13 +82,13 @@ function rowOf(change: HistoricalVersion, hasValue: boolean): object {
   return { version, ...first, bytes: valueBytes, ...type, ...(hasValue ? valueFields(value) : {}) };
 }
 
-function numberIn(parameters: ReadonlyMap<string, string>, name: string): number | null {
+function parsePositiveInteger(parameters: ReadonlyMap<string, string>, name: string): number | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
   throw malformed(`${name} is a whole number above 0`);
 }
 
-function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
+function malformed(reason: string): KvorumError {
+  return new KvorumError('malformed-query', `Nothing was applied: ${reason}.`);
 }

@@ -3,32 +3,32 @@
  * are taken, a very slow upload is evicted for a new one, so that stalled clients cannot block everyone else.
  */
 
-const placesMax = 8;
+const maxSlots = 8;
 /** Time spent waiting for a client's data before its upload rate is evaluated. */
-const silentMs = 5_000;
+const gracePeriodMs = 5_000;
 const bytesPerSecondMin = 16 * 1024;
 
 /** Thrown when a slow import is evicted to free its slot. */
 export class ImportEvictedError extends Error {}
 
 export class ImportLimiter {
-  private readonly taken = new Set<ImportSlot>();
+  private readonly slots = new Set<ImportSlot>();
 
   /** @param now - Returns the monotonic time, in milliseconds. */
   constructor(private readonly now: () => number = () => performance.now()) {}
 
   /** Acquires a slot. Returns null if all are in use and none is slow enough to evict. */
-  take(): ImportSlot | null {
-    if (this.taken.size >= placesMax && !this.freeOne()) return null;
-    const place = new ImportSlot(this.now, () => this.taken.delete(place));
-    this.taken.add(place);
-    return place;
+  acquire(): ImportSlot | null {
+    if (this.slots.size >= maxSlots && !this.evictSlowest()) return null;
+    const slot = new ImportSlot(this.now, () => this.slots.delete(slot));
+    this.slots.add(slot);
+    return slot;
   }
 
-  private freeOne(): boolean {
-    const [slowest] = [...this.taken].sort((one, other) => one.bytesPerSecond - other.bytesPerSecond);
+  private evictSlowest(): boolean {
+    const [slowest] = [...this.slots].sort((one, other) => one.bytesPerSecond - other.bytesPerSecond);
     if (slowest === undefined || slowest.bytesPerSecond >= bytesPerSecondMin) return false;
-    slowest.giveWay();
+    slowest.evict();
     return true;
   }
 }
@@ -39,31 +39,31 @@ export class ImportSlot {
   /** When the current wait for client data started. Null while the server is processing. */
   private waitsSince: number | null = null;
   private wake: (error: ImportEvictedError) => void = () => undefined;
-  private isOver = false;
+  private isEvicted = false;
 
-  /** @param leave - Releases the slot. */
+  /** @param release - Releases the slot. */
   constructor(
     private readonly now: () => number,
-    readonly leave: () => void,
+    readonly release: () => void,
   ) {}
 
-  /** Upload rate over the time spent waiting for the client. Infinity until that time reaches `silentMs`. */
+  /** Upload rate over the time spent waiting for the client. Infinity until that time reaches `gracePeriodMs`. */
   get bytesPerSecond(): number {
     const waitedMs = this.waitedMs + (this.waitsSince === null ? 0 : this.now() - this.waitsSince);
-    return waitedMs < silentMs ? Infinity : (1_000 * this.bytes) / waitedMs;
+    return waitedMs < gracePeriodMs ? Infinity : (1_000 * this.bytes) / waitedMs;
   }
 
-  giveWay(): void {
-    this.isOver = true;
-    this.leave();
+  evict(): void {
+    this.isEvicted = true;
+    this.release();
     this.wake(new ImportEvictedError());
   }
 
   /** Yields the chunks of the request body. Throws {@link ImportEvictedError} if the import is evicted. */
-  async *pieces(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *chunks(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const iterator = body[Symbol.asyncIterator]();
     for (;;) {
-      if (this.isOver) throw new ImportEvictedError();
+      if (this.isEvicted) throw new ImportEvictedError();
       this.waitsSince = this.now();
       const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
         this.wake = reject;

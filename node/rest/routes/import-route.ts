@@ -21,26 +21,26 @@ const discardForMs = 2_000;
 
 interface ImportServices {
   service: KvService;
-  gate: RequestAuthorizer | null;
+  authorizer: RequestAuthorizer | null;
 }
 
-type RequestOptions = Pick<ImportSettings, 'isPartial' | 'existing' | 'isDryRun' | 'reportsOwnerless'>;
+type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun' | 'reportsMissingOwners'>;
 
-export function addImportRoute(app: Express, { service, gate }: ImportServices): void {
-  const places = new ImportLimiter();
+export function addImportRoute(app: Express, { service, authorizer }: ImportServices): void {
+  const limiter = new ImportLimiter();
   const handle = async (request: Request, response: Response) => {
-    const visit = authorizeRequest(gate, request, { type: 'import' });
+    const auth = authorizeRequest(authorizer, request, { type: 'import' });
     const options = parseOptions(request);
-    const file = service.createImport(toCaller(visit, request), {
+    const file = service.createImport(toCaller(auth, request), {
       ...options,
       idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
-      throttle: () => waitForCapacity(request, gate, visit),
+      throttle: () => waitForCapacity(request, authorizer, auth),
     });
-    const place = places.take();
-    if (place === null)
+    const slot = limiter.acquire();
+    if (slot === null)
       throw new KvorumError('overloaded', 'Nothing was applied: this worker is running too many imports.');
     try {
-      const body = place.pieces(gate === null ? request : throttleBody(request, gate, visit));
+      const body = slot.chunks(authorizer === null ? request : throttleBody(request, authorizer, auth));
       jsonResponse(response, formatResult(await file.run(body), options));
     } catch (error) {
       if (error instanceof ImportEvictedError) {
@@ -56,7 +56,7 @@ export function addImportRoute(app: Express, { service, gate }: ImportServices):
       // A client that has disconnected is not a failure of the server.
       else if (error !== request.errored && !request.socket.destroyed) throw error;
     } finally {
-      place.leave();
+      slot.release();
     }
   };
   app.put(importPath, handle);
@@ -65,10 +65,10 @@ export function addImportRoute(app: Express, { service, gate }: ImportServices):
 }
 
 /** Extends the visit itself, because the gate stores the authenticated client in it. */
-function toCaller(visit: AuthContext, request: Request): Caller {
+function toCaller(auth: AuthContext, request: Request): Caller {
   const traceparent = request.get('traceparent') ?? null;
   const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
-  return Object.assign(visit, fields, { traceparent, whenBarred: () => undefined });
+  return Object.assign(auth, fields, { traceparent, onRevoked: () => undefined });
 }
 
 function parseOptions(request: Request): RequestOptions {
@@ -87,10 +87,10 @@ function parseOptions(request: Request): RequestOptions {
   if (missingOwner !== undefined && missingOwner !== 'report')
     throw new KvorumError('malformed-query', 'missingOwner must be report');
   const isPartial = parseBooleanParameter(parameters, 'partial');
-  return { isPartial, existing, isDryRun, reportsOwnerless: missingOwner !== undefined };
+  return { isPartial, onConflict: existing, isDryRun, reportsMissingOwners: missingOwner !== undefined };
 }
 
-function formatResult(result: ImportResult, { existing, reportsOwnerless }: RequestOptions): object {
+function formatResult(result: ImportResult, { onConflict, reportsMissingOwners }: RequestOptions): object {
   const { stored, counts, samples, ownerMissingLines } = result;
   const { created, replaced, equal: unchanged, kept: skipped } = counts;
   const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
@@ -99,8 +99,8 @@ function formatResult(result: ImportResult, { existing, reportsOwnerless }: Requ
   return {
     rows: stored,
     ...Object.fromEntries(notStored.filter(([, count]) => count > 0)),
-    ...(existing === null ? {} : { created, replaced, unchanged, skipped, ownerMissing, sampleKeys }),
-    ...(reportsOwnerless ? { ownerMissingLines } : {}),
+    ...(onConflict === null ? {} : { created, replaced, unchanged, skipped, ownerMissing, sampleKeys }),
+    ...(reportsMissingOwners ? { ownerMissingLines } : {}),
   };
 }
 

@@ -41,7 +41,7 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
     _method: string,
     command: KeyCommand,
     body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
     const { service } = this;

@@ -4,7 +4,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { keyBytesUpperBound, type Limits } from '../../../core/limits.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { claimSecondsMax, delaySecondsMax } from '../../../core/protocol/model/queue.js';
-import type { AppendCommand } from '../../service/operations/append.js';
+import type { EnqueueCommand } from '../../service/operations/append.js';
 import type { DeleteCommand } from '../../service/operations/delete.js';
 import type { GetVersionCommand } from '../../service/operations/get-version.js';
 import type { GetCommand } from '../../service/operations/get.js';
@@ -21,7 +21,7 @@ import { validateKey, parseRequestKey, kvPrefix, parseQuery, type SplitTarget } 
 import { checkIdempotencyKey, parseDecimal, rejectConditions } from '../request-fields.js';
 import { parseWaitMs } from './watch-request.js';
 
-type PostCommand = IncrementCommand | RenewCommand | AppendCommand | ReleaseCommand;
+type PostCommand = IncrementCommand | RenewCommand | EnqueueCommand | ReleaseCommand;
 /** `encodedKey`: the key as it appears in the path, or '' if it is in the query. The response reuses it. */
 export type PutRequest = PutCommand & { encodedKey: string };
 export type KeyCommand = GetCommand | GetVersionCommand | PutRequest | DeleteCommand | PostCommand;
@@ -71,7 +71,13 @@ function parseGet(
   const version = parameters.get('version');
   if (version !== undefined) {
     rejectOthers(parameters, 'version', []);
-    return { type: 'getVersion', key, version: versionIn('version', version), ifMatch, ifNoneMatch };
+    return {
+      type: 'getVersion',
+      key,
+      version: parseVersionParameter('version', version),
+      ifMatch,
+      ifNoneMatch,
+    };
   }
   const consistency = parameters.get('consistency') ?? 'linearizable';
   if (consistency !== 'linearizable' && consistency !== 'eventual')
@@ -84,9 +90,9 @@ function parseGet(
     type: 'get',
     key,
     consistency,
-    atLeast: minVersion === undefined ? null : versionIn('minVersion', minVersion),
+    minVersion: minVersion === undefined ? null : parseVersionParameter('minVersion', minVersion),
     headOnly: head.method === 'HEAD',
-    withExpiry: includeTtl === 'true',
+    includeTtl: includeTtl === 'true',
     waitMs: wait === undefined ? 0 : parseWaitMs(wait),
     ifMatch,
     ifNoneMatch,
@@ -99,7 +105,7 @@ function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, pa
     type: 'put',
     key,
     value: noValue,
-    contentType: contentTypeOf(head),
+    contentType: parseContentType(head),
     condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
     expiry: parseExpiry(parameters.get('ttl'), parameters.get('owner')),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
@@ -117,7 +123,7 @@ function parseExpiry(ttl: string | undefined, owner: string | undefined): Expiry
 }
 
 /** Checks the header fields that describe a value, and returns its content type, or '' if it has none. */
-function contentTypeOf(head: RequestHead): string {
+function parseContentType(head: RequestHead): string {
   if (head.contentRange !== null)
     throw new KvorumError('malformed-header', 'Content-Range: a value is replaced as a whole');
   if (head.contentEncoding !== null && head.contentEncoding.toLowerCase() !== 'identity')
@@ -147,7 +153,7 @@ function parsePost(head: RequestHead, path: string, all: Parameters, limits: Lim
   rejectOthers(parameters, kind, postOptions[kind]);
   if (kind === 'increment') return parseIncrement(head, key, parameters);
   if (kind === 'renew') return parseRenew(head, key, parameters.get(kind) ?? '');
-  return kind === 'release' ? parseRelease(head, key, parameters) : parseAppend(head, key, parameters);
+  return kind === 'release' ? parseRelease(head, key, parameters) : parseEnqueue(head, key, parameters);
 }
 
 function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Parameters): IncrementCommand {
@@ -155,9 +161,9 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
   return {
     type: 'increment',
     key,
-    by: integerIn(parameters, 'increment') ?? 0,
-    min: integerIn(parameters, 'min'),
-    max: integerIn(parameters, 'max'),
+    by: parseInteger(parameters, 'increment') ?? 0,
+    min: parseInteger(parameters, 'min'),
+    max: parseInteger(parameters, 'max'),
     condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
     ttlMs: ttl === undefined ? null : toTtlMs(parseDecimal(ttl), 'ttl'),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
@@ -177,7 +183,7 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
   return { type: 'renew', key, version, ttlMs, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
 }
 
-function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters): AppendCommand {
+function parseEnqueue(head: RequestHead, key: Uint8Array, parameters: Parameters): EnqueueCommand {
   const flag = parameters.get('enqueue');
   if (flag !== '' && flag !== 'true') throw malformed('enqueue takes no value');
   rejectConditions(head);
@@ -186,14 +192,14 @@ function parseAppend(head: RequestHead, key: Uint8Array, parameters: Parameters)
     key,
     delayMs: toDelayMs(parseDecimal(parameters.get('delay') ?? '0'), delaySecondsMax, 'delay'),
     value: noValue,
-    contentType: contentTypeOf(head),
+    contentType: parseContentType(head),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
   };
 }
 
 function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters): ReleaseCommand {
   const mode = parameters.get('release') ?? '';
-  const minAttempt = integerIn(parameters, 'minAttempt') ?? undefined;
+  const minAttempt = parseInteger(parameters, 'minAttempt') ?? undefined;
   const isNamed = mode === 'backoff' || mode === 'cancel';
   const field = 'release, unless it is backoff or cancel,';
   const retry = isNamed ? mode : toDelayMs(mode === '' ? 0 : parseDecimal(mode), claimSecondsMax, field);
@@ -217,7 +223,7 @@ function rejectOthers(parameters: Parameters, selector: string, options: readonl
   if (other !== undefined) throw malformed(`${other} cannot be combined with ${selector}`);
 }
 
-function integerIn(parameters: Parameters, name: string): number | null {
+function parseInteger(parameters: Parameters, name: string): number | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   const number = /^-?\d{1,16}$/.test(text) ? Number(text) : NaN;
@@ -226,7 +232,7 @@ function integerIn(parameters: Parameters, name: string): number | null {
 }
 
 /** Parses a version, with or without the quotes of an entity tag. */
-function versionIn(name: string, text: string): Version {
+function parseVersionParameter(name: string, text: string): Version {
   const version = parseVersion(/^"(.*)"$/.exec(text)?.[1] ?? text);
   if (version !== null) return version;
   throw malformed(`${name} must be a version such as 486597520-17`);

@@ -60,10 +60,10 @@ function tagHeaders(version: Version | null): string[] {
 }
 
 /** Adds the `Kvorum-Waited-Seconds` header to the response to a request that could wait. */
-export function withWaitedHeader(reply: HttpResponse, waitedMs: number | undefined): HttpResponse {
+export function withWaitedHeader(response: HttpResponse, waitedMs: number | undefined): HttpResponse {
   if (waitedMs !== undefined)
-    reply.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
-  return reply;
+    response.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
+  return response;
 }
 
 /** Formats the result of a put, delete or renewal. */
@@ -104,10 +104,11 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
 /** Returns the response to an applied write of one key. The JSON is assembled by hand for speed. */
 export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, encodedKey = ''): HttpResponse {
   const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : toAsciiJson(decodeKey(key));
-  const { version, partition, acks, expiresInMs, heldForMs } = result;
+  const { version, partition, acks, expiresInMs, claimExpiresInMs } = result;
   const text = formatVersion(version);
   const expiresIn = expiresInMs === undefined ? '' : `,"expiresIn":${expiresInMs / 1_000}`;
-  const claimExpiresIn = heldForMs === undefined ? '' : `,"claimExpiresIn":${heldForMs / 1_000}`;
+  const claimExpiresIn =
+    claimExpiresInMs === undefined ? '' : `,"claimExpiresIn":${claimExpiresInMs / 1_000}`;
   const body =
     `{"key":${keyJson},"version":"${text}","partition":${partition},` +
     `"epoch":${version.epoch},"acks":${acks}${expiresIn}${claimExpiresIn}}\n`;
@@ -128,12 +129,12 @@ function deleted(result: AppliedWrite): HttpResponse {
 
 /** Formats the result of a read. */
 export function getResponse(_command: unknown, result: GetResult): HttpResponse {
-  return withWaitedHeader(readReply(result), result.waitedMs);
+  return withWaitedHeader(readResponse(result), result.waitedMs);
 }
 
 /** Formats the result of a read of an earlier version. */
 export function getVersionResponse({ version }: GetVersionCommand, result: GetVersionResult): HttpResponse {
-  if (result.type !== 'noValue') return readReply(result);
+  if (result.type !== 'noValue') return readResponse(result);
   const text = formatVersion(version);
   if (result.cause === 'compacted')
     return problemResponse('history-compacted', `The history does not reach back to ${text}.`);
@@ -141,7 +142,7 @@ export function getVersionResponse({ version }: GetVersionCommand, result: GetVe
   return problemResponse('key-not-found', `There is no value: ${text} ${reason}.`);
 }
 
-function readReply(result: ReadResult): HttpResponse {
+function readResponse(result: ReadResult): HttpResponse {
   if (result.type === 'notApplied') return notApplied(result, 'The key could not be read');
   const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
   if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));

@@ -38,15 +38,15 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
     _method: string,
     command: RangeCommand,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
     if (command.type === 'list') this.service.execute(caller, command, listResponse, respond);
-    else this.service.execute(caller, command, deleteRangeReply, respond);
+    else this.service.execute(caller, command, deleteRangeResponse, respond);
   }
 }
 
-function deleteRangeReply(_command: unknown, result: DeleteRangeResult): HttpResponse {
+function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): HttpResponse {
   if (result.type === 'deleted')
     return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
   const { failure } = result;

@@ -7,15 +7,15 @@ import type { WatchScope } from '../../service/watch/watch-command.js';
 import { changeRow, watchFailureResponse } from './event-format.js';
 
 type LongPollOptions = Omit<WatchScope, 'timers'> &
-  Partial<WatchScope> & { respond: (reply: HttpResponse) => void };
+  Partial<WatchScope> & { respond: (response: HttpResponse) => void };
 
 export class LongPoll extends ChangePoll {
   constructor({ respond, timers = systemTimers, ...scope }: LongPollOptions, waitMs: number) {
-    super({ ...scope, timers }, waitMs, (result) => respond(replyOf(result, scope.call.hasValues)));
+    super({ ...scope, timers }, waitMs, (result) => respond(pollResponse(result, scope.command.hasValues)));
   }
 }
 
-function replyOf(result: PollResult, hasValues: boolean): HttpResponse {
+function pollResponse(result: PollResult, hasValues: boolean): HttpResponse {
   if (result.type !== 'changes') return watchFailureResponse(result.type);
   const changes = result.changes.map((change) => ({
     ...changeRow(change, hasValues),

@@ -33,10 +33,10 @@ export type RangeCommand = ListCommand | DeleteRangeCommand;
 const noBytes = new Uint8Array(0);
 
 /** Returns the key range selected by `prefix`, or by `start` and `end`, and the prefix common to its keys. */
-function rangeIn(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
-  const prefix = bytesIn(parameters, 'prefix');
-  const start = bytesIn(parameters, 'start');
-  const end = bytesIn(parameters, 'end');
+function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Array } {
+  const prefix = parseBytes(parameters, 'prefix');
+  const start = parseBytes(parameters, 'start');
+  const end = parseBytes(parameters, 'end');
   if (prefix !== null) {
     if (start !== null || end !== null) throw malformed('prefix stands alone, or start and end do');
     return { range: rangeOfPrefix(prefix), prefix };
@@ -50,27 +50,27 @@ export function parseListCommand(parameters: Parameters): ListCommand {
   return {
     type: 'list',
     query: parseListQuery(parameters),
-    withExpiry: parseBooleanParameter(parameters, 'includeTtl'),
+    includeTtl: parseBooleanParameter(parameters, 'includeTtl'),
   };
 }
 
 export function parseListQuery(parameters: Parameters): RangeQuery {
-  const { range, prefix } = rangeIn(parameters);
+  const { range, prefix } = parseRange(parameters);
   const isReverse = parseBooleanParameter(parameters, 'reverse');
-  const delimiter = bytesIn(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
+  const delimiter = parseBytes(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
   if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter is not empty');
   const isCount = parseBooleanParameter(parameters, 'count');
-  if (isCount && [...parameters.keys()].some((name) => notOfCounts.has(name)))
-    throw malformed(`a count takes none of ${[...notOfCounts].join(', ')}`);
+  if (isCount && [...parameters.keys()].some((name) => pageOnlyParameters.has(name)))
+    throw malformed(`a count takes none of ${[...pageOnlyParameters].join(', ')}`);
   const consistency = parameters.get('consistency') ?? 'linearizable';
   if (consistency !== 'linearizable' && consistency !== 'eventual')
     throw malformed('consistency is linearizable or eventual');
   // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
   // key.
-  const levels = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
-  const query = { range, isReverse, consistency, ...levels, limit: limitIn(parameters) } as const;
+  const grouping = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
+  const query = { range, isReverse, consistency, ...grouping, limit: parseLimit(parameters) } as const;
   const wanted = isCount ? 'count' : parseBooleanParameter(parameters, 'values') ? 'values' : 'keys';
-  return { ...afterRow(query, bytesIn(parameters, 'after')), wanted, bytesMax: pageBytesMax };
+  return { ...afterRow(query, parseBytes(parameters, 'after')), wanted, bytesMax: pageBytesMax };
 }
 
 /**
@@ -78,15 +78,15 @@ export function parseListQuery(parameters: Parameters): RangeQuery {
  * is an empty prefix. A dry run becomes a count.
  */
 export function parseRangeDelete(parameters: Parameters): RangeCommand {
-  const { range } = rangeIn(parameters);
+  const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   if (isAll !== parseBooleanParameter(parameters, 'all'))
     throw malformed(isAll ? 'this would delete every key: say all=true if it should' : 'all takes no range');
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
-  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), withExpiry: false };
+  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), includeTtl: false };
 }
 
-const notOfCounts = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
+const pageOnlyParameters = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
 
 type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 
@@ -94,19 +94,19 @@ type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 function afterRow(query: Page, after: Uint8Array | null): Page {
   if (after === null) return query;
   const { range, prefix, delimiter, isReverse } = query;
-  const isLevel =
+  const isCommonPrefix =
     delimiter.length > 0 &&
     after.length > prefix.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
-  const behind = isLevel ? (endOfPrefix(after) ?? keyspaceEnd) : positionAfterKey(after);
+  const resumeAt = isCommonPrefix ? (endOfPrefix(after) ?? keyspaceEnd) : positionAfterKey(after);
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
-    Buffer.compare(behind, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
+    Buffer.compare(resumeAt, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
   if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
-  return { ...query, range: remainingRange(range, isReverse ? after : behind, isReverse) };
+  return { ...query, range: remainingRange(range, isReverse ? after : resumeAt, isReverse) };
 }
 
-function bytesIn(parameters: Parameters, name: string, bytesMax = keyBytesUpperBound): Buffer | null {
+function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpperBound): Buffer | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
@@ -122,13 +122,13 @@ export function parseBooleanParameter(parameters: Parameters, name: string): boo
   return text === 'true';
 }
 
-function limitIn(parameters: Parameters): number {
+function parseLimit(parameters: Parameters): number {
   const text = parameters.get('limit') ?? String(rowsMax);
   const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
   if (limit < 1 || limit > rowsMax) throw malformed(`limit is a number from 1 to ${rowsMax}`);
   return limit;
 }
 
-function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-query', `Nothing was applied: ${why}.`);
+function malformed(reason: string): KvorumError {
+  return new KvorumError('malformed-query', `Nothing was applied: ${reason}.`);
 }

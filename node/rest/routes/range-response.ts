@@ -29,7 +29,7 @@ export function listResponse({ query: { wanted } }: ListCommand, result: ListRes
   if (wanted === 'count') return rangeJsonResponse({ count });
   const keys = rows.map((row) => ({
     ...jsonRow(row, wanted === 'values'),
-    ...remainingTtlSeconds(row.leftMs),
+    ...remainingTtlSeconds(row.remainingMs),
   }));
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
 }

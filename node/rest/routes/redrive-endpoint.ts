@@ -41,14 +41,14 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
     _method: string,
     command: RedriveCommand,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
-    this.service.execute(caller, command, redriveReply, respond);
+    this.service.execute(caller, command, redriveResponse, respond);
   }
 }
 
-function redriveReply(_command: unknown, result: RedriveResult): HttpResponse {
+function redriveResponse(_command: unknown, result: RedriveResult): HttpResponse {
   if (result.type === 'applied') return appliedWriteResponse(result.job, result);
   if (result.type === 'absent')
     return problemResponse('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');

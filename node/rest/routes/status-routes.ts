@@ -43,17 +43,17 @@ import { localViewHeader, type StatusProviders } from '../../telemetry/status/st
 
 export interface StatusAppOptions {
   workerId: string;
-  views: StatusProviders;
+  statusProviders: StatusProviders;
   probes: Probes;
   metrics: Metrics;
   maxKeyBytes: number;
   faults: RequestErrorBoundary;
   guard: OriginGuard;
   service: KvService;
-  gate: RequestAuthorizer | null;
+  authorizer: RequestAuthorizer | null;
   /** URL of the controller's status page, or null if it is not configured. */
-  livePage?: string | null;
-  door: LoopbackBypass;
+  statusPageUrl?: string | null;
+  loopbackBypass: LoopbackBypass;
 }
 
 const explainPrefix = '/v1/explain/';
@@ -82,7 +82,7 @@ export function createStatusApp(options: StatusAppOptions): Express {
   app.enable('case sensitive routing');
   app.enable('strict routing');
   installOriginGuard(app, options.guard);
-  installLoopbackDetection(app, options.door);
+  installLoopbackDetection(app, options.loopbackBypass);
   app.use((request, response, next) => {
     const requestId = sanitizeRequestId(request.get(requestIdHeader) ?? null);
     if (requestId !== '') response.setHeader(requestIdHeader, requestId);
@@ -90,18 +90,22 @@ export function createStatusApp(options: StatusAppOptions): Express {
     if (query !== '') parseQuery(query, parametersOf(path));
     next();
   });
-  const turns = new StatusThrottle(() => performance.now());
+  const throttle = new StatusThrottle(() => performance.now());
   app.use((request, _response, next) => {
-    if (unhurriedPaths.has(request.path)) next();
-    else if (!turns.take(next)) throw new KvorumError('overloaded', 'Too many look at this worker at once.');
+    if (unthrottledPaths.has(request.path)) next();
+    else if (!throttle.take(next))
+      throw new KvorumError('overloaded', 'Too many look at this worker at once.');
   });
   app.use(async (request, _response, next) => {
-    await options.gate?.proved(request.headers.authorization ?? null, request.socket.remoteAddress ?? '');
+    await options.authorizer?.awaitVerification(
+      request.headers.authorization ?? null,
+      request.socket.remoteAddress ?? '',
+    );
     next();
   });
   addImportRoute(app, options);
   addRoutes(app, options);
-  addDataBrowser(app, options.livePage ?? null);
+  addDataBrowser(app, options.statusPageUrl ?? null);
   installFallbackHandlers(app, options.faults, Object.keys(openApiDocument.paths));
   return app;
 }
@@ -113,33 +117,37 @@ function parametersOf(path: string): string[] {
 }
 
 /** Paths exempt from the status rate limiter. Probes must not be delayed, and an import is a data request. */
-const unhurriedPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
+const unthrottledPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
 
 function addRoutes(app: Express, options: StatusAppOptions): void {
-  const { views, gate } = options;
+  const { statusProviders, authorizer } = options;
   addGetRoute(app, '/', (_request, response) => jsonResponse(response, index(options.workerId)));
   addGetRoute(app, '/v1/ring', (request, response) => {
-    authorizeRequest(gate, request, { type: 'view' });
-    jsonResponse(response, known(views.ring()));
+    authorizeRequest(authorizer, request, { type: 'view' });
+    jsonResponse(response, requireRing(statusProviders.ring()));
   });
   addGetRoute(app, '/v1/status', (request, response) => {
-    authorizeRequest(gate, request, { type: 'view' });
-    tell(response, views.status());
+    authorizeRequest(authorizer, request, { type: 'view' });
+    sendWithoutNulls(response, statusProviders.status());
   });
   addGetRoute(app, explainPath, async (request, response) => {
     const { path, query } = splitTarget(request.originalUrl);
     const key = parseRequestKey(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
     const isOwn = request.get(localViewHeader) !== undefined;
-    authorizeRequest(gate, request, { type: 'explain', key, isOwn });
-    tell(response, known(await views.explain(key, isOwn ? 'own' : 'best')));
+    authorizeRequest(authorizer, request, { type: 'explain', key, isOwn });
+    sendWithoutNulls(response, requireRing(await statusProviders.explain(key, isOwn ? 'own' : 'best')));
   });
   addGetRoute(app, activityPath, async (request, response) => {
-    authorizeRequest(gate, request, { type: 'view' });
+    authorizeRequest(authorizer, request, { type: 'view' });
     const { query } = splitTarget(request.originalUrl);
-    tell(response, await views.activity(parseSlot(parseQuery(query, ['since']).get('since'))));
+    sendWithoutNulls(
+      response,
+      await statusProviders.activity(parseSlot(parseQuery(query, ['since']).get('since'))),
+    );
   });
   addGetRoute(app, '/v1/whoami', (request, response) => {
-    const { subject, access, rules } = gate === null ? anonymousIdentity : identify(gate, request);
+    const { subject, access, rules } =
+      authorizer === null ? anonymousIdentity : identify(authorizer, request);
     jsonResponse(response, { subject, access, rules });
   });
   addGetRoute(app, '/openapi.json', (_request, response) => jsonResponse(response, openApiDocument));
@@ -147,14 +155,14 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   addProbeRoutes(app, options);
 }
 
-function identify(gate: RequestAuthorizer, request: Request): ClientIdentity {
+function identify(authorizer: RequestAuthorizer, request: Request): ClientIdentity {
   const authorization = getAuthorizationHeader(request);
   if (usesLoopbackBypass(request) && authorization === null) return loopbackIdentity;
-  return gate.identify(authorization, request.socket.remoteAddress ?? '');
+  return authorizer.identify(authorization, request.socket.remoteAddress ?? '');
 }
 
 /** Sends JSON with null fields omitted, because some generated clients cannot parse null. */
-function tell(response: Response, view: object): void {
+function sendWithoutNulls(response: Response, view: object): void {
   response.type('json').send(formatReadableJson(view, (_name, value) => value ?? undefined));
 }
 
@@ -175,7 +183,7 @@ function parseSlot(text = '0'): number {
   return Number(text);
 }
 
-function known<T>(value: T | null): T {
+function requireRing<T>(value: T | null): T {
   if (value === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   return value;
 }

@@ -10,17 +10,17 @@ const stepMsMax = 250;
 /** Yields the chunks of a request body, and charges each to the client. */
 export async function* throttleBody(
   request: IncomingMessage,
-  gate: RequestAuthorizer,
-  visit: AuthContext,
+  authorizer: RequestAuthorizer,
+  auth: AuthContext,
 ): AsyncGenerator<Uint8Array> {
   let uncheckedBytes = 0;
   for await (const chunk of request as AsyncIterable<Uint8Array>) {
     uncheckedBytes += chunk.length;
     if (uncheckedBytes > burstBytes) {
       uncheckedBytes = chunk.length;
-      await waitForCapacity(request, gate, visit);
+      await waitForCapacity(request, authorizer, auth);
     }
-    gate.charge(visit, chunk.length);
+    authorizer.charge(auth, chunk.length);
     yield chunk;
   }
 }
@@ -28,13 +28,13 @@ export async function* throttleBody(
 /** Resolves when an import may continue. Rejects if the connection closes while it waits. */
 export async function waitForCapacity(
   { socket }: IncomingMessage,
-  gate: RequestAuthorizer | null,
-  visit: AuthContext,
+  authorizer: RequestAuthorizer | null,
+  auth: AuthContext,
 ): Promise<void> {
   for (;;) {
     // Time that the worker spends is not the client's inactivity, so it restarts the idle timeout.
     socket.setTimeout(socket.timeout ?? 0);
-    const delayMs = gate?.delayMs(visit) ?? 0;
+    const delayMs = authorizer?.delayMs(auth) ?? 0;
     if (delayMs <= 0) return;
     if (socket.destroyed) throw new Error('the connection closed while the import was throttled');
     await new Promise((resolve) => setTimeout(resolve, Math.min(delayMs, stepMsMax)));

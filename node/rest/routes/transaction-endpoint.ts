@@ -45,7 +45,7 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     _method: string,
     command: TransactionCommand,
     _body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
     this.service.execute(caller, command, transactionResponse, respond);

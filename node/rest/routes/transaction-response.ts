@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import { problemDetails, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import type { AppendResult } from '../../service/operations/append.js';
+import type { EnqueueResult } from '../../service/operations/append.js';
 import type { IncrementCommand, IncrementResult } from '../../service/operations/increment.js';
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
@@ -51,21 +51,21 @@ export function rejectionResponse(failure: TransactionFailure): HttpResponse {
     );
   const [code, reason] = rejections[failure.cause];
   const detail = `Nothing was applied: ${reason}.`;
-  const reply = problemResponse(code, detail);
-  if (failure.rows === null) return reply;
+  const response = problemResponse(code, detail);
+  if (failure.rows === null) return response;
   const body = { ...problemDetails(code, detail), rows: failure.rows.map(rowJson) };
-  return { ...reply, body: Buffer.from(`${JSON.stringify(body)}\n`) };
+  return { ...response, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
 /** Returns the error response for a failed request to one key. A 412 has the current version as its ETag. */
-function keyRejectionReply(failure: TransactionFailure): HttpResponse {
+function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
   if (failure.type !== 'rejected' || failure.cause !== 'condition') return rejectionResponse(failure);
   // A list of versions yields one row for each.
   const rows = failure.rows?.slice(0, 1) ?? null;
-  const reply = rejectionResponse({ ...failure, rows });
+  const response = rejectionResponse({ ...failure, rows });
   const version = rows?.[0]?.version ?? null;
-  if (version === null) return reply;
-  return { ...reply, headers: [...reply.headers, 'ETag', `"${formatVersion(version)}"`] };
+  if (version === null) return response;
+  return { ...response, headers: [...response.headers, 'ETag', `"${formatVersion(version)}"`] };
 }
 
 /** Returns the header that marks the response to a retry, or no header. */
@@ -75,11 +75,11 @@ export function replayedHeaders(result: { type: string; replayed?: boolean }): r
 
 export function transactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionResponse(result);
-  const { numbers, appended, rows, isTruncated } = result;
+  const { numbers, enqueued, rows, isTruncated } = result;
   const body = {
     ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
     ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
-    ...(appended.length > 0 ? { enqueued: appended.map(decodeKey) } : {}),
+    ...(enqueued.length > 0 ? { enqueued: enqueued.map(decodeKey) } : {}),
     rows: rows.map(rowJson),
     ...(isTruncated ? { truncated: true } : {}),
   };
@@ -87,20 +87,20 @@ export function transactionResponse(_command: unknown, result: TransactionResult
 }
 
 export function incrementResponse({ key }: IncrementCommand, result: IncrementResult): HttpResponse {
-  if (result.type !== 'applied') return keyRejectionReply(result);
+  if (result.type !== 'applied') return keyRejectionResponse(result);
   const version = formatVersion(result.version);
   const body = { key: decodeKey(key), value: result.value, version };
   return jsonResponse(200, body, ['ETag', `"${version}"`, ...replayedHeaders(result)]);
 }
 
-export function enqueueResponse(_command: unknown, result: AppendResult): HttpResponse {
+export function enqueueResponse(_command: unknown, result: EnqueueResult): HttpResponse {
   return result.type === 'applied'
     ? appliedWriteResponse(result.job, { ...result, created: true })
     : rejectionResponse(result);
 }
 
 export function releaseResponse({ key, version }: ReleaseCommand, result: ReleaseResult): HttpResponse {
-  if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionReply(result);
+  if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionResponse(result);
   const text = formatVersion(result.type === 'applied' ? result.version : version);
   const deadLetter = result.type === 'applied' ? result.deadLetter : null;
   const body = {

@@ -24,7 +24,7 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
   private ticks = 0;
   private timer: NodeJS.Timeout | null = null;
 
-  constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'counted'> }) {}
+  constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'count'> }) {}
 
   bodyTooLarge(): KvorumError {
     return new KvorumError('unexpected-body', 'GET takes no body.');
@@ -38,17 +38,17 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
     method: string,
     command: WatchCommand,
     _body: Uint8Array,
-    send: (reply: HttpResponse) => void,
+    send: (response: HttpResponse) => void,
     caller: Caller,
   ): void {
     const { service, metrics } = this.services;
-    const respond = (reply: HttpResponse) => {
-      metrics.counted(method, reply.status);
-      send(reply);
+    const respond = (response: HttpResponse) => {
+      metrics.count(method, response.status);
+      send(response);
     };
     if (command.waitMs !== null) {
       const poll = new LongPoll({ ...service.watchScope(caller, command), respond }, command.waitMs);
-      caller.whenBarred(() => poll.end());
+      caller.onRevoked(() => poll.end());
       return poll.start();
     }
     const stream = new WatchStream({

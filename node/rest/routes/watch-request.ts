@@ -17,26 +17,26 @@ const waitSecondsMax = 60;
 export function parseWatch(query: string, lastEventId: string | null): WatchCommand {
   const given = parseQueryLists(query, parameters);
   const watched = [
-    ...(given.get('key') ?? []).map((text) => watchedOf(text, false)),
-    ...(given.get('prefix') ?? []).map((text) => watchedOf(text, true)),
+    ...(given.get('key') ?? []).map((text) => parseTarget(text, false)),
+    ...(given.get('prefix') ?? []).map((text) => parseTarget(text, true)),
   ];
   if (watched.length === 0)
     throw invalidWatchError('it names what to watch: key or prefix (an empty one is all)');
   if (watched.length > watchedMax)
     throw invalidWatchError(`it names at most ${watchedMax} keys and prefixes`);
   const hasLastId = lastEventId !== null && lastEventId !== '';
-  const since = hasLastId ? lastEventId : one(given, 'since');
+  const since = hasLastId ? lastEventId : singleValue(given, 'since');
   return {
     type: 'watch',
     watched,
-    hasValues: flag(given, 'values'),
-    isInitial: flag(given, 'initial'),
+    hasValues: parseFlag(given, 'values'),
+    isInitial: parseFlag(given, 'initial'),
     since,
-    waitMs: given.has('wait') ? parseWaitMs(one(given, 'wait')) : null,
+    waitMs: given.has('wait') ? parseWaitMs(singleValue(given, 'wait')) : null,
   };
 }
 
-function watchedOf(text: string, isPrefix: boolean): WatchCommand['watched'][number] {
+function parseTarget(text: string, isPrefix: boolean): WatchCommand['watched'][number] {
   const bytes = Buffer.from(text);
   const isMalformed =
     bytes.length > keyBytesUpperBound || bytes.includes(0) || (bytes.length === 0 && !isPrefix);
@@ -45,14 +45,14 @@ function watchedOf(text: string, isPrefix: boolean): WatchCommand['watched'][num
   return { text: toKeyString(bytes), isPrefix, bytes };
 }
 
-function one(given: ReadonlyMap<string, readonly string[]>, name: string): string {
+function singleValue(given: ReadonlyMap<string, readonly string[]>, name: string): string {
   const [value = '', ...others] = given.get(name) ?? [];
   if (others.length > 0) throw invalidWatchError(`${name} is given more than once`);
   return value;
 }
 
-function flag(given: ReadonlyMap<string, readonly string[]>, name: string): boolean {
-  const text = one(given, name);
+function parseFlag(given: ReadonlyMap<string, readonly string[]>, name: string): boolean {
+  const text = singleValue(given, name);
   if (text !== '' && text !== 'true' && text !== 'false') throw invalidWatchError(`${name} is true or false`);
   return text === 'true';
 }

@@ -14,7 +14,7 @@ export interface WatchStreamOptions {
   hasValues: boolean;
   /** Creates the watch whose events go to `sink`. */
   watch: (sink: ChangeSink) => ChangeStream;
-  respond: (reply: HttpResponse) => void;
+  respond: (response: HttpResponse) => void;
   /** Called once. */
   closed: (stream: WatchStream) => void;
 }

@@ -17,10 +17,10 @@ export class BodyReader {
   private body: Body | null = null;
   private reserved = 0;
 
-  constructor(private readonly memory: BodyMemoryBudget) {}
+  constructor(private readonly bodyMemory: BodyMemoryBudget) {}
 
   /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
-  takeAtOnce({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
+  takeIfBuffered({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
     return expect !== null || contentLength === null ? null : takeBufferedBody(contentLength, unread);
   }
 
@@ -38,7 +38,7 @@ export class BodyReader {
 
   /** Returns the body, or null if it is incomplete. Its memory stays reserved until `release`. */
   take(): Uint8Array | null {
-    if (this.body?.isWhole !== true) return null;
+    if (this.body?.isComplete !== true) return null;
     const value = this.body.value();
     this.body = null;
     return value;
@@ -47,12 +47,12 @@ export class BodyReader {
   release(): void {
     this.body = null;
     if (this.reserved === 0) return;
-    this.memory.release(this.reserved);
+    this.bodyMemory.release(this.reserved);
     this.reserved = 0;
   }
 
   private reserve(bytes: number): void {
-    this.memory.reserve(bytes);
+    this.bodyMemory.reserve(bytes);
     this.reserved += bytes;
   }
 }

@@ -14,14 +14,14 @@ export interface BodyBudget {
 export interface Body {
   /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
   push(bytes: Buffer): number;
-  readonly isWhole: boolean;
-  /** Returns the body. Call only when `isWhole` is true. */
+  readonly isComplete: boolean;
+  /** Returns the body. Call only when `isComplete` is true. */
   value(): Uint8Array;
 }
 
-const capacityFirst = 16 * 1024;
+const initialCapacity = 16 * 1024;
 
-class GatheredBytes {
+class GrowableBuffer {
   private bytes = new Uint8Array(0);
   length = 0;
 
@@ -40,7 +40,7 @@ class GatheredBytes {
   }
 
   private grow(needed: number, lengthMax: number): void {
-    const doubled = Math.max(needed, capacityFirst, 2 * this.bytes.length);
+    const doubled = Math.max(needed, initialCapacity, 2 * this.bytes.length);
     const capacity = Math.max(needed, Math.min(doubled, lengthMax));
     this.budget.take(capacity - this.bytes.length);
     const grown = new Uint8Array(capacity);
@@ -55,27 +55,27 @@ export function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Ar
 }
 
 export class SizedBody implements Body {
-  private readonly gathered: GatheredBytes;
+  private readonly buffer: GrowableBuffer;
 
   constructor(
     private readonly contentLength: number,
     budget: BodyBudget,
   ) {
-    this.gathered = new GatheredBytes(budget);
+    this.buffer = new GrowableBuffer(budget);
   }
 
-  get isWhole(): boolean {
-    return this.gathered.length === this.contentLength;
+  get isComplete(): boolean {
+    return this.buffer.length === this.contentLength;
   }
 
   push(bytes: Buffer): number {
-    const taken = Math.min(bytes.length, this.contentLength - this.gathered.length);
-    this.gathered.push(bytes.subarray(0, taken), this.contentLength);
+    const taken = Math.min(bytes.length, this.contentLength - this.buffer.length);
+    this.buffer.push(bytes.subarray(0, taken), this.contentLength);
     return taken;
   }
 
   value(): Uint8Array {
-    return this.gathered.take();
+    return this.buffer.take();
   }
 }
 
@@ -91,7 +91,7 @@ const trailerField = /^[!#$%&'*+.^_`|~\w-]+:[\t\x20-\x7e\x80-\xff]*$/;
  *   size --> data --> endOfData --> size ... --> trailer --> whole
  */
 export class ChunkedBody implements Body {
-  private readonly gathered: GatheredBytes;
+  private readonly buffer: GrowableBuffer;
   private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'whole' = 'size';
   /** The incomplete line received so far. */
   private line = '';
@@ -103,10 +103,10 @@ export class ChunkedBody implements Body {
     budget: BodyBudget,
     private readonly tooLarge: () => KvorumError,
   ) {
-    this.gathered = new GatheredBytes(budget);
+    this.buffer = new GrowableBuffer(budget);
   }
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.stage === 'whole';
   }
 
@@ -120,12 +120,12 @@ export class ChunkedBody implements Body {
   }
 
   value(): Uint8Array {
-    return this.gathered.take();
+    return this.buffer.take();
   }
 
   private pushData(bytes: Buffer): number {
     const taken = Math.min(bytes.length, this.chunkBytesLeft);
-    this.gathered.push(bytes.subarray(0, taken), this.lengthMax);
+    this.buffer.push(bytes.subarray(0, taken), this.lengthMax);
     this.chunkBytesLeft -= taken;
     if (this.chunkBytesLeft === 0) this.stage = 'endOfData';
     return taken;
@@ -153,7 +153,7 @@ export class ChunkedBody implements Body {
       const match = chunkSize.exec(line);
       if (match === null) throw malformed('a chunk has no proper size');
       this.chunkBytesLeft = Number.parseInt(match[1] ?? '', 16);
-      if (this.gathered.length + this.chunkBytesLeft > this.lengthMax) throw this.tooLarge();
+      if (this.buffer.length + this.chunkBytesLeft > this.lengthMax) throw this.tooLarge();
       this.stage = this.chunkBytesLeft === 0 ? 'trailer' : 'data';
     } else if (line === '') {
       this.stage = 'whole';
@@ -165,6 +165,6 @@ export class ChunkedBody implements Body {
   }
 }
 
-function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-request', `The chunked body is malformed: ${why}.`);
+function malformed(reason: string): KvorumError {
+  return new KvorumError('malformed-request', `The chunked body is malformed: ${reason}.`);
 }

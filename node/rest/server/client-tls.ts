@@ -14,17 +14,17 @@ import type { ServerCertificate } from '../../../platform/tls/server-certificate
 /** First byte of a TLS handshake record. No HTTP request starts with it. */
 export const tlsHandshakeByte = 0x16;
 
-const underKey = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
+const clusterKeyTlsOptions = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const addressesMax = 20;
 
 /** Counts of plaintext requests received while TLS is enabled. */
 export interface PlaintextRequestCounts {
   served: number;
-  refused: number;
+  rejected: number;
 }
 
 export class ClientTls {
-  readonly plain: PlaintextRequestCounts = { served: 0, refused: 0 };
+  readonly plaintextCounts: PlaintextRequestCounts = { served: 0, rejected: 0 };
   private readonly addresses = new Set<string>();
   private readonly keyContext: SecureContext | null;
 
@@ -34,7 +34,7 @@ export class ClientTls {
     private readonly certificate: Pick<ServerCertificate, 'context' | 'endsAt'> | null,
     private readonly keys: Pick<ClusterKeys, 'secretOf'> | null,
   ) {
-    this.keyContext = keys === null ? null : createSecureContext(underKey);
+    this.keyContext = keys === null ? null : createSecureContext(clusterKeyTlsOptions);
   }
 
   /** TLS context for the next handshake, or null if neither a certificate nor a cluster key is in use. */
@@ -44,12 +44,12 @@ export class ClientTls {
   }
 
   /** Expiry time of the certificate in Unix milliseconds, or 0 if there is no certificate. */
-  get certificateEndsAt(): number {
+  get certificateExpiresAt(): number {
     return this.certificate?.endsAt ?? 0;
   }
 
   /** Whether TLS is required but no certificate is loaded yet. */
-  get isClosed(): boolean {
+  get isCertificateMissing(): boolean {
     return this.mode === 'required' && (this.certificate?.context ?? null) === null;
   }
 
@@ -58,23 +58,23 @@ export class ClientTls {
   }
 
   /** The error with which plaintext requests are rejected, or null if they are allowed. */
-  get plainRefusal(): KvorumError | null {
+  get plaintextRejection(): KvorumError | null {
     if (this.mode !== 'required') return null;
     return new KvorumError('tls-required', 'Nothing was applied: this store answers https:// alone.');
   }
 
   /** Records a plaintext request. Throws `tls-required` if plaintext is not allowed. */
-  admitPlain({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): void {
+  admitPlaintext({ remoteAddress = '' }: Pick<Socket, 'remoteAddress'>): void {
     if (this.addresses.size < addressesMax) this.addresses.add(remoteAddress);
-    const refusal = this.plainRefusal;
-    this.plain[refusal === null ? 'served' : 'refused'] += 1;
-    if (refusal !== null) throw refusal;
+    const rejection = this.plaintextRejection;
+    this.plaintextCounts[rejection === null ? 'served' : 'rejected'] += 1;
+    if (rejection !== null) throw rejection;
   }
 
   /**
    * Returns and clears the addresses of plaintext clients, which administrators need before requiring TLS.
    */
-  takePlainAddresses(): string[] {
+  takePlaintextAddresses(): string[] {
     const taken = [...this.addresses];
     this.addresses.clear();
     return taken;

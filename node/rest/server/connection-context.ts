@@ -15,22 +15,22 @@ import type { ResponseBacklog } from './response-backlog.js';
 
 export interface ConnectionContext<Connection> {
   routes: ServedRoutes;
-  bounds: HttpLimits;
-  memory: BodyMemoryBudget;
+  httpLimits: HttpLimits;
+  bodyMemory: BodyMemoryBudget;
   writer: ResponseWriter;
   guard: OriginGuard;
   service: KvService;
   tls: ClientTls;
-  door: LoopbackBypass;
+  loopbackBypass: LoopbackBypass;
   faults: RequestErrorBoundary;
-  waiting: ResponseBacklog;
+  backlog: ResponseBacklog;
   streams: StreamLimiter;
   now(): number;
   isLeaving(): boolean;
   /** Reports a response with a 5xx status. */
   failed(request: FailedRequest): void;
   /** Reports a request that was rejected without being executed. */
-  refused(method: string, status: number): void;
+  onRejected(method: string, status: number): void;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
   handOver(socket: Socket, unread: Buffer): void;
   /** Starts a TLS handshake. `unread` holds the handshake bytes received so far. */

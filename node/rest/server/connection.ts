@@ -47,7 +47,7 @@ export class Connection {
   private unread: Buffer = nothing;
   private deadline: number;
   private readonly request: CurrentRequest;
-  private isKept = true;
+  private keepAlive = true;
   private isVersion11 = true;
   private stream: ResponseStream | null = null;
   private readonly body: BodyReader;
@@ -61,17 +61,17 @@ export class Connection {
     private readonly socket: Socket,
     private readonly context: ConnectionContext<Connection>,
     /** Whether this connection exceeds the connection limit. If so, data requests are rejected. */
-    private readonly isSpare: boolean,
+    private readonly isOverLimit: boolean,
   ) {
-    this.deadline = context.now() + context.bounds.idleMs;
-    this.body = new BodyReader(context.memory);
+    this.deadline = context.now() + context.httpLimits.idleMs;
+    this.body = new BodyReader(context.bodyMemory);
     this.request = new CurrentRequest(context, socket, this);
     this.bytes = receiveBytes(socket, this.onData);
     socket.on('end', this.onEnd);
     socket.on('close', this.onClose);
     socket.on('drain', this.onDrain);
     socket.on('error', ignoreError);
-    socket.on('timeout', this.onStandstill);
+    socket.on('timeout', this.onWriteTimeout);
   }
 
   /** Whether no request bytes are buffered and no response is outstanding. */
@@ -91,7 +91,7 @@ export class Connection {
 
   /** Closes the connection after the current response; with `closeIdle`, immediately if there is none. */
   finish({ closeIdle }: { closeIdle: boolean }): void {
-    this.isKept = false;
+    this.keepAlive = false;
     if (this.isIdle && closeIdle) this.close();
     else if (this.stream?.isEndless === true) this.stream.stop();
   }
@@ -105,11 +105,11 @@ export class Connection {
    * Reauthorizes the current request after a permission change, and terminates it if it is no longer allowed.
    */
   recheck(): void {
-    const goesOn = this.state === 'body' || this.state === 'performing' || this.state === 'streaming';
-    const refusal = goesOn ? this.request.lostRight() : null;
-    if (refusal === null) return;
-    if (this.state === 'body') return this.refuse(refusal);
-    this.isKept = false;
+    const continues = this.state === 'body' || this.state === 'performing' || this.state === 'streaming';
+    const rejection = continues ? this.request.reauthorize() : null;
+    if (rejection === null) return;
+    if (this.state === 'body') return this.rejectAndClose(rejection);
+    this.keepAlive = false;
     this.request.endWaiting?.();
     this.stream?.stop();
   }
@@ -119,7 +119,7 @@ export class Connection {
     if (now < this.deadline) return;
     if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
-      this.refuse(
+      this.rejectAndClose(
         new KvorumError('request-timeout', 'Nothing was applied: the request did not arrive in time.'),
       );
     else this.socket.destroy();
@@ -140,10 +140,10 @@ export class Connection {
 
   private readonly onEnd = (): void => {
     this.isEnded = true;
-    this.isKept = false;
+    this.keepAlive = false;
     if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
-      this.refuse(
+      this.rejectAndClose(
         new KvorumError('malformed-request', 'Nothing was applied: the request ended before it was whole.'),
       );
   };
@@ -157,7 +157,7 @@ export class Connection {
   };
 
   /** Handles a write timeout. A reset also frees the unsent data that the kernel holds. */
-  private readonly onStandstill = (): void => {
+  private readonly onWriteTimeout = (): void => {
     this.socket.resetAndDestroy();
   };
 
@@ -191,66 +191,66 @@ export class Connection {
     while (this.unread.length >= 2 && this.unread[0] === 0x0d && this.unread[1] === 0x0a)
       this.unread = this.unread.subarray(2);
     if (this.unread.length === 0) return false;
-    const { bounds, tls } = this.context;
+    const { httpLimits, tls } = this.context;
     if (this.unread[0] === tlsHandshakeByte && tls.context !== null && !(this.socket instanceof TLSSocket)) {
-      this.leaveTo((socket, unread) => this.context.secure(socket, unread));
+      this.detach((socket, unread) => this.context.secure(socket, unread));
       return false;
     }
     const end = this.unread.indexOf(headEnd);
-    if (end > bounds.headBytesMax || (end < 0 && this.unread.length > bounds.headBytesMax)) {
-      this.refuse(headTooLargeError(this.unread, bounds.headBytesMax));
+    if (end > httpLimits.headBytesMax || (end < 0 && this.unread.length > httpLimits.headBytesMax)) {
+      this.rejectAndClose(headTooLargeError(this.unread, httpLimits.headBytesMax));
       return false;
     }
     if (end < 0) {
-      if (looksMalformed(this.unread)) this.refuse(notHttpError());
-      else this.deadline = Math.min(this.deadline, this.context.now() + bounds.headMs);
+      if (looksMalformed(this.unread)) this.rejectAndClose(notHttpError());
+      else this.deadline = Math.min(this.deadline, this.context.now() + httpLimits.headMs);
       return false;
     }
     try {
-      const parsed = parseHead(this.unread.toString('latin1', 0, end), bounds.fieldsMax);
+      const parsed = parseHead(this.unread.toString('latin1', 0, end), httpLimits.fieldsMax);
       this.isVersion11 = parsed.isVersion11;
-      return this.route(parsed.head, parsed.isKept, end + headEnd.length);
+      return this.route(parsed.head, parsed.keepAlive, end + headEnd.length);
     } catch (error) {
-      this.refuse(this.request.errorOf(error));
+      this.rejectAndClose(this.request.containError(error));
       return false;
     }
   }
 
-  private route(head: RequestHead, isKept: boolean, headLength: number): boolean {
+  private route(head: RequestHead, keepAlive: boolean, headLength: number): boolean {
     if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'This is no proxy.');
     this.request.enter(head);
     const target = splitTarget(head.target);
-    const served = this.context.routes.find(target.path);
-    if (served === null) {
-      this.leaveTo((socket, unread) => this.context.handOver(socket, unread));
+    const route = this.context.routes.find(target.path);
+    if (route === null) {
+      this.detach((socket, unread) => this.context.handOver(socket, unread));
       return false;
     }
-    this.request.begin(head, served);
-    if (this.isSpare) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
-    const refusal = this.context.guard.refusal(head, this.request.isLoopback);
-    if (refusal !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${refusal}`);
+    this.request.begin(head, route);
+    if (this.isOverLimit) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
+    const rejection = this.context.guard.refusal(head, this.request.isLoopback);
+    if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
-    this.isKept = isKept && !this.isEnded;
+    this.keepAlive = keepAlive && !this.isEnded;
     const hasBody = head.isChunked || (head.contentLength ?? 0) > 0;
     if (!hasBody && this.context.guard.isPreflight(head)) {
-      this.reply({ status: 204, headers: preflightHeaders(served.allow), body: '' });
+      this.send({ status: 204, headers: preflightHeaders(route.allow), body: '' });
       return true;
     }
     let value: Uint8Array | null = emptyValue;
     try {
-      this.request.accept(served, head, target);
+      this.request.accept(route, head, target);
       if (hasBody) {
-        value = this.body.takeAtOnce(head, this.unread);
-        if (value === null) this.beginBody(head, served);
+        value = this.body.takeIfBuffered(head, this.unread);
+        if (value === null) this.beginBody(head, route);
         else this.unread = value.length === this.unread.length ? nothing : this.unread.subarray(value.length);
       }
     } catch (error) {
       // The body is left unread, so the connection cannot be reused.
-      if (hasBody) this.refuse(this.request.errorOf(error));
-      else this.reply(this.request.refusal(this.request.errorOf(error)));
+      if (hasBody) this.rejectAndClose(this.request.containError(error));
+      else this.send(this.request.rejectionResponse(this.request.containError(error)));
       return true;
     }
-    if (value !== null) this.perform(served, value);
+    if (value !== null) this.perform(route, value);
     return true;
   }
 
@@ -262,74 +262,78 @@ export class Connection {
     }
     this.body.begin(head, endpoint);
     this.state = 'body';
-    this.deadline = this.context.now() + this.context.bounds.bodyMs;
+    this.deadline = this.context.now() + this.context.httpLimits.bodyMs;
   }
 
   private readBody(): boolean {
     const { body } = this;
-    const { served } = this.request;
-    if (served === null || this.unread.length === 0) return false;
+    const { route } = this.request;
+    if (route === null || this.unread.length === 0) return false;
     try {
       const taken = body.push(this.unread);
       this.unread = taken === this.unread.length ? nothing : this.unread.subarray(taken);
-      const { bodyMs, bodyBytesPerSecondMin } = this.context.bounds;
+      const { bodyMs, bodyBytesPerSecondMin } = this.context.httpLimits;
       const gainedMs = (taken * 1_000) / bodyBytesPerSecondMin;
       this.deadline = Math.min(this.context.now() + bodyMs, this.deadline + gainedMs);
     } catch (error) {
-      this.refuse(this.request.errorOf(error));
+      this.rejectAndClose(this.request.containError(error));
       return false;
     }
     const value = body.take();
     if (value === null) return false;
-    this.perform(served, value);
+    this.perform(route, value);
     return true;
   }
 
-  private perform(served: ServedRoute, body: Uint8Array): void {
+  private perform(route: ServedRoute, body: Uint8Array): void {
     this.state = 'performing';
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;
-    this.request.perform(served, body, (reply) => this.reply(reply));
+    this.request.perform(route, body, (response) => this.send(response));
   }
 
   /** Sends an error and closes the connection, for when further input cannot be parsed or waited for. */
-  private refuse(error: KvorumError): void {
-    this.isKept = false;
-    this.reply(this.request.refusal(error));
+  private rejectAndClose(error: KvorumError): void {
+    this.keepAlive = false;
+    this.send(this.request.rejectionResponse(error));
   }
 
-  private reply(reply: HttpResponse): void {
-    this.request.record(reply);
+  private send(response: HttpResponse): void {
+    this.request.record(response);
     if (this.state === 'closed' || this.state === 'closing') return;
-    reply = this.context.waiting.admit(reply, this.request);
+    response = this.context.backlog.admit(response, this.request);
     this.body.release();
-    const refusal = reply.source === undefined ? null : this.streamRefusal();
-    if (refusal !== null) reply = errorResponse(refusal);
-    this.request.addFields(reply);
-    if (reply.source !== undefined) return this.beginStream(reply, reply.source);
-    const close = !this.isKept || this.context.isLeaving();
-    const [first = '', second] = this.context.writer.parts(reply, this.request.method !== 'HEAD', close);
+    const rejection = response.source === undefined ? null : this.checkStreamAllowed();
+    if (rejection !== null) response = errorResponse(rejection);
+    this.request.addFields(response);
+    if (response.source !== undefined) return this.beginStream(response, response.source);
+    const close = !this.keepAlive || this.context.isLeaving();
+    const [first = '', second] = this.context.writer.serialize(
+      response,
+      this.request.method !== 'HEAD',
+      close,
+    );
     if (second !== undefined) this.socket.cork();
-    let isTaken = this.socket.write(first, 'latin1');
+    let isFlushed = this.socket.write(first, 'latin1');
     if (second !== undefined) {
-      isTaken = this.socket.write(second, 'latin1');
+      isFlushed = this.socket.write(second, 'latin1');
       this.socket.uncork();
     }
-    if (!isTaken) this.context.waiting.hold(this.socket);
-    this.goOn(close, isTaken);
+    if (!isFlushed) this.context.backlog.hold(this.socket);
+    this.afterResponse(close, isFlushed);
   }
 
-  private streamRefusal(): KvorumError | null {
-    const lost = this.request.lostRight();
+  private checkStreamAllowed(): KvorumError | null {
+    const lost = this.request.reauthorize();
     if (lost !== null || !this.context.streams.isFull) return lost;
     return new KvorumError('overloaded', 'Too many clients watch this worker already.');
   }
 
-  /** Continues after a response. `isTaken` is false if the socket signaled backpressure. */
-  private goOn(close: boolean, isTaken: boolean): void {
+  /** Continues after a response. `isFlushed` is false if the socket signaled backpressure. */
+  private afterResponse(close: boolean, isFlushed: boolean): void {
     if (close) {
       this.close();
-    } else if (isTaken) {
+    } else if (isFlushed) {
       this.nextRequest();
       this.advance();
     } else {
@@ -338,27 +342,27 @@ export class Connection {
     }
   }
 
-  private beginStream(reply: HttpResponse, source: ResponseBodySource): void {
+  private beginStream(response: HttpResponse, source: ResponseBodySource): void {
     const { socket, isVersion11: isChunked } = this;
-    this.isKept &&= isChunked && !this.context.isLeaving();
+    this.keepAlive &&= isChunked && !this.context.isLeaving();
     this.state = 'streaming';
-    socket.write(this.context.writer.streamHead(reply, isChunked, !this.isKept), 'latin1');
+    socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
     this.stream = new ResponseStream(socket, source, isChunked, this.context, () => {
       this.stream = null;
-      this.goOn(!this.isKept, !socket.writableNeedDrain);
+      this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
     });
     source.begin(this.stream);
   }
 
   private awaitProgress(): void {
     this.deadline = Infinity;
-    this.socket.setTimeout(this.context.bounds.writeMs);
+    this.socket.setTimeout(this.context.httpLimits.writeMs);
   }
 
   private nextRequest(): void {
     this.state = 'head';
     this.request.end();
-    this.deadline = this.context.now() + this.context.bounds.idleMs;
+    this.deadline = this.context.now() + this.context.httpLimits.idleMs;
     if (this.socket.isPaused()) this.socket.resume();
   }
 
@@ -373,20 +377,20 @@ export class Connection {
     this.awaitProgress();
     this.socket.end(() => {
       this.socket.setTimeout(0);
-      this.deadline = this.context.now() + this.context.bounds.lingerMs;
+      this.deadline = this.context.now() + this.context.httpLimits.lingerMs;
     });
     if (this.socket.isPaused()) this.socket.resume();
   }
 
   /** Detaches from the socket and passes it to `reader` with the unread bytes. */
-  private leaveTo(reader: (socket: Socket, unread: Buffer) => void): void {
+  private detach(reader: (socket: Socket, unread: Buffer) => void): void {
     const { socket, unread } = this;
     this.bytes.release();
     socket.off('end', this.onEnd);
     socket.off('close', this.onClose);
     socket.off('drain', this.onDrain);
     socket.off('error', ignoreError);
-    socket.off('timeout', this.onStandstill);
+    socket.off('timeout', this.onWriteTimeout);
     this.state = 'closed';
     this.unread = nothing;
     this.context.closed(this);

@@ -6,7 +6,7 @@ import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import type { RejectedConfiguration } from '../../telemetry/status/rejected-configuration.js';
 import { ClientTls } from './client-tls.js';
 
-const plainToldMs = 60_000;
+const plaintextWarningIntervalMs = 60_000;
 
 /** Creates the `ClientTls`. `keys` are the cluster keys, or null if the cluster has none. */
 export function createClientTls(
@@ -33,9 +33,9 @@ export function createClientTls(
     },
   });
   setInterval(() => {
-    const addresses = tls.takePlainAddresses();
+    const addresses = tls.takePlaintextAddresses();
     if (addresses.length > 0)
       logger.warn('clients do not use TLS', { event: 'plaintext_clients', addresses: addresses.join() });
-  }, plainToldMs).unref();
+  }, plaintextWarningIntervalMs).unref();
   return tls;
 }

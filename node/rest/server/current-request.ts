@@ -25,12 +25,12 @@ import type { RequestHead } from './request-head.js';
 
 type Context = Pick<
   ConnectionContext<never>,
-  'service' | 'guard' | 'tls' | 'door' | 'faults' | 'failed' | 'refused'
+  'service' | 'guard' | 'tls' | 'loopbackBypass' | 'faults' | 'failed' | 'onRejected'
 >;
 
 export class CurrentRequest implements AuthContext, Caller {
   method = '';
-  served: ServedRoute | null = null;
+  route: ServedRoute | null = null;
   /** Client-supplied request ID, or an empty string. */
   requestId = '';
   authorization: string | null = null;
@@ -38,7 +38,7 @@ export class CurrentRequest implements AuthContext, Caller {
   bodyBytes = 0;
   authorized: Tagged | null = null;
   /** Authentication cache that persists across the connection's requests. */
-  readonly memory: AuthenticationCache = { authorization: null, client: null };
+  readonly authCache: AuthenticationCache = { authorization: null, client: null };
   client: AuthenticatedClient | null = null;
   /** Read when the connection opens, because a closed socket has no remote address. */
   readonly address: string;
@@ -49,9 +49,9 @@ export class CurrentRequest implements AuthContext, Caller {
   /** The `Origin` header of a browser request, or null. */
   private origin: string | null = null;
   /** The request as parsed by the route's endpoint. */
-  private call: ApiRequest | null = null;
+  private apiRequest: ApiRequest | null = null;
   /** Pending verification of a new token, which must finish before the request is executed. */
-  private proof: Promise<void> | null = null;
+  private verification: Promise<void> | null = null;
   /** The request was passed to `KvService.execute`, which audits it. */
   private isExecuted = false;
   /** Completes a pending long poll immediately. Null if the request is not waiting. */
@@ -71,25 +71,25 @@ export class CurrentRequest implements AuthContext, Caller {
     return this.connection.isGone;
   }
 
-  whenBarred(end: () => void): void {
+  onRevoked(end: () => void): void {
     this.endWaiting = end;
   }
 
   /** Whether the request was accepted and can change data. */
   get mayWrite(): boolean {
-    return this.call !== null && isWriteRequest(this.call);
+    return this.apiRequest !== null && isWriteRequest(this.apiRequest);
   }
 
   /** Applies the transport checks common to all routes. Throws `tls-required` if plaintext is not allowed. */
   enter(head: RequestHead): void {
-    const { door, tls } = this.context;
+    const { loopbackBypass, tls } = this.context;
     this.method = head.method;
-    this.isLocal = door.admits(this.isLoopback, head);
-    if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlain(this.socket);
+    this.isLocal = loopbackBypass.admits(this.isLoopback, head);
+    if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlaintext(this.socket);
   }
 
-  begin(head: RequestHead, served: ServedRoute): void {
-    this.served = served;
+  begin(head: RequestHead, route: ServedRoute): void {
+    this.route = route;
     this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
     this.authorization = head.authorization;
@@ -98,24 +98,24 @@ export class CurrentRequest implements AuthContext, Caller {
 
   end(): void {
     this.method = '';
-    this.served = null;
+    this.route = null;
     this.requestId = '';
     this.origin = null;
     this.authorization = null;
     this.isLocal = false;
-    this.call = null;
+    this.apiRequest = null;
     this.authorized = null;
     this.isExecuted = false;
-    this.proof = null;
+    this.verification = null;
     this.client = null;
     this.endWaiting = null;
   }
 
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
-  accept(served: ServedRoute, head: RequestHead, target: SplitTarget): void {
-    const call = served.accept(head, target);
-    this.proof = this.proofFor(call);
-    this.call = call;
+  accept(route: ServedRoute, head: RequestHead, target: SplitTarget): void {
+    const apiRequest = route.accept(head, target);
+    this.verification = this.authorize(apiRequest);
+    this.apiRequest = apiRequest;
   }
 
   /**
@@ -124,76 +124,77 @@ export class CurrentRequest implements AuthContext, Caller {
    * @returns Null if it is admitted, or a promise if the token's signature must be verified first.
    * @throws KvorumError if it is rejected.
    */
-  private proofFor(call: ApiRequest): Promise<void> | null {
+  private authorize(apiRequest: ApiRequest): Promise<void> | null {
     try {
-      this.context.service.authorize(this, call);
+      this.context.service.authorize(this, apiRequest);
       return null;
     } catch (error) {
-      if (error instanceof VerificationPendingError) return error.proof;
+      if (error instanceof VerificationPendingError) return error.verification;
       throw error;
     }
   }
 
-  perform(served: ServedRoute, body: Uint8Array, respond: (reply: HttpResponse) => void): void {
-    let { call } = this;
-    if (call === null) throw new Error('no request was accepted');
-    if (this.proof !== null) {
-      const asked = call;
-      this.proof
-        .then(() => this.performProved(served, asked, body, respond))
+  perform(route: ServedRoute, body: Uint8Array, respond: (response: HttpResponse) => void): void {
+    let { apiRequest } = this;
+    if (apiRequest === null) throw new Error('no request was accepted');
+    if (this.verification !== null) {
+      const pending = apiRequest;
+      this.verification
+        .then(() => this.performVerified(route, pending, body, respond))
         .catch((error: unknown) => this.abort(error));
       return;
     }
-    this.call = null;
+    this.apiRequest = null;
     this.bodyBytes = body.length;
-    const { endpoint } = served;
+    const { endpoint } = route;
     try {
-      if (endpoint.complete !== undefined) call = endpoint.complete(call, body);
-      if (endpoint.executesCommands !== true) this.context.service.begin(this, call);
+      if (endpoint.complete !== undefined) apiRequest = endpoint.complete(apiRequest, body);
+      if (endpoint.executesCommands !== true) this.context.service.begin(this, apiRequest);
     } catch (error) {
-      return respond(this.refusal(this.errorOf(error)));
+      return respond(this.rejectionResponse(this.containError(error)));
     }
     // Keep the request until the response ends, so that it can be reauthorized if the policy changes.
-    this.call = call;
+    this.apiRequest = apiRequest;
     this.isExecuted = endpoint.executesCommands === true;
     try {
-      endpoint.perform(this.method, call, body, respond, this);
+      endpoint.perform(this.method, apiRequest, body, respond, this);
     } catch (error) {
-      if (error instanceof KvorumError) respond(this.refusal(error));
+      if (error instanceof KvorumError) respond(this.rejectionResponse(error));
       else this.abort(error);
     }
   }
 
   /** Resumes a request after its token verification has finished. */
-  private performProved(
-    served: ServedRoute,
-    call: ApiRequest,
+  private performVerified(
+    route: ServedRoute,
+    apiRequest: ApiRequest,
     body: Uint8Array,
-    respond: (reply: HttpResponse) => void,
+    respond: (response: HttpResponse) => void,
   ): void {
     try {
-      this.proof = this.proofFor(call);
+      this.verification = this.authorize(apiRequest);
     } catch (error) {
-      this.call = null;
-      return respond(this.refusal(this.errorOf(error)));
+      this.apiRequest = null;
+      return respond(this.rejectionResponse(this.containError(error)));
     }
-    this.perform(served, body, respond);
+    this.perform(route, body, respond);
   }
 
   /** Reauthorizes the request. Returns the error if it is no longer allowed, and null otherwise. */
-  lostRight(): KvorumError | null {
-    const refusal = this.isSecure || this.isLocal ? null : this.context.tls.plainRefusal;
-    if (refusal !== null || this.call === null || this.proof !== null) return refusal;
+  reauthorize(): KvorumError | null {
+    const rejectionResponse = this.isSecure || this.isLocal ? null : this.context.tls.plaintextRejection;
+    if (rejectionResponse !== null || this.apiRequest === null || this.verification !== null)
+      return rejectionResponse;
     try {
-      this.context.service.authorize(this, this.call);
+      this.context.service.authorize(this, this.apiRequest);
       return null;
     } catch (error) {
-      return this.errorOf(error);
+      return this.containError(error);
     }
   }
 
   /** Returns the error to send for an exception. Unexpected exceptions are logged and counted. */
-  errorOf(error: unknown): KvorumError {
+  containError(error: unknown): KvorumError {
     return this.context.faults.contain(error, { requestId: this.requestId, method: this.method });
   }
 
@@ -202,30 +203,31 @@ export class CurrentRequest implements AuthContext, Caller {
    * partly written or may still arrive from the store.
    */
   abort(error: unknown): void {
-    this.errorOf(error);
+    this.containError(error);
     this.socket.destroy();
   }
 
-  refusal(error: KvorumError): HttpResponse {
-    const reply = errorResponse(error);
-    if (reply.status === 405) reply.headers.push('Allow', this.served?.allow ?? '');
-    this.context.refused(this.method, reply.status);
-    return reply;
+  rejectionResponse(error: KvorumError): HttpResponse {
+    const response = errorResponse(error);
+    if (response.status === 405) response.headers.push('Allow', this.route?.allow ?? '');
+    this.context.onRejected(this.method, response.status);
+    return response;
   }
 
   /** Audits a request that was authorized but not executed as a command: a stream, or an aborted upload. */
-  record(reply: HttpResponse): void {
-    if (this.call !== null && !this.isExecuted) this.context.service.record(this, this.call, reply);
+  record(response: HttpResponse): void {
+    if (this.apiRequest !== null && !this.isExecuted)
+      this.context.service.record(this, this.apiRequest, response);
   }
 
   /** Adds CORS headers, and a request ID if the client sent one or the status is 5xx. */
-  addFields(reply: HttpResponse): void {
-    const { status, code = '' } = reply;
+  addFields(response: HttpResponse): void {
+    const { status, code = '' } = response;
     if (this.requestId !== '' || status >= 500) {
       const requestId = this.requestId === '' ? randomId() : this.requestId;
-      reply.headers.push(requestIdHeader, requestId);
+      response.headers.push(requestIdHeader, requestId);
       if (status >= 500) this.context.failed({ requestId, method: this.method, status, code });
     }
-    if (this.origin !== null) reply.headers.push(...this.context.guard.sharedFields(this.origin));
+    if (this.origin !== null) response.headers.push(...this.context.guard.sharedFields(this.origin));
   }
 }

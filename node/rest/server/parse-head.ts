@@ -9,7 +9,7 @@ import { addHeader, checkFraming, createRequestHead, type RequestHead } from './
 export interface ParsedHead {
   head: RequestHead;
   /** Whether the client allows keep-alive. */
-  isKept: boolean;
+  keepAlive: boolean;
   /** Whether the client uses HTTP/1.1 and therefore supports chunked encoding. */
   isVersion11: boolean;
 }
@@ -22,7 +22,7 @@ const notInTarget = /[^\x21-\x7e\x80-\xff]/;
 export function parseHead(text: string, fieldsMax: number): ParsedHead {
   const lineEnd = endOfLine(text, 0);
   const parsed = parseRequestLine(text.slice(0, lineEnd));
-  const fields: ConnectionFields = { hosts: 0, isKept: parsed.isKept };
+  const fields: ConnectionFields = { hosts: 0, keepAlive: parsed.keepAlive };
   let count = 0;
   for (let at = lineEnd + 2; at < text.length;) {
     const end = endOfLine(text, at);
@@ -37,12 +37,12 @@ export function parseHead(text: string, fieldsMax: number): ParsedHead {
     throw malformed('there must be exactly one Host');
   if (parsed.head.isChunked && !parsed.isVersion11) throw malformed('HTTP/1.0 has no Transfer-Encoding');
   checkFraming(parsed.head);
-  return { head: parsed.head, isKept: fields.isKept, isVersion11: parsed.isVersion11 };
+  return { head: parsed.head, keepAlive: fields.keepAlive, isVersion11: parsed.isVersion11 };
 }
 
 interface ConnectionFields {
   hosts: number;
-  isKept: boolean;
+  keepAlive: boolean;
 }
 
 function endOfLine(text: string, from: number): number {
@@ -50,7 +50,7 @@ function endOfLine(text: string, from: number): number {
   return end < 0 ? text.length : end;
 }
 
-function parseRequestLine(line: string): { head: RequestHead; isVersion11: boolean; isKept: boolean } {
+function parseRequestLine(line: string): { head: RequestHead; isVersion11: boolean; keepAlive: boolean } {
   const afterMethod = line.indexOf(' ');
   const afterTarget = line.indexOf(' ', afterMethod + 1);
   if (afterMethod < 1 || afterTarget < 0) throw malformed('the request line is not METHOD TARGET VERSION');
@@ -64,7 +64,7 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
     throw new KvorumError('http-version-not-supported', 'This server speaks HTTP/1.1.');
   }
   const isVersion11 = version === 'HTTP/1.1';
-  return { head: createRequestHead(method, target), isVersion11, isKept: isVersion11 };
+  return { head: createRequestHead(method, target), isVersion11, keepAlive: isVersion11 };
 }
 
 function parseField(head: RequestHead, fields: ConnectionFields, line: string): void {
@@ -77,7 +77,8 @@ function parseField(head: RequestHead, fields: ConnectionFields, line: string): 
     fields.hosts += 1;
     head.host = value;
   } else if (name.length === 10 && name.toLowerCase() === 'connection') {
-    for (const option of value.toLowerCase().split(',')) if (option.trim() === 'close') fields.isKept = false;
+    for (const option of value.toLowerCase().split(','))
+      if (option.trim() === 'close') fields.keepAlive = false;
   } else addHeader(head, name, value);
 }
 
@@ -96,8 +97,8 @@ function isBlank(code: number): boolean {
   return code === 0x20 || code === 0x09;
 }
 
-function malformed(why: string): KvorumError {
-  return new KvorumError('malformed-request', `The request is not valid HTTP: ${why}.`);
+function malformed(reason: string): KvorumError {
+  return new KvorumError('malformed-request', `The request is not valid HTTP: ${reason}.`);
 }
 
 /**

@@ -11,14 +11,14 @@ export interface HandshakeQueueOptions {
   /** Handshake timeout, counted from when the handshake leaves the queue. */
   withinMs: number;
   /** Receives the TLS socket, from which decrypted data can be read. */
-  begun: (socket: Socket) => void;
+  onSecureSocket: (socket: Socket) => void;
 }
 
 /** Maximum bytes buffered for a queued handshake. A client sends only a ClientHello before the response. */
-const unansweredBytesMax = 64 * 1024;
+const maxQueuedBytes = 64 * 1024;
 
 export class HandshakeQueue {
-  private readonly turns = new HandshakeLimiter();
+  private readonly limiter = new HandshakeLimiter();
   private readonly waiting = new Set<Socket>();
 
   constructor(private readonly options: HandshakeQueueOptions) {}
@@ -32,34 +32,34 @@ export class HandshakeQueue {
     let received = unread;
     const take = (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
-      if (received.length > unansweredBytesMax) socket.destroy();
+      if (received.length > maxQueuedBytes) socket.destroy();
     };
     // The client has given up, so do not spend a handshake slot on it.
     const leave = () => socket.destroy();
     this.waiting.add(socket);
     socket.on('error', () => undefined);
-    const leaveLine = this.turns.take(() => {
+    const dequeue = this.limiter.take(() => {
       if (!this.waiting.delete(socket)) return;
       socket.off('data', take).off('end', leave);
       socket.pause();
       socket.unshift(received);
-      this.answer(socket);
+      this.startHandshake(socket);
     });
     if (!this.waiting.has(socket)) return;
     socket.on('data', take).once('end', leave);
     socket.once('close', () => {
       this.waiting.delete(socket);
-      leaveLine();
+      dequeue();
     });
   }
 
-  private answer(socket: Socket): void {
-    const { tls, faults, withinMs, begun } = this.options;
+  private startHandshake(socket: Socket): void {
+    const { tls, faults, withinMs, onSecureSocket } = this.options;
     const { context } = tls;
     const secretOf = (identity: string) => tls.secretOf(identity);
     try {
       if (context === null) socket.destroy();
-      else begun(new ServerTlsSocket(socket, { context, secretOf, withinMs }));
+      else onSecureSocket(new ServerTlsSocket(socket, { context, secretOf, withinMs }));
     } catch (error) {
       faults.contain(error);
       socket.destroy();

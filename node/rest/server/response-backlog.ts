@@ -19,9 +19,9 @@ export class ResponseBacklog {
    * @param request - The request that was performed. Claims, transactions and batches can both write and
    * have a large response, so their error must not state that nothing was applied.
    */
-  admit(reply: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
-    const bodyBytes = reply.body.length;
-    if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return reply;
+  admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
+    const bodyBytes = response.body.length;
+    if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return response;
     if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
     return problemResponse('overloaded', 'Too many clients are slow to take their replies.');
   }

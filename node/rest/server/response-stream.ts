@@ -16,14 +16,14 @@ const copiedBytesMax = 16 * 1024;
  * The last encoded chunk, reused when the same bytes are sent to many watchers in a row. Callers must not
  * modify a buffer after writing it.
  */
-let newest: { bytes: Uint8Array; chunk: Buffer } = { bytes: new Uint8Array(0), chunk: Buffer.alloc(0) };
+let cached: { bytes: Uint8Array; chunk: Buffer } = { bytes: new Uint8Array(0), chunk: Buffer.alloc(0) };
 
 function chunkOf(bytes: Uint8Array): Buffer {
-  if (newest.bytes !== bytes) {
+  if (cached.bytes !== bytes) {
     const head = Buffer.from(`${bytes.length.toString(16)}\r\n`, 'latin1');
-    newest = { bytes, chunk: Buffer.concat([head, bytes, lineEnd]) };
+    cached = { bytes, chunk: Buffer.concat([head, bytes, lineEnd]) };
   }
-  return newest.chunk;
+  return cached.chunk;
 }
 
 export class ResponseStream implements ResponseBodySink {
@@ -34,18 +34,18 @@ export class ResponseStream implements ResponseBodySink {
     private readonly socket: Socket,
     private readonly source: ResponseBodySource,
     private readonly isChunked: boolean,
-    private readonly context: { bounds: { writeMs: number }; streams: StreamLimiter },
+    private readonly context: { httpLimits: { writeMs: number }; streams: StreamLimiter },
     private readonly ended: () => void,
   ) {
-    context.streams.began(this);
+    context.streams.add(this);
   }
 
   write(bytes: Uint8Array): boolean {
     if (!this.isOpen) return false;
     if (bytes.length === 0) return true;
-    const isTaken = this.send(bytes);
-    if (!isTaken) this.socket.setTimeout(this.context.bounds.writeMs);
-    return isTaken;
+    const isFlushed = this.send(bytes);
+    if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
+    return isFlushed;
   }
 
   private send(bytes: Uint8Array): boolean {
@@ -55,15 +55,15 @@ export class ResponseStream implements ResponseBodySink {
     socket.cork();
     socket.write(`${bytes.length.toString(16)}\r\n`, 'latin1');
     socket.write(bytes);
-    const isTaken = socket.write(lineEnd);
+    const isFlushed = socket.write(lineEnd);
     socket.uncork();
-    return isTaken;
+    return isFlushed;
   }
 
   end(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.context.streams.ended(this);
+    this.context.streams.remove(this);
     if (this.isChunked) this.socket.write(lastChunk, 'latin1');
     this.ended();
   }
@@ -94,7 +94,7 @@ export class ResponseStream implements ResponseBodySink {
 
   /** Stops the source after the client has disconnected. */
   abandon(): void {
-    this.context.streams.ended(this);
+    this.context.streams.remove(this);
     if (!this.isOpen) return;
     this.isOpen = false;
     this.source.stopped();

@@ -20,7 +20,7 @@ export type ResponseChunk = string | Buffer;
 export class ResponseWriter {
   private date = '';
   private dateAt = -Infinity;
-  private readonly keptField: string;
+  private readonly keepAliveField: string;
 
   /** Advertises a keep-alive timeout below `idleMs`, so that clients do not send on a closing connection. */
   constructor(
@@ -28,15 +28,15 @@ export class ResponseWriter {
     idleMs: number,
   ) {
     const seconds = Math.floor((idleMs * announcedShare) / 1_000);
-    this.keptField = seconds > 0 ? `Keep-Alive: timeout=${seconds}\r\n` : '';
+    this.keepAliveField = seconds > 0 ? `Keep-Alive: timeout=${seconds}\r\n` : '';
   }
 
   /** Serializes a response. Pass `withBody` as false for HEAD, which has the same headers as GET. */
-  parts(reply: HttpResponse, withBody: boolean, close: boolean): ResponseChunk[] {
-    const { status, body } = reply;
-    let head = this.head(reply, close);
+  serialize(response: HttpResponse, withBody: boolean, close: boolean): ResponseChunk[] {
+    const { status, body } = response;
+    let head = this.head(response, close);
     if (status === 204 || status === 304) return [`${head}\r\n`];
-    head += `Content-Length: ${reply.bodyBytes ?? body.length}\r\n\r\n`;
+    head += `Content-Length: ${response.bodyBytes ?? body.length}\r\n\r\n`;
     if (!withBody) return [head];
     if (typeof body === 'string') return [head + body];
     if (body.length > joinedBytesMax) return [head, Buffer.from(body.buffer, body.byteOffset, body.length)];
@@ -47,15 +47,15 @@ export class ResponseWriter {
   }
 
   /** Serializes the headers of a streamed response. */
-  streamHead(reply: HttpResponse, isChunked: boolean, close: boolean): string {
-    return `${this.head(reply, close)}${isChunked ? 'Transfer-Encoding: chunked\r\n' : ''}\r\n`;
+  streamHead(response: HttpResponse, isChunked: boolean, close: boolean): string {
+    return `${this.head(response, close)}${isChunked ? 'Transfer-Encoding: chunked\r\n' : ''}\r\n`;
   }
 
   private head({ status, headers, fields }: HttpResponse, close: boolean): string {
     let head = (statusLines.get(status) ?? `HTTP/1.1 ${status} \r\n`) + this.dateField();
     for (let at = 0; at + 1 < headers.length; at += 2) head += `${headers[at]}: ${headers[at + 1]}\r\n`;
     if (fields !== undefined) head += fields;
-    return head + (close ? 'Connection: close\r\n' : this.keptField);
+    return head + (close ? 'Connection: close\r\n' : this.keepAliveField);
   }
 
   private dateField(): string {

@@ -29,21 +29,21 @@ import { ResponseBacklog } from './response-backlog.js';
 export interface HttpServerOptions {
   routes: ServedRoutes;
   /** Handler for all requests that match none of `routes`. */
-  others: RequestListener;
+  fallbackHandler: RequestListener;
   clock: Clock;
-  bounds: HttpLimits;
+  httpLimits: HttpLimits;
   guard: OriginGuard;
   service: KvService;
-  gate: RequestAuthorizer | null;
+  authorizer: RequestAuthorizer | null;
   tls: ClientTls;
-  door: LoopbackBypass;
+  loopbackBypass: LoopbackBypass;
   faults: RequestErrorBoundary;
   /** Reports a 5xx response on a data route. */
   failed(request: FailedRequest): void;
   /** Reports a request that was rejected without being executed. */
-  refused(method: string, status: number): void;
+  onRejected(method: string, status: number): void;
   /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
-  crowded(action: 'evicted' | 'rejected'): void;
+  onConnectionDropped(action: 'evicted' | 'rejected'): void;
 }
 
 const sweepMs = 250;
@@ -73,30 +73,33 @@ export class HttpServer {
   private readonly onEmpty = new Set<() => void>();
 
   constructor(private readonly options: HttpServerOptions) {
-    this.writer = new ResponseWriter(options.clock, options.bounds.idleMs);
+    this.writer = new ResponseWriter(options.clock, options.httpLimits.idleMs);
     this.context = this.createContext();
     this.handshakes = new HandshakeQueue({
       tls: options.tls,
       faults: options.faults,
-      withinMs: options.bounds.headMs,
-      begun: (socket) => this.accept(socket),
+      withinMs: options.httpLimits.headMs,
+      onSecureSocket: (socket) => this.accept(socket),
     });
-    this.fallback = createHttpServer({ maxHeaderSize: options.bounds.headBytesMax }, (request, response) => {
-      // Close after one response, so that the client's next request is routed by the data server again.
-      response.setHeader('Connection', 'close');
-      options.others(request, response);
-    });
+    this.fallback = createHttpServer(
+      { maxHeaderSize: options.httpLimits.headBytesMax },
+      (request, response) => {
+        // Close after one response, so that the client's next request is routed by the data server again.
+        response.setHeader('Connection', 'close');
+        options.fallbackHandler(request, response);
+      },
+    );
     this.fallback.on('clientError', (_error, socket) => {
-      const reply = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
+      const response = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
       if (!socket.writable) return;
-      for (const part of this.writer.parts(reply, true, true)) socket.write(part, 'latin1');
+      for (const part of this.writer.serialize(response, true, true)) socket.write(part, 'latin1');
       socket.end();
     });
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
-    this.server.maxConnections = options.bounds.connectionsMax + spareConnections;
+    this.server.maxConnections = options.httpLimits.connectionsMax + spareConnections;
     this.server.on('connection', () => (this.accepted += 1));
-    this.server.on('drop', () => options.crowded('rejected'));
-    options.gate?.onChange(() => this.recheck());
+    this.server.on('drop', () => options.onConnectionDropped('rejected'));
+    options.authorizer?.onChange(() => this.recheck());
   }
 
   /** Reauthorizes all requests in progress after the access policy or TLS settings have changed. */
@@ -139,14 +142,14 @@ export class HttpServer {
    * queue. Responses omit `Connection: close` meanwhile, so that keep-alive clients stop reconnecting.
    */
   private async stopListening(limitMs: number): Promise<void> {
-    const giveUpAt = this.options.clock.now() + limitMs;
+    const deadline = this.options.clock.now() + limitMs;
     this.isStoppingListener = true;
     let before: number;
     do {
       before = this.accepted;
       await sleep(Math.min(quietMs, limitMs));
       await nextPoll();
-    } while (this.accepted > before && this.options.clock.now() < giveUpAt);
+    } while (this.accepted > before && this.options.clock.now() < deadline);
     // Node.js accepts one queued connection per event loop iteration.
     for (let polls = 0; polls < spareConnections && this.accepted > before; polls += 1) {
       before = this.accepted;
@@ -176,14 +179,14 @@ export class HttpServer {
   }
 
   private accept(socket: Socket): void {
-    const { connectionsMax } = this.options.bounds;
-    if (this.servedCount >= connectionsMax) this.endLongestIdle();
+    const { connectionsMax } = this.options.httpLimits;
+    if (this.servedCount >= connectionsMax) this.evictLongestIdle();
     this.connections.add(new Connection(socket, this.context, this.servedCount >= connectionsMax));
     this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
   }
 
   /** Evicts the connection that has been idle the longest. Its client can reconnect. */
-  private endLongestIdle(): void {
+  private evictLongestIdle(): void {
     let longest: Connection | null = null;
     for (const connection of this.connections) {
       if (connection.isIdle && connection.idleUntil < (longest?.idleUntil ?? Infinity)) longest = connection;
@@ -191,29 +194,29 @@ export class HttpServer {
     if (longest === null) return;
     longest.destroy();
     this.connections.delete(longest);
-    this.options.crowded('evicted');
+    this.options.onConnectionDropped('evicted');
   }
 
   private createContext(): ConnectionContext<Connection> {
-    const { routes, bounds, clock, guard, service, tls, door, faults } = this.options;
+    const { routes, httpLimits, clock, guard, service, tls, loopbackBypass, faults } = this.options;
     return {
       routes,
       guard,
       service,
       tls,
-      door,
+      loopbackBypass,
       faults,
-      waiting: new ResponseBacklog(bounds.waitingBytesMax),
-      streams: new StreamLimiter(bounds.streamsMax, (count) => {
-        this.server.maxConnections = bounds.connectionsMax + count + spareConnections;
+      backlog: new ResponseBacklog(httpLimits.waitingBytesMax),
+      streams: new StreamLimiter(httpLimits.streamsMax, (count) => {
+        this.server.maxConnections = httpLimits.connectionsMax + count + spareConnections;
       }),
-      bounds,
+      httpLimits,
       writer: this.writer,
       now: () => clock.now(),
       isLeaving: () => this.leaving && !this.isStoppingListener,
       failed: (request) => this.options.failed(request),
-      refused: (method, status) => this.options.refused(method, status),
-      memory: this.bodyMemory(),
+      onRejected: (method, status) => this.options.onRejected(method, status),
+      bodyMemory: this.bodyMemory(),
       handOver: (socket, unread) => this.handOver(socket, unread),
       secure: (socket, unread) => {
         if (this.isPastGrace) socket.destroy();
@@ -230,7 +233,7 @@ export class HttpServer {
   private bodyMemory(): BodyMemoryBudget {
     return {
       reserve: (bytes) => {
-        if (this.buffered + bytes > this.options.bounds.bufferedBytesMax)
+        if (this.buffered + bytes > this.options.httpLimits.bufferedBytesMax)
           throw new KvorumError('overloaded', 'Nothing was applied: too many bodies are arriving at once.');
         this.buffered += bytes;
       },
@@ -242,7 +245,7 @@ export class HttpServer {
 
   private handOver(socket: Socket, unread: Buffer): void {
     this.handedOver.add(socket);
-    socket.setTimeout(this.options.bounds.bodyMs, () => socket.destroy());
+    socket.setTimeout(this.options.httpLimits.bodyMs, () => socket.destroy());
     socket.on('close', () => {
       this.handedOver.delete(socket);
       this.checkEmptied();

@@ -17,13 +17,13 @@ export class StreamLimiter {
     return this.open.size >= this.streamsMax;
   }
 
-  began(stream: object): void {
+  add(stream: object): void {
     this.open.add(stream);
     this.changed(this.count);
   }
 
   /** Unregisters a stream. Idempotent. */
-  ended(stream: object): void {
+  remove(stream: object): void {
     if (this.open.delete(stream)) this.changed(this.count);
   }
 }

@@ -28,7 +28,7 @@ type Comparison =
 export function compareWithCurrentValue(
   store: Pick<KvBackend, 'read' | 'write'>,
   put: Put,
-  existing: 'keep' | 'replace',
+  onConflict: 'keep' | 'replace',
   done: (comparison: Comparison) => void,
 ): void {
   const { key } = put;
@@ -40,7 +40,7 @@ export function compareWithCurrentValue(
     if (found.type === 'missing') return done({ outcome: 'created', write: guarded(ifAbsent) });
     const { version, contentType, value } = found.row;
     const isEqual = contentType === put.contentType && Buffer.compare(value, put.value) === 0;
-    if (existing === 'keep') return done({ outcome: isEqual ? 'equal' : 'kept', write: null });
+    if (onConflict === 'keep') return done({ outcome: isEqual ? 'equal' : 'kept', write: null });
     const versions = [{ ...version }];
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);

@@ -15,11 +15,11 @@ import { parseImportRow, describeRowError, type ImportRow } from './import-row.j
 import { NdjsonLines } from './ndjson-lines.js';
 import { RowWriter, type RowWriterOptions } from './row-writer.js';
 
-export interface ImportSettings extends Pick<RowWriterOptions, 'existing' | 'isDryRun'> {
+export interface ImportSettings extends Pick<RowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Accepts a file without a trailer. */
   isPartial: boolean;
   /** Lists the rows whose owner is missing in the result, instead of failing. */
-  reportsOwnerless: boolean;
+  reportsMissingOwners: boolean;
   /** Identifies the import. A row is applied at most once per key, line number and content. */
   idempotencyKey: string;
   /** Resolves when the next rows may be written. */
@@ -177,7 +177,7 @@ export class ImportFile {
   }
 
   private parseRow(fields: Record<string, unknown>, line: number): ImportRow {
-    const { limits, clock, existing } = this.options;
+    const { limits, clock, onConflict } = this.options;
     let row: ImportRow;
     try {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
@@ -189,7 +189,7 @@ export class ImportFile {
     const { write } = row;
     const isPlainPut =
       write.type === 'put' && write.condition.type === 'none' && write.expiry?.type !== 'keep';
-    if (existing !== null && !isPlainPut)
+    if (onConflict !== null && !isPlainPut)
       throw this.invalidLine('a deletion, a condition or "ttl":"keep" cannot be combined with onConflict');
     row.line = line;
     return row;
@@ -199,7 +199,7 @@ export class ImportFile {
     // A comparison makes the write conditional.
     return {
       type: 'row',
-      write: this.options.existing === null ? write : { ...write, condition: ifAbsent },
+      write: this.options.onConflict === null ? write : { ...write, condition: ifAbsent },
       isRead,
     };
   }
@@ -256,7 +256,7 @@ export class ImportFile {
   }
 
   private finish(): ImportResult {
-    const { existing, reportsOwnerless } = this.options;
+    const { onConflict, reportsMissingOwners } = this.options;
     const { overflow, remaining } = this.deferred;
     if (overflow !== null) {
       const problem = `line ${overflow.firstLine}: too many rows precede their owner`;
@@ -267,7 +267,7 @@ export class ImportFile {
     }
     // An owner with an expiry time can legitimately be gone.
     const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
-    if (missing !== undefined && existing === null && !reportsOwnerless) {
+    if (missing !== undefined && onConflict === null && !reportsMissingOwners) {
       const key = quoted(Buffer.from(missing.write.key).toString());
       const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
       throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);

@@ -30,8 +30,8 @@ export interface RowWriterOptions {
    * Compares each row with the current value, and writes it only if the key has not changed since. `keep` writes
    * only absent keys. Null writes every row without a comparison.
    */
-  existing: 'keep' | 'replace' | null;
-  /** Counts the outcomes without writing. Requires `existing`. */
+  onConflict: 'keep' | 'replace' | null;
+  /** Counts the outcomes without writing. Requires `onConflict`. */
   isDryRun: boolean;
 }
 
@@ -53,7 +53,7 @@ interface Attempt {
   failed: PendingRow[];
   /** The reason for the first failure. */
   reason: string;
-  ownerless: ImportRow[];
+  ownerMissing: ImportRow[];
 }
 
 const retryForMs = 20_000;
@@ -92,45 +92,45 @@ export class RowWriter {
   async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
     await this.settle(rows.filter((row) => ownerOfRow(row) === null));
     const dependents = rows.filter((row) => ownerOfRow(row) !== null);
-    const ownerless: ImportRow[] = [];
+    const ownerMissing: ImportRow[] = [];
     while (dependents.length > 0)
-      ownerless.push(...(await this.settle(dependents.splice(0, concurrentDependentsMax))));
-    return ownerless;
+      ownerMissing.push(...(await this.settle(dependents.splice(0, concurrentDependentsMax))));
+    return ownerMissing;
   }
 
   private async settle(rows: readonly ImportRow[]): Promise<ImportRow[]> {
     const { clock } = this.options;
-    const ownerless: ImportRow[] = [];
+    const ownerMissing: ImportRow[] = [];
     let pending = rows.map((row): PendingRow => ({ row, uncertain: null }));
-    for (const giveUpAt = clock.now() + retryForMs; pending.length > 0;) {
-      const attempt: Attempt = { failed: [], reason: '', ownerless };
+    for (const deadline = clock.now() + retryForMs; pending.length > 0;) {
+      const attempt: Attempt = { failed: [], reason: '', ownerMissing };
       await this.apply(await this.plan(pending, attempt), attempt);
       pending = attempt.failed;
       if (pending.length === 0) break;
-      if (clock.now() >= giveUpAt) {
+      if (clock.now() >= deadline) {
         this.uncertain = pending.filter(({ uncertain }) => uncertain !== null).length;
         throw new KvorumError('import-interrupted', attempt.reason);
       }
       await new Promise((resolve) => setTimeout(resolve, retryPauseMs));
     }
-    return ownerless;
+    return ownerMissing;
   }
 
   /** Returns the writes to attempt, and counts the rows that need none. */
   private async plan(all: readonly PendingRow[], attempt: Attempt): Promise<PlannedWrite[]> {
-    const { store, clock, existing, isDryRun } = this.options;
+    const { store, clock, onConflict, isDryRun } = this.options;
     const wallMs = clock.wall();
     const live = all.filter(({ row }) => row.expiresAtMs > wallMs);
     this.counts.expired += all.length - live.length;
-    if (existing === null)
+    if (onConflict === null)
       return live.map((pending) => ({ pending, write: pending.row.write, outcome: 'written' }));
     const planned: PlannedWrite[] = [];
     await runAll(
       live.map((pending) => ({ pending, write: pending.row.write })),
       readWeight,
-      ({ pending, write: put }, performed) => {
-        if (put.type !== 'put') return performed();
-        compareWithCurrentValue(store, put, existing, (result) => {
+      ({ pending, write: put }, onItemDone) => {
+        if (put.type !== 'put') return onItemDone();
+        compareWithCurrentValue(store, put, onConflict, (result) => {
           if ('detail' in result) fail(attempt, pending, result.detail);
           else if (result.write !== null && !isDryRun)
             planned.push({ ...result, write: result.write, pending });
@@ -139,7 +139,7 @@ export class RowWriter {
               pending.row,
               result.outcome === 'equal' ? (pending.uncertain ?? 'equal') : result.outcome,
             );
-          performed();
+          onItemDone();
         });
       },
     );
@@ -147,13 +147,13 @@ export class RowWriter {
   }
 
   private apply(planned: readonly PlannedWrite[], attempt: Attempt): Promise<void> {
-    const { store, clock, limits, existing } = this.options;
-    return runAll(planned, 1, (each, performed) => {
+    const { store, clock, limits, onConflict } = this.options;
+    return runAll(planned, 1, (each, onItemDone) => {
       const { write, pending } = each;
-      const idempotencyKey = existing === null ? pending.row.idempotencyKey : '';
+      const idempotencyKey = onConflict === null ? pending.row.idempotencyKey : '';
       const record = (result: WriteResult) => {
         this.record(each, result, attempt);
-        performed();
+        onItemDone();
       };
       store.write(toStoreOperation(write, idempotencyKey, limits, clock.wall()), (outcome) => {
         const result = toWriteResult(write, outcome);
@@ -169,8 +169,8 @@ export class RowWriter {
       case 'absent':
         return this.count(pending.row, outcome);
       case 'preconditionFailed':
-        if (result.cause === 'noOwner') return void attempt.ownerless.push(forResend(pending.row));
-        if (this.options.existing === null) return this.count(pending.row, 'conflict');
+        if (result.cause === 'noOwner') return void attempt.ownerMissing.push(forResend(pending.row));
+        if (this.options.onConflict === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':
         // The key identifies this row, so an earlier attempt stored it. That attempt had a longer TTL left.
@@ -199,13 +199,13 @@ function forResend(row: ImportRow): ImportRow {
 function runAll<Item extends { write: Write }>(
   items: readonly Item[],
   weight: number,
-  perform: (item: Item, performed: () => void) => void,
+  perform: (item: Item, onItemDone: () => void) => void,
 ): Promise<void> {
   return new Promise((done) => {
     new KeyOrderedRun(items, {
       keyOf: ({ write }) => toKeyString(write.key),
       weightOf: () => weight,
-      perform: (item, _index, performed) => perform(item, performed),
+      run: (item, _index, onItemDone) => perform(item, onItemDone),
       done,
     }).start();
   });

@@ -12,7 +12,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 
-export interface Append {
+export interface Enqueue {
   type: 'append';
   /** The name of the queue. */
   key: Uint8Array;
@@ -22,31 +22,31 @@ export interface Append {
   delayMs: number;
 }
 
-export interface AppendCommand extends Append {
+export interface EnqueueCommand extends Enqueue {
   /** Empty if the request has none. */
   idempotencyKey: string;
 }
 
 /** `job` is the generated key. */
-export type AppendResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
+export type EnqueueResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
 
 /** Returns the permissions for an append, which can generate any key in the queue. */
-export function permissionsOfAppend({ key }: Append): RequiredPermission[] {
+export function permissionsOfEnqueue({ key }: Enqueue): RequiredPermission[] {
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }
 
 /** Returns the transaction operations of an append. */
-export function operationsOfAppend({ key, value, contentType, delayMs }: Append): TransactionOperation[] {
+export function operationsOfEnqueue({ key, value, contentType, delayMs }: Enqueue): TransactionOperation[] {
   return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
 }
 
-export const append: Operation<AppendCommand, AppendResult> = {
+export const enqueue: Operation<EnqueueCommand, EnqueueResult> = {
   access: 'write',
   validate: ({ key }, where) => checkQueue(key, 'key', where),
-  permissions: permissionsOfAppend,
+  permissions: permissionsOfEnqueue,
 
   run(command, caller, context, done) {
-    const transaction = { conditions: [], operations: operationsOfAppend(command), reads: [] };
+    const transaction = { conditions: [], operations: operationsOfEnqueue(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
       if (result.type !== 'applied') return done(result.type === 'unchanged' ? unexpectedResult : result);
       const [job] = result.rows;

@@ -60,10 +60,10 @@ export const batch: Operation<BatchCommand, BatchResult> = {
     new KeyOrderedRun(items, {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: ({ type }) => (type === 'get' ? readWeight : 1),
-      perform: (item, index, performed) =>
+      run: (item, index, onItemDone) =>
         runItem(item, (result) => {
           results[index] = retained(result);
-          performed();
+          onItemDone();
         }),
       done: () => done({ type: 'completed', results }),
     }).start();

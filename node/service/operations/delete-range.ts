@@ -51,7 +51,7 @@ class RangeDeletion {
   private deleted = 0;
   private failure: StoreFailure | null = null;
   private readonly postponed: RangeRow[] = [];
-  private readonly endsAt: number;
+  private readonly deadline: number;
 
   constructor(
     private readonly range: KeyRange,
@@ -59,7 +59,7 @@ class RangeDeletion {
     private readonly context: OperationContext,
     private readonly done: (result: DeleteRangeResult) => void,
   ) {
-    this.endsAt = context.clock.now() + timeLimitMs;
+    this.deadline = context.clock.now() + timeLimitMs;
   }
 
   deletePage(start: Uint8Array): void {
@@ -70,9 +70,9 @@ class RangeDeletion {
       if (first === undefined || last === undefined) return this.afterPage(page.next);
       store.list(ownersQuery(first.key, last.key), (found) => {
         if (found.type !== 'found') return this.stop(found);
-        const marks = new Set(found.rows.map(({ key }) => toKeyString(key)));
+        const markers = new Set(found.rows.map(({ key }) => toKeyString(key)));
         const isOwner = ({ key }: RangeRow) =>
-          marks.size > 0 && marks.has(toKeyString(dependentsMarkerKey(key)));
+          markers.size > 0 && markers.has(toKeyString(dependentsMarkerKey(key)));
         this.postponed.push(...page.rows.filter(isOwner));
         this.deleteRows(
           page.rows.filter((row) => !isOwner(row)),
@@ -84,7 +84,7 @@ class RangeDeletion {
 
   private afterPage(next: Uint8Array | null): void {
     // The next request finds postponed owners again, but each request must make progress.
-    const isStuck = this.deleted === 0 && this.context.clock.now() >= this.endsAt;
+    const isStuck = this.deleted === 0 && this.context.clock.now() >= this.deadline;
     const isDue = next === null || isStuck || this.postponed.length >= postponedMax;
     if (isDue && this.failure === null)
       this.deleteRows(this.postponed.splice(0), () => this.continueAt(next));
@@ -95,10 +95,10 @@ class RangeDeletion {
     new KeyOrderedRun(rows.map(deletionOf), {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: () => 1,
-      perform: (command, _index, performed) =>
+      run: (command, _index, onItemDone) =>
         this.context.run(deleteKey, command, this.caller, (result) => {
           this.count(result);
-          performed();
+          onItemDone();
         }),
       done,
     }).start();
@@ -113,7 +113,7 @@ class RangeDeletion {
 
   private continueAt(next: Uint8Array | null): void {
     if (this.failure !== null) this.stop(this.failure);
-    else if (next !== null && this.context.clock.now() < this.endsAt) this.deletePage(next);
+    else if (next !== null && this.context.clock.now() < this.deadline) this.deletePage(next);
     else this.done({ type: 'deleted', deleted: this.deleted, complete: next === null });
   }
 

@@ -58,10 +58,10 @@ async function readPage(
   const store = createPageReader(caller, context);
   const page = await listWithExpiry(store, query);
   if (page.type !== 'found') return page;
-  const included = page.rows.filter(({ leftMs, owner }) => {
+  const included = page.rows.filter(({ remainingMs, owner }) => {
     // The row of a dependent key reveals the name and the expiry time of its owner.
     if (owner !== undefined) return !omitsExpiring && context.permits(caller, { verb: 'read', keys: owner });
-    return !omitsExpiring || leftMs === undefined;
+    return !omitsExpiring || remainingMs === undefined;
   });
   let owners: Map<string, number | null>;
   let delays: Map<ExpiringRow, number>;
@@ -75,10 +75,10 @@ async function readPage(
   // Taken after the reads, so that no expiry time is too early.
   const wallMs = context.clock.wall();
   const rows = included.flatMap((row) => {
-    const leftMs =
-      row.owner === undefined ? (row.leftMs ?? Infinity) : (owners.get(toKeyString(row.owner)) ?? null);
+    const remainingMs =
+      row.owner === undefined ? (row.remainingMs ?? Infinity) : (owners.get(toKeyString(row.owner)) ?? null);
     // A key does not outlive its owner, so it has been deleted too.
-    return leftMs === null ? [] : [formatRow(row, leftMs, delays.get(row), wallMs)];
+    return remainingMs === null ? [] : [formatRow(row, remainingMs, delays.get(row), wallMs)];
   });
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: positionAfterKey(key) };
@@ -96,8 +96,8 @@ async function readOwners(
   const owners = new Map(
     rows.flatMap(({ owner }) => (owner === undefined ? [] : [[toKeyString(owner), owner] as const])),
   );
-  for (const { key, leftMs = Infinity } of owners.size === 0 ? [] : rows)
-    if (owners.delete(toKeyString(key))) times.set(toKeyString(key), leftMs);
+  for (const { key, remainingMs = Infinity } of owners.size === 0 ? [] : rows)
+    if (owners.delete(toKeyString(key))) times.set(toKeyString(key), remainingMs);
   const remaining = [...owners];
   while (remaining.length > 0) {
     const group = remaining.splice(0, concurrentReadsMax);
@@ -114,11 +114,11 @@ async function readOwners(
  */
 function formatRow(
   { key, value, contentType, version, owner }: ExpiringRow,
-  leftMs: number,
+  remainingMs: number,
   delayMs: number | undefined,
   wallMs: number,
 ): object {
-  const isExpiring = leftMs < Infinity;
+  const isExpiring = remainingMs < Infinity;
   // Remaining times are rounded down to milliseconds.
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
@@ -127,8 +127,8 @@ function formatRow(
     contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
     owner: owner === undefined ? undefined : textOf(owner),
-    ttl: isExpiring && owner === undefined ? Math.max(1, leftMs) / 1_000 : undefined,
-    expiresAt: isExpiring ? timeAfter(leftMs) : undefined,
+    ttl: isExpiring && owner === undefined ? Math.max(1, remainingMs) / 1_000 : undefined,
+    expiresAt: isExpiring ? timeAfter(remainingMs) : undefined,
     notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),
   };
 }

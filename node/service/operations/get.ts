@@ -28,11 +28,11 @@ export interface GetCommand extends ReadConditions {
   key: Uint8Array;
   consistency: Consistency;
   /** Allows any replica that has applied this version to respond. */
-  atLeast: Version | null;
+  minVersion: Version | null;
   /** Requests the size of the value instead of the value. */
   headOnly: boolean;
   /** Requests the remaining TTL. */
-  withExpiry: boolean;
+  includeTtl: boolean;
   /** How long to wait for the key to exist, or to stop matching `ifNoneMatch`; 0 does not wait. */
   waitMs: number;
 }
@@ -40,31 +40,31 @@ export interface GetCommand extends ReadConditions {
 type KeyState = { type: 'found'; row: Row; valueBytes: number } | { type: 'missing' };
 
 /** Properties of every completed read. `staleMs` bounds the age of a read that is not linearizable. */
-interface ReadFacts {
+interface ReadMetadata {
   staleMs: number | null;
   expiresInMs?: number;
 }
 
 export type ReadResult =
-  | (ReadFacts & KeyState)
-  | (ReadFacts & { type: 'notModified' | 'preconditionFailed'; current: Version | null })
+  | (ReadMetadata & KeyState)
+  | (ReadMetadata & { type: 'notModified' | 'preconditionFailed'; current: Version | null })
   | NotApplied;
 
 export type GetResult = WaitResult<ReadResult>;
 
 /** Returns the command for an unconditional, linearizable read. */
 export function getCommand(key: Uint8Array): GetCommand {
-  const options = { atLeast: null, headOnly: false, withExpiry: false, waitMs: 0 };
+  const options = { minVersion: null, headOnly: false, includeTtl: false, waitMs: 0 };
   return { type: 'get', key, consistency: 'linearizable', ...options, ifMatch: null, ifNoneMatch: null };
 }
 
 export const get: Operation<GetCommand, GetResult> = {
   access: 'read',
 
-  validate({ consistency, atLeast, withExpiry, waitMs }, where) {
+  validate({ consistency, minVersion, includeTtl, waitMs }, where) {
     if (waitMs > 0 && consistency === 'eventual')
       throw validationError('malformed-query', where, 'wait cannot be combined with consistency=eventual');
-    if (withExpiry && (waitMs > 0 || atLeast !== null || consistency === 'eventual'))
+    if (includeTtl && (waitMs > 0 || minVersion !== null || consistency === 'eventual'))
       throw validationError(
         'malformed-query',
         where,
@@ -75,15 +75,15 @@ export const get: Operation<GetCommand, GetResult> = {
   permissions: ({ key }) => [{ verb: 'read', keys: key }],
 
   run(command, caller, context, done) {
-    if (command.withExpiry) readWithExpiry(command, caller, context, done);
+    if (command.includeTtl) readWithExpiry(command, caller, context, done);
     else if (command.waitMs > 0) waitForChange(command, caller, context, done);
     else read(command, context, done);
   },
 };
 
 function read(command: GetCommand, { store }: OperationContext, done: (result: ReadResult) => void): void {
-  const { key, consistency, atLeast, headOnly } = command;
-  const operation = { key, consistency, atLeast, headOnly };
+  const { key, consistency, minVersion, headOnly } = command;
+  const operation = { key, consistency, atLeast: minVersion, headOnly };
   if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
   else store.read(operation, (outcome) => done(applyConditions(command, outcome)));
 }
@@ -91,7 +91,7 @@ function read(command: GetCommand, { store }: OperationContext, done: (result: R
 /** Returns the result of a read after its conditions are evaluated. */
 export function applyConditions(
   { ifMatch, ifNoneMatch }: ReadConditions,
-  state: (ReadFacts & KeyState) | NotApplied,
+  state: (ReadMetadata & KeyState) | NotApplied,
 ): ReadResult {
   if (state.type === 'notApplied') return state;
   const current = state.type === 'found' ? state.row.version : null;
@@ -129,14 +129,14 @@ function readWithExpiry(
   context.write(caller, operation, (outcome) => done(applyConditions(command, stateOf(outcome))));
 }
 
-function stateOf(outcome: WriteOutcome): (ReadFacts & KeyState) | NotApplied {
+function stateOf(outcome: WriteOutcome): (ReadMetadata & KeyState) | NotApplied {
   if (outcome.type === 'notApplied') return outcome;
-  const { rows: [row] = [], numbers: [leftMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
+  const { rows: [row] = [], numbers: [remainingMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (row === undefined)
     return { type: 'notApplied', reason: 'unavailable', detail: 'the primary did not respond' };
   const { version, contentType, value } = row;
   if (version === null) return { type: 'missing', staleMs: null };
-  const expiry = leftMs < 0 ? {} : { expiresInMs: leftMs };
+  const expiry = remainingMs < 0 ? {} : { expiresInMs: remainingMs };
   return {
     type: 'found',
     row: { version, contentType, value },

@@ -14,7 +14,7 @@ export interface HistoryCommand {
   type: 'history';
   query: HistoryQuery;
   /** Requests which versions had a TTL or an owner. */
-  withExpiry: boolean;
+  includeTtl: boolean;
 }
 
 /** `expiring`: the changes that had a TTL or an owner, if that was requested. */
@@ -28,9 +28,9 @@ export const history: Operation<HistoryCommand, VersionsResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.key }],
 
-  run({ query, withExpiry }, _caller, context, done) {
+  run({ query, includeTtl }, _caller, context, done) {
     context.store.history(query, (result) => {
-      if (!withExpiry || result.type !== 'found' || query.key.length > expiringKeyBytesMax)
+      if (!includeTtl || result.type !== 'found' || query.key.length > expiringKeyBytesMax)
         return done(result);
       // The store reuses the memory of the values after this callback returns.
       const changes = result.changes.map((change) => ({ ...change, value: new Uint8Array(change.value) }));
@@ -55,12 +55,12 @@ function findExpiring(
   new KeyOrderedRun(puts, {
     keyOf: ({ version }) => formatVersion(version),
     weightOf: () => lookupWeight,
-    perform: (change, _index, performed) =>
+    run: (change, _index, onItemDone) =>
       store.history({ ...query, version: change.version }, (record) => {
         if (record.type === 'notApplied') failure = record;
         // If the entry was just compacted, the safe assumption is that the version had a TTL.
         else if (record.type === 'gone' || record.changes[0]?.isDelete === false) expiring.add(change);
-        performed();
+        onItemDone();
       }),
     done: () => done(failure ?? expiring),
   }).start();

@@ -13,7 +13,7 @@ export interface ListCommand {
   type: 'list';
   query: RangeQuery;
   /** Requests the remaining TTL of each key. */
-  withExpiry: boolean;
+  includeTtl: boolean;
 }
 
 export type ListResult = (ExpiringPage & { count?: number }) | NotApplied;
@@ -29,8 +29,8 @@ export function rangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['w
 export const list: Operation<ListCommand, ListResult> = {
   access: 'read',
 
-  validate({ query: { delimiter, wanted, consistency }, withExpiry }, where) {
-    if (withExpiry && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
+  validate({ query: { delimiter, wanted, consistency }, includeTtl }, where) {
+    if (includeTtl && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
       throw validationError(
         'malformed-query',
         where,
@@ -40,8 +40,8 @@ export const list: Operation<ListCommand, ListResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run({ query, withExpiry }, caller, context, done) {
-    if (withExpiry) return void listWithExpiry(createPageReader(caller, context), query).then(done);
+  run({ query, includeTtl }, caller, context, done) {
+    if (includeTtl) return void listWithExpiry(createPageReader(caller, context), query).then(done);
     context.store.list(query, (result) =>
       done(result.type === 'found' ? { ...result, after: lastKeyOf(result) } : result),
     );

@@ -62,5 +62,5 @@ function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResul
   const [claimMs = -1, ttlMs = command.ttlMs] = numbers;
   const version = current ?? command.version;
   if (version === null) return { type: 'unknown', reason: 'the result of the first attempt was not stored' };
-  return { ...outcome, version, ...(claimMs < 0 ? { expiresInMs: ttlMs } : { heldForMs: claimMs }) };
+  return { ...outcome, version, ...(claimMs < 0 ? { expiresInMs: ttlMs } : { claimExpiresInMs: claimMs }) };
 }

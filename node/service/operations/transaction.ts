@@ -24,7 +24,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 import { checkPut, permissionsOfWrite, type Write } from '../write.js';
-import { operationsOfAppend, permissionsOfAppend, type Append } from './append.js';
+import { operationsOfEnqueue, permissionsOfEnqueue, type Enqueue } from './append.js';
 import {
   checkIncrement,
   operationsOfIncrement,
@@ -32,7 +32,7 @@ import {
   type Increment,
 } from './increment.js';
 
-export type TransactionWrite = Write | Increment | Append;
+export type TransactionWrite = Write | Increment | Enqueue;
 
 export interface TransactionCommand {
   type: 'transaction';
@@ -49,9 +49,9 @@ interface Output {
   /** The new values of the increments, in order. */
   numbers: number[];
   /** The keys of the appended jobs, in order. */
-  appended: Uint8Array[];
+  enqueued: Uint8Array[];
   rows: TransactionRow[];
-  /** True for a retry whose first result was too large to store: `rows`, and possibly `appended`, are empty. */
+  /** True for a retry whose first result was too large to store: `rows`, and possibly `enqueued`, are empty. */
   isTruncated: boolean;
 }
 
@@ -86,14 +86,14 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
 };
 
 function permissionsOf(write: TransactionWrite): RequiredPermission[] {
-  if (write.type === 'append') return permissionsOfAppend(write);
+  if (write.type === 'append') return permissionsOfEnqueue(write);
   return write.type === 'increment' ? permissionsOfIncrement(write) : permissionsOfWrite(write);
 }
 
 function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
   if (write.type === 'put') return operationsOfPut(write, wallMs);
   if (write.type === 'delete') return [{ ...defaultOperationFields, type: 'delete', key: write.key }];
-  return write.type === 'append' ? operationsOfAppend(write) : operationsOfIncrement(write);
+  return write.type === 'append' ? operationsOfEnqueue(write) : operationsOfIncrement(write);
 }
 
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
@@ -162,7 +162,7 @@ function outputOf({ operations, reads }: Transaction, result: CommittedTransacti
   return {
     ...result,
     numbers: result.numbers.filter((_, index) => numbered[index]?.type === 'increment'),
-    appended: result.rows.slice(0, queues.length).map(({ key }) => key),
+    enqueued: result.rows.slice(0, queues.length).map(({ key }) => key),
     rows: result.rows.slice(queues.length),
     isTruncated: result.rows.length < queues.length + reads.length,
   };

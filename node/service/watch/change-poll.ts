@@ -27,9 +27,9 @@ export class ChangePoll implements WatchSink {
     private readonly waitMs: number,
     private readonly done: (result: PollResult) => void,
   ) {
-    const { store, timers, call, partitions, since } = scope;
+    const { store, timers, command, partitions, since } = scope;
     const confirmsLazily = since !== null && waitMs >= lazyWaitMsMin;
-    this.watch = store.watch({ watched: call.watched, partitions, since, confirmsLazily }, this);
+    this.watch = store.watch({ watched: command.watched, partitions, since, confirmsLazily }, this);
     this.cancelTimer = timers.after(waitMs === 0 ? startTimeoutMs : waitMs, () => this.timeOut());
   }
 

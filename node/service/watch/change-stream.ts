@@ -39,7 +39,7 @@ export class ChangeStream implements WatchSink {
     private readonly scope: WatchScope,
     private readonly sink: ChangeSink,
   ) {
-    this.needsListing = scope.call.isInitial && scope.since === null;
+    this.needsListing = scope.command.isInitial && scope.since === null;
     this.watch = this.subscribe(scope.since);
   }
 
@@ -82,7 +82,7 @@ export class ChangeStream implements WatchSink {
   gone(): void {
     if (this.phase === 'closed') return;
     // The current positions may lie beyond the lost changes, so they are not passed on.
-    if (!this.scope.call.isInitial) return this.fail('historyGone', null);
+    if (!this.scope.command.isInitial) return this.fail('historyGone', null);
     this.listing?.stop();
     this.listing = null;
     this.phase = 'starting';
@@ -107,8 +107,8 @@ export class ChangeStream implements WatchSink {
   }
 
   private subscribe(since: Positions | null): Watch {
-    const { store, call, partitions } = this.scope;
-    return store.watch({ watched: call.watched, partitions, since }, this);
+    const { store, command, partitions } = this.scope;
+    return store.watch({ watched: command.watched, partitions, since }, this);
   }
 
   private currentCursor(): string {

@@ -28,7 +28,7 @@ export interface ListingSink {
   failed(): void;
 }
 
-type Filters = WatchScope['call']['watched'];
+type Filters = WatchScope['command']['watched'];
 
 /** Removes the keys and prefixes that another one covers, so that no key is listed twice. */
 function withoutOverlaps(filters: Filters): Filters {
@@ -57,7 +57,7 @@ export class InitialListing {
     private readonly positions: Positions,
     private readonly sink: ListingSink,
   ) {
-    this.ranges = withoutOverlaps(scope.call.watched).map(({ bytes, isPrefix }) => ({
+    this.ranges = withoutOverlaps(scope.command.watched).map(({ bytes, isPrefix }) => ({
       range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: positionAfterKey(bytes) },
       prefix: bytes,
     }));
@@ -85,9 +85,9 @@ export class InitialListing {
       return this.sink.completed();
     }
     this.isReading = true;
-    const { store, call } = this.scope;
+    const { store, command } = this.scope;
     const { range, prefix } = next;
-    const query = rangeQuery(range, thresholds.watchListingRows, call.hasValues ? 'values' : 'keys');
+    const query = rangeQuery(range, thresholds.watchListingRows, command.hasValues ? 'values' : 'keys');
     store.list({ ...query, prefix, bytesMax: pageBytesMax }, (result) => {
       this.isReading = false;
       if (this.isFinished) return;

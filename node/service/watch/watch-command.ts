@@ -22,7 +22,7 @@ export interface WatchCommand {
 
 /** An authorized and validated watch, from which a `ChangeStream` or a `ChangePoll` is created. */
 export interface WatchScope {
-  call: WatchCommand;
+  command: WatchCommand;
   clusterId: string;
   partitionCount: number;
   /** The partitions of the watched keys, in ascending order. */
@@ -51,18 +51,18 @@ export function permissionsOfWatch({ watched }: WatchCommand): readonly Required
  * @throws KvorumError if the command is invalid, or if the worker has no ring.
  */
 export function resolveWatch(
-  call: WatchCommand,
+  command: WatchCommand,
   ring: RingRecord | null,
 ): Omit<WatchScope, 'store' | 'clock' | 'timers'> {
-  if (call.isInitial && call.waitMs !== null)
+  if (command.isInitial && command.waitMs !== null)
     throw invalidWatchError(
       'initial cannot be combined with wait; get a cursor with wait=0, then list the keys',
     );
   if (ring === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   const { clusterId, partitionCount } = ring;
-  const partitions = partitionsOf(call, partitionCount);
-  const since = call.since === '' ? null : positionsOf(call.since, ring, partitions);
-  return { call, clusterId, partitionCount, partitions, since };
+  const partitions = partitionsOf(command, partitionCount);
+  const since = command.since === '' ? null : positionsOf(command.since, ring, partitions);
+  return { command, clusterId, partitionCount, partitions, since };
 }
 
 export function invalidWatchError(problem: string): KvorumError {

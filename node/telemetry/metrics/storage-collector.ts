@@ -23,7 +23,7 @@ export function registerStorageMetrics(
   metrics.histogram(storageMetrics.batch, () => measured.commitEntries);
   metrics.histogram(storageMetrics.fsync, () => measured.commitSeconds);
   metrics.histogram(storageMetrics.apply, () => measured.applySeconds);
-  metrics.total(storageMetrics.commitsHere, () => log.commitsHere);
+  metrics.total(storageMetrics.inlineCommits, () => log.commitsHere);
   metrics.gauge(storageMetrics.queue, () => log.queuedBytes);
   metrics.total(storageMetrics.locked, () => measured.get('locked'));
   metrics.total(storageMetrics.scrubRows, () => measured.get('scrubRows'));
@@ -39,17 +39,17 @@ export function registerStorageMetrics(
   metrics.gauge(storageMetrics.files, async () =>
     Promise.all(Object.entries(files).map(async ([file, name]) => [{ file }, await sizeOf(name)] as const)),
   );
-  const folder = path.dirname(paths.log);
+  const directory = path.dirname(paths.log);
   metrics.gauge(
     storageMetrics.diskFree,
-    async () => (await diskBytes(folder, ({ bavail }) => bavail)) + table.emptyBytes,
+    async () => (await diskBytes(directory, ({ bavail }) => bavail)) + table.emptyBytes,
   );
-  metrics.gauge(storageMetrics.diskSize, () => diskBytes(folder, ({ blocks }) => blocks));
+  metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, ({ blocks }) => blocks));
 }
 
-async function diskBytes(folder: string, blocksOf: (found: StatsFs) => number): Promise<number> {
+async function diskBytes(directory: string, blocksOf: (found: StatsFs) => number): Promise<number> {
   try {
-    const found = await statfs(folder);
+    const found = await statfs(directory);
     return blocksOf(found) * found.bsize;
   } catch {
     // Report the value as unknown rather than fail the whole scrape.

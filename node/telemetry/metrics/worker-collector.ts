@@ -24,75 +24,75 @@ export interface WorkerMetricsSource {
   now: () => number;
 }
 
-export function registerWorkerMetrics(metrics: Metrics, shown: WorkerMetricsSource): void {
-  const { worker } = shown;
-  metrics.gauge(replicationMetrics.primaries, () => worker.leading);
+export function registerWorkerMetrics(metrics: Metrics, sources: WorkerMetricsSource): void {
+  const { worker } = sources;
+  metrics.gauge(replicationMetrics.primaries, () => worker.primaryCount);
   metrics.gauge(replicationMetrics.replicas, () => worker.inspect().length);
-  metrics.gauge(replicationMetrics.leases, () => worker.leased);
+  metrics.gauge(replicationMetrics.leases, () => worker.leaseCount);
   metrics.gauge(replicationMetrics.ringVersion, () => worker.ring()?.version ?? 0);
   metrics.gauge(replicationMetrics.controllers, () => worker.controllerCount);
-  metrics.gauge(replicationMetrics.leaving, () => (shown.isLeaving() ? 1 : 0));
+  metrics.gauge(replicationMetrics.shuttingDown, () => (sources.isLeaving() ? 1 : 0));
   metrics.gauge(storageMetrics.diskFull, () => (worker.isDiskFull() ? 1 : 0));
-  metrics.gauge(storageMetrics.putAside, () => {
-    const { bytes, retainedBytes } = worker.putAside;
+  metrics.gauge(storageMetrics.quarantine, () => {
+    const { bytes, retainedBytes } = worker.quarantine;
     return [
       [{ kind: 'reclaimable' }, bytes - retainedBytes],
       [{ kind: 'retained' }, retainedBytes],
     ];
   });
   metrics.gauge(accessMetrics.configurationRejected, () =>
-    shown.rejected.kinds().map((kind) => [{ kind }, 1] as const),
+    sources.rejected.kinds().map((kind) => [{ kind }, 1] as const),
   );
-  exposeMeasured(metrics, worker);
-  exposeReplicas(metrics, shown);
-  exposePartitions(metrics, worker);
-  exposePeers(metrics, shown);
+  registerReplicationStats(metrics, worker);
+  registerReplicaGauges(metrics, sources);
+  registerPartitionMetrics(metrics, worker);
+  registerPeerMetrics(metrics, sources);
 }
 
-function exposeMeasured(metrics: Metrics, { measured }: Worker): void {
-  metrics.histogram(replicationMetrics.quorumWrite, () => measured.quorumWrite);
+function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
+  metrics.histogram(replicationMetrics.quorumWrite, () => stats.quorumWrite);
   metrics.histogram(replicationMetrics.phases, () => [
-    [{ phase: 'queue' }, measured.queue],
-    [{ phase: 'local_fsync' }, measured.localFsync],
-    [{ phase: 'first_follower' }, measured.firstBackup],
-    [{ phase: 'reply' }, measured.reply],
+    [{ phase: 'queue' }, stats.queue],
+    [{ phase: 'local_fsync' }, stats.localFsync],
+    [{ phase: 'first_follower' }, stats.firstBackup],
+    [{ phase: 'reply' }, stats.reply],
   ]);
   metrics.total(replicationMetrics.reads, () => [
-    [{ path: 'lease' }, measured.readsByLease],
-    [{ path: 'quorum' }, measured.readsByRound],
-    [{ path: 'replica' }, measured.readsByReplica],
+    [{ path: 'lease' }, stats.readsByLease],
+    [{ path: 'quorum' }, stats.readsByRound],
+    [{ path: 'replica' }, stats.readsByReplica],
   ]);
-  metrics.total(replicationMetrics.clockJumps, () => measured.clockJumps);
+  metrics.total(replicationMetrics.clockJumps, () => stats.clockJumps);
   metrics.total(replicationMetrics.fences, () => [
-    [{ result: 'promised' }, measured.fencesPromised],
-    [{ result: 'rejected' }, measured.fencesRefused],
+    [{ result: 'promised' }, stats.fencesPromised],
+    [{ result: 'rejected' }, stats.fencesRefused],
   ]);
-  metrics.total(replicationMetrics.notFollowed, () => [
-    [{ reason: 'non_member' }, measured.strangersIgnored],
-    [{ reason: 'epoch_out_of_range' }, measured.impossibleEpochs],
+  metrics.total(replicationMetrics.rejectedMessages, () => [
+    [{ reason: 'non_member' }, stats.strangersIgnored],
+    [{ reason: 'epoch_out_of_range' }, stats.impossibleEpochs],
   ]);
-  metrics.total(replicationMetrics.epochsStarted, () => measured.epochsStarted);
-  metrics.total(replicationMetrics.epochsServed, () => measured.epochsServed);
-  metrics.total(replicationMetrics.stepDowns, () => measured.stepDowns);
-  metrics.total(replicationMetrics.jobsDeadLettered, () => measured.jobsDeadLettered);
+  metrics.total(replicationMetrics.epochsStarted, () => stats.epochsStarted);
+  metrics.total(replicationMetrics.epochsServed, () => stats.epochsServed);
+  metrics.total(replicationMetrics.stepDowns, () => stats.stepDowns);
+  metrics.total(replicationMetrics.jobsDeadLettered, () => stats.jobsDeadLettered);
   metrics.total(replicationMetrics.catchUpBytes, () => [
-    [{ direction: 'sent' }, measured.catchUpBytesSent],
-    [{ direction: 'received' }, measured.catchUpBytesReceived],
+    [{ direction: 'sent' }, stats.catchUpBytesSent],
+    [{ direction: 'received' }, stats.catchUpBytesReceived],
   ]);
-  metrics.total(replicationMetrics.copyBytes, () => [
-    [{ direction: 'sent' }, measured.copyBytesSent],
-    [{ direction: 'received' }, measured.copyBytesReceived],
+  metrics.total(replicationMetrics.snapshotBytes, () => [
+    [{ direction: 'sent' }, stats.copyBytesSent],
+    [{ direction: 'received' }, stats.copyBytesReceived],
   ]);
-  metrics.total(replicationMetrics.copies, () => [
-    [{ result: 'installed' }, measured.copiesTakenOver],
-    [{ result: 'aborted' }, measured.copiesGivenUp],
+  metrics.total(replicationMetrics.snapshots, () => [
+    [{ result: 'installed' }, stats.copiesTakenOver],
+    [{ result: 'aborted' }, stats.copiesGivenUp],
   ]);
 }
 
-function exposeReplicas(metrics: Metrics, { worker, now }: WorkerMetricsSource): void {
+function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsSource): void {
   const sum = (of: (replica: Replica) => number) => () =>
     worker.inspect().reduce((total, replica) => total + of(replica), 0);
-  const most = (of: (replica: Replica, leader: Leader) => number) => () =>
+  const max = (of: (replica: Replica, leader: Leader) => number) => () =>
     worker.inspect().reduce((greatest, replica) => {
       const { leader } = replica;
       return leader?.active === true ? Math.max(greatest, of(replica, leader)) : greatest;
@@ -107,23 +107,23 @@ function exposeReplicas(metrics: Metrics, { worker, now }: WorkerMetricsSource):
   );
   metrics.gauge(
     replicationMetrics.oldestUncommitted,
-    most((_, { pending }) => (pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000)),
+    max((_, { pending }) => (pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000)),
   );
   metrics.gauge(
     replicationMetrics.lagEntries,
-    most((replica, leader) => slowestLag(replica, leader).entries),
+    max((replica, leader) => slowestLag(replica, leader).entries),
   );
   metrics.gauge(
     replicationMetrics.lagSeconds,
-    most((replica, leader) => slowestLag(replica, leader).lagMs / 1_000),
+    max((replica, leader) => slowestLag(replica, leader).lagMs / 1_000),
   );
   metrics.gauge(
     replicationMetrics.corrupt,
     sum(({ corrupt }) => (corrupt ? 1 : 0)),
   );
   const receiving = sum(({ receiver }) => ((receiver?.copy ?? null) === null ? 0 : 1));
-  metrics.gauge(replicationMetrics.copiesUnderWay, () => [
-    [{ direction: 'sent' }, worker.copiesSent],
+  metrics.gauge(replicationMetrics.snapshotsInProgress, () => [
+    [{ direction: 'sent' }, worker.snapshotsBeingSent],
     [{ direction: 'received' }, receiving()],
   ]);
   metrics.gauge(storageMetrics.applyLagEntries, sum(applyLag));
@@ -137,7 +137,7 @@ function exposeReplicas(metrics: Metrics, { worker, now }: WorkerMetricsSource):
   );
 }
 
-function exposePartitions(metrics: Metrics, worker: Worker): void {
+function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
   const each = (of: (replica: Replica) => number) => () =>
     worker.inspect().map((replica) => [{ partition: String(replica.partition) }, of(replica)] as const);
   metrics.gauge(
@@ -162,7 +162,7 @@ function exposePartitions(metrics: Metrics, worker: Worker): void {
   );
 }
 
-function exposePeers(metrics: Metrics, { id, worker, peers }: WorkerMetricsSource): void {
+function registerPeerMetrics(metrics: Metrics, { id, worker, peers }: WorkerMetricsSource): void {
   const each = (of: (load: { queuedBytes: number; silentForMs: number } | null) => number) => () =>
     Object.keys(worker.ring()?.members ?? {})
       .filter((peer) => peer !== id)
@@ -172,7 +172,7 @@ function exposePeers(metrics: Metrics, { id, worker, peers }: WorkerMetricsSourc
     each((load) => (load === null ? 0 : 1)),
   );
   metrics.gauge(
-    peerMetrics.silence,
+    peerMetrics.lastMessageAge,
     each((load) => (load?.silentForMs ?? 0) / 1_000),
   );
   metrics.gauge(

@@ -39,19 +39,19 @@ export const requestMetrics = {
   ),
   watches: gauge('kvorum_watches', 'Active client watches on this worker.'),
   connections: gauge('kvorum_connections', 'Open client connections.'),
-  crowdedOut: counter(
+  droppedConnections: counter(
     'kvorum_connections_dropped_total',
     'Client connections dropped at the connection limit. evicted: the connection that had been idle ' +
       'longest was closed; rejected: a new connection was not accepted because none was idle.',
     { action: ['evicted', 'rejected'] },
   ),
-  plain: counter(
+  plaintextRequests: counter(
     'kvorum_plaintext_requests_total',
     'Plaintext requests received while TLS is optional or required. The log lists the client ' +
       'addresses. It is safe to require TLS once none are served.',
     { result: ['served', 'rejected'] },
   ),
-  certificateEnd: gauge(
+  certificateExpiration: gauge(
     'kvorum_certificate_expiration_timestamp_seconds',
     'Expiration time of the serving certificate of the client port, as Unix time; 0 without a ' +
       'certificate.',
@@ -68,12 +68,12 @@ export const requestMetrics = {
     'Requests forwarded to another worker. Expect a share of 1 - 1/workers unless clients route by the ' +
       'ring.',
   ),
-  forwardsBroken: counter(
+  forwardFailures: counter(
     'kvorum_forward_failures_total',
     'Forwarded requests whose peer connection closed before the response, which indicates a worker or ' +
       'network failure.',
   ),
-  repeated: counter(
+  retries: counter(
     'kvorum_request_retries_total',
     'Retries within the cluster, which are invisible to clients. Failovers and handovers cause bursts.',
   ),
@@ -81,19 +81,19 @@ export const requestMetrics = {
     'kvorum_requests_overloaded_total',
     'Requests rejected with 429 because this worker had too many in flight.',
   ),
-  expired: counter('kvorum_request_timeouts_total', 'Requests that exceeded their deadline.'),
+  timeouts: counter('kvorum_request_timeouts_total', 'Requests that exceeded their deadline.'),
 };
 
 /** Metrics of authentication and authorization. */
 export const accessMetrics = {
-  wouldRefuse: counter(
+  permissiveDenials: counter(
     'kvorum_auth_permissive_denials_total',
     'Requests that were served in permissive mode and would be denied with clients.auth set to ' +
       'enforce. unauthenticated: no valid credentials; forbidden: not allowed by the access policy; ' +
       'rate_limited: over the rate limit. The audit log records the first two.',
     { reason: ['unauthenticated', 'forbidden', 'rate_limited'] },
   ),
-  auditLost: counter(
+  auditDropped: counter(
     'kvorum_audit_lines_dropped_total',
     'Audit log lines that were dropped because the consumer of the log was too slow.',
   ),
@@ -103,7 +103,7 @@ export const accessMetrics = {
       '/v1/status give the reason.',
     { kind: configurationKinds },
   ),
-  refusedDocuments: counter(
+  policyLoadFailures: counter(
     'kvorum_access_policy_load_failures_total',
     'Times that this worker received an invalid access policy. It keeps its previous policy, or ' +
       'rejects all clients if it has none.',
@@ -171,7 +171,7 @@ export const replicationMetrics = {
       'fence requests. Every failover and handover involves a fence.',
     { result: ['promised', 'rejected'] },
   ),
-  notFollowed: counter(
+  rejectedMessages: counter(
     'kvorum_peer_messages_rejected_total',
     'Ignored peer messages, by reason. non_member: the sender is not in the ring; epoch_out_of_range: ' +
       'the epoch is invalid. A steady increase indicates a faulty or malicious process that has the ' +
@@ -196,21 +196,21 @@ export const replicationMetrics = {
     'Bytes of replication log transferred to catch up lagging replicas.',
     { direction: directions },
   ),
-  copyBytes: counter(
+  snapshotBytes: counter(
     'kvorum_snapshot_transfer_bytes_total',
     'Bytes of partition snapshots transferred, excluding framing.',
     {
       direction: directions,
     },
   ),
-  copiesUnderWay: gauge(
+  snapshotsInProgress: gauge(
     'kvorum_snapshot_transfers_in_progress',
     'Partition snapshots that are being transferred.',
     {
       direction: directions,
     },
   ),
-  copies: counter(
+  snapshots: counter(
     'kvorum_snapshot_transfers_total',
     'Incoming snapshot transfers, by result. Frequent aborts indicate a slow network or disk.',
     { result: ['installed', 'aborted'] },
@@ -229,7 +229,7 @@ export const replicationMetrics = {
     'kvorum_controllers_connected',
     'Controllers connected to this worker. Failover requires a controller.',
   ),
-  leaving: gauge(
+  shuttingDown: gauge(
     'kvorum_shutting_down',
     '1 while this worker is shutting down and handing over its primaries; otherwise 0.',
   ),
@@ -248,7 +248,7 @@ export const storageMetrics = {
       'the kernel reports it. Above 10 ms, the disk dominates write latency.',
     latencyBuckets,
   ),
-  commitsHere: counter(
+  inlineCommits: counter(
     'kvorum_log_inline_commits_total',
     'Log commits performed on the main thread, which happens while commits take less than 1 ms.',
   ),
@@ -284,7 +284,7 @@ export const storageMetrics = {
       'the table file.',
   ),
   diskSize: gauge('kvorum_disk_size_bytes', 'Size of the file system that contains the data directory.'),
-  putAside: gauge(
+  quarantine: gauge(
     'kvorum_quarantined_bytes',
     'Size of quarantined local stores. reclaimable: other replicas have all the data, and the files ' +
       'are deleted when space is low; retained: the files may contain the only copy of some data and ' +
@@ -319,7 +319,7 @@ export const peerMetrics = {
   connected: gauge('kvorum_peer_connected', '1 while this worker is connected to the peer; otherwise 0.', {
     peer: [],
   }),
-  silence: gauge(
+  lastMessageAge: gauge(
     'kvorum_peer_last_message_age_seconds',
     'Time since the last message from the peer; 0 if it is not connected.',
     { peer: [] },

@@ -32,25 +32,25 @@ export interface Activity {
 
 export interface ActivitySource {
   worker: string;
-  run: string;
-  folder: string;
+  bootId: string;
+  directory: string;
   latency: LatencyHistory;
   wall: () => number;
 }
 
 /** Returns the worker's activity, with the time slots from number `since` onward. */
 export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
-  const { worker, run, folder, latency, wall } = source;
+  const { worker, bootId, directory, latency, wall } = source;
   const slots = latency.from(since, wall());
-  return { worker, bootId: run, slotMs, slots, disk: await readDiskUsage(folder) };
+  return { worker, bootId, slotMs, slots, disk: await readDiskUsage(directory) };
 }
 
-async function readDiskUsage(folder: string): Promise<DiskUsage | null> {
+async function readDiskUsage(directory: string): Promise<DiskUsage | null> {
   try {
-    const { bavail, bsize } = await statfs(folder);
+    const { bavail, bsize } = await statfs(directory);
     let usedBytes = 0;
-    for (const entry of await readdir(folder, { withFileTypes: true })) {
-      if (entry.isFile()) usedBytes += (await stat(path.join(folder, entry.name))).size;
+    for (const entry of await readdir(directory, { withFileTypes: true })) {
+      if (entry.isFile()) usedBytes += (await stat(path.join(directory, entry.name))).size;
     }
     return { usedBytes, freeBytes: bavail * bsize };
   } catch {

@@ -24,8 +24,8 @@ export async function fetchExplanationFromPrimary(
   if (url === null) return null;
   const query = new URLSearchParams({ key: Buffer.from(key).toString('utf8') });
   try {
-    const question = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
-    const seen = (await fetchFromProcess(keys, { ...question, timeoutMs, bytesMax })) as KeyExplanation;
+    const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
+    const seen = (await fetchFromProcess(keys, { ...request, timeoutMs, bytesMax })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

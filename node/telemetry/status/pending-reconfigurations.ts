@@ -17,7 +17,7 @@ export class PendingReconfigurations {
   }
 
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
-  lastsMs(partition: number, now: number): number {
+  ageMs(partition: number, now: number): number {
     return now - (this.open.get(partition)?.since ?? now);
   }
 }

@@ -22,46 +22,54 @@ export interface StatusSources {
   pidOf: (peer: WorkerId) => number | null;
   isLeaving: () => boolean;
   /** Returns true if access control is enabled but no access policy is loaded. */
-  isClosed: () => boolean;
-  tls: { readonly mode: TlsMode; readonly isClosed: boolean };
+  isPolicyMissing: () => boolean;
+  tls: { readonly mode: TlsMode; readonly isCertificateMissing: boolean };
   rejected: RejectedConfiguration;
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
   /** Updated with each ring that the worker adopts. */
-  attempts: PendingReconfigurations;
+  reconfigurations: PendingReconfigurations;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
   activity: ActivitySource;
 }
 
-export function createStatusProviders(shown: StatusSources): StatusProviders {
-  const perspective = perspectiveOf(shown);
+export function createStatusProviders(sources: StatusSources): StatusProviders {
+  const localState = createLocalState(sources);
   return {
-    ring: () => shown.worker.ring(),
-    status: () => buildStatusResponse(shown.worker.ring(), perspective),
-    async explain(key, whose) {
-      const ring = shown.worker.ring();
-      const own = ring === null ? null : explainKey(ring, key, perspective);
-      if (own === null || whose === 'own' || !perspective.isConnected(own.primary)) return own;
-      return (await fetchExplanationFromPrimary(own, key, shown.keys)) ?? own;
+    ring: () => sources.worker.ring(),
+    status: () => buildStatusResponse(sources.worker.ring(), localState),
+    async explain(key, source) {
+      const ring = sources.worker.ring();
+      const own = ring === null ? null : explainKey(ring, key, localState);
+      if (own === null || source === 'own' || !localState.isConnected(own.primary)) return own;
+      return (await fetchExplanationFromPrimary(own, key, sources.keys)) ?? own;
     },
-    activity: (since) => readActivity(shown.activity, since),
+    activity: (since) => readActivity(sources.activity, since),
   };
 }
 
-function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: StatusSources): LocalWorkerState {
+function createLocalState({
+  id,
+  worker,
+  pidOf,
+  reconfigurations,
+  now,
+  tls,
+  rejected,
+}: StatusSources): LocalWorkerState {
   return {
     id,
     pid: process.pid,
     pidOf,
     rejections: () => rejected.current(),
     isConnected: (peer) => pidOf(peer) !== null,
-    attemptLastsMs: (partition) => attempts.lastsMs(partition, now()),
+    reconfigurationAgeMs: (partition) => reconfigurations.ageMs(partition, now()),
     get isSecure() {
       return tls.mode === 'required';
     },
-    get putAside() {
-      return worker.putAside;
+    get quarantine() {
+      return worker.quarantine;
     },
     lag(partition, voter) {
       const replica = worker.inspect().find((found) => found.partition === partition);
@@ -77,9 +85,12 @@ function perspectiveOf({ id, worker, pidOf, attempts, now, tls, rejected }: Stat
  * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
  * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is dead.
  */
-function isIsolated(shown: StatusSources): boolean {
-  if (shown.worker.controllerCount > 0) return false;
-  const { total, withoutQuorum } = buildStatusResponse(shown.worker.ring(), perspectiveOf(shown)).partitions;
+function isIsolated(sources: StatusSources): boolean {
+  if (sources.worker.controllerCount > 0) return false;
+  const { total, withoutQuorum } = buildStatusResponse(
+    sources.worker.ring(),
+    createLocalState(sources),
+  ).partitions;
   return withoutQuorum === total;
 }
 
@@ -87,17 +98,17 @@ function isIsolated(shown: StatusSources): boolean {
  * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
  * not get a worker killed.
  */
-export function createWorkerProbes(shown: StatusSources): Probes {
-  const { worker, isLeaving, isClosed, tls } = shown;
+export function createWorkerProbes(sources: StatusSources): Probes {
+  const { worker, isLeaving, isPolicyMissing, tls } = sources;
   return {
     live: () => null,
     started: () => null,
     ready() {
       if (isLeaving()) return 'this worker is about to stop';
-      if (isClosed()) return 'this worker does not know who may do what: its log says why';
-      if (tls.isClosed) return 'this worker has no certificate to show yet: its log says why';
+      if (isPolicyMissing()) return 'this worker does not know who may do what: its log says why';
+      if (tls.isCertificateMissing) return 'this worker has no certificate to show yet: its log says why';
       if (worker.ring() === null) return 'this worker has not heard of a ring yet';
-      return isIsolated(shown)
+      return isIsolated(sources)
         ? 'this worker reaches neither a controller nor a quorum of any partition'
         : null;
     },

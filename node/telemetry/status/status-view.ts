@@ -22,7 +22,7 @@ export interface StatusProviders {
    * Explains where a key is stored, or returns null if there is no ring yet. `best` prefers the primary's
    * view.
    */
-  explain(key: Uint8Array, whose: 'own' | 'best'): Promise<KeyExplanation | null>;
+  explain(key: Uint8Array, source: 'own' | 'best'): Promise<KeyExplanation | null>;
   /** Returns the worker's activity, with the time slots from number `since` onward. */
   activity(since: number): Promise<Activity>;
 }
@@ -105,12 +105,12 @@ export interface LocalWorkerState {
   pidOf?(peer: WorkerId): number | null;
   isConnected(peer: WorkerId): boolean;
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
-  attemptLastsMs(partition: number): number;
+  reconfigurationAgeMs(partition: number): number;
   /**
    * Returns the number of entries that a voter lacks, or null if this worker is not the partition's primary.
    */
   lag(partition: number, voter: WorkerId): number | null;
-  putAside: QuarantineTotals;
+  quarantine: QuarantineTotals;
   rejections?(): ConfigurationRejection[];
 }
 
@@ -126,23 +126,23 @@ const noPartitions: Readonly<PartitionTotals> = {
   moving: 0,
 };
 
-export function buildStatusResponse(ring: RingRecord | null, perspective: LocalWorkerState): StatusResponse {
-  const rejections = (perspective.rejections?.() ?? []).map((one) => ({ worker: perspective.id, ...one }));
+export function buildStatusResponse(ring: RingRecord | null, localState: LocalWorkerState): StatusResponse {
+  const rejections = (localState.rejections?.() ?? []).map((one) => ({ worker: localState.id, ...one }));
   const rejected = rejections.length === 0 ? {} : { rejectedConfiguration: rejections };
-  const own = { quarantine: perspective.putAside, ...rejected, reportedBy: perspective.id };
+  const own = { quarantine: localState.quarantine, ...rejected, reportedBy: localState.id };
   const partitions = { ...noPartitions };
   if (ring === null) return { ringVersion: 0, phase: 'starting', workers: [], partitions, ...own };
   const workers = new Map<WorkerId, WorkerStatus>();
   for (const [id, member] of Object.entries(ring.members)) {
-    const url = httpUrl(member.host, member.clientPort, perspective.isSecure);
-    const up = isReachable(perspective, id);
+    const url = httpUrl(member.host, member.clientPort, localState.isSecure);
+    const up = isReachable(localState, id);
     const state = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
-    const pid = id === perspective.id ? perspective.pid : (perspective.pidOf?.(id) ?? null);
+    const pid = id === localState.id ? localState.pid : (localState.pidOf?.(id) ?? null);
     workers.set(id, { id, url, pid, state, zone: member.zone, primaries: 0, replicas: 0 });
   }
   for (const [partition, record] of ring.partitions.entries()) {
-    const isStuck = perspective.attemptLastsMs(partition) >= reconfigurationMs;
-    const usable = isStuck ? 0 : reachableVoters(record, perspective);
+    const isStuck = localState.reconfigurationAgeMs(partition) >= reconfigurationMs;
+    const usable = isStuck ? 0 : reachableVoters(record, localState);
     countPartition(record, usable, ring.replicationFactor, partitions);
     const primary = workers.get(record.primary.id);
     if (primary !== undefined) primary.primaries += 1;
@@ -178,7 +178,7 @@ function countPartition(
 export function explainKey(
   ring: RingRecord,
   key: Uint8Array,
-  perspective: LocalWorkerState,
+  localState: LocalWorkerState,
 ): KeyExplanation | null {
   const partition = partitionOf(key, ring.partitionCount);
   const record = ring.partitions[partition];
@@ -191,20 +191,20 @@ export function explainKey(
     primary: record.primary.id,
     voters: record.voters.map(({ id }) => {
       const member = ring.members[id];
-      const url = member === undefined ? null : httpUrl(member.host, member.clientPort, perspective.isSecure);
-      return { id, url, reachable: isReachable(perspective, id), lag: perspective.lag(partition, id) };
+      const url = member === undefined ? null : httpUrl(member.host, member.clientPort, localState.isSecure);
+      return { id, url, reachable: isReachable(localState, id), lag: localState.lag(partition, id) };
     }),
     learners: record.learners.map((learner) => learner.id),
     quorum,
-    toleratesReplicaLoss: reachableVoters(record, perspective) > quorum,
-    reportedBy: perspective.id,
+    toleratesReplicaLoss: reachableVoters(record, localState) > quorum,
+    reportedBy: localState.id,
   };
 }
 
-function isReachable(perspective: LocalWorkerState, id: WorkerId): boolean {
-  return id === perspective.id || perspective.isConnected(id);
+function isReachable(localState: LocalWorkerState, id: WorkerId): boolean {
+  return id === localState.id || localState.isConnected(id);
 }
 
-function reachableVoters(record: PartitionRecord, perspective: LocalWorkerState): number {
-  return record.voters.filter((voter) => isReachable(perspective, voter.id)).length;
+function reachableVoters(record: PartitionRecord, localState: LocalWorkerState): number {
+  return record.voters.filter((voter) => isReachable(localState, voter.id)).length;
 }

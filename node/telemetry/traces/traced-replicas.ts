@@ -57,8 +57,8 @@ export class TracedReplicas implements LocalReplicas {
     this.inner.readChanges(...call);
   }
 
-  readPast(...call: Parameters<LocalReplicas['readPast']>): void {
-    this.inner.readPast(...call);
+  readHistory(...call: Parameters<LocalReplicas['readHistory']>): void {
+    this.inner.readHistory(...call);
   }
 
   logTime(partition: number): number | null {

@@ -24,18 +24,18 @@ export class TracedBackend implements KvBackend {
   write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
     const { tracer, clock } = this;
     const startedAt = clock.now();
-    const whole = tracer.start('write', 'server', operation.trace ?? '', startedAt);
-    const route = tracer.start('route', 'client', whole.traceparent, startedAt);
+    const request = tracer.start('write', 'server', operation.trace ?? '', startedAt);
+    const route = tracer.start('route', 'client', request.traceparent, startedAt);
     this.inner.write({ ...operation, trace: route.traceparent }, (outcome) => {
-      const answeredAt = clock.now();
+      const respondedAt = clock.now();
       const attributes = spanAttributes(operation, outcome);
       const failure = spanError(outcome);
-      route.end(answeredAt, attributes, failure);
-      const reply = tracer.start('reply', 'internal', whole.traceparent, answeredAt);
+      route.end(respondedAt, attributes, failure);
+      const reply = tracer.start('reply', 'internal', request.traceparent, respondedAt);
       done(outcome);
       const endedAt = clock.now();
       reply.end(endedAt, {});
-      whole.end(endedAt, attributes, failure);
+      request.end(endedAt, attributes, failure);
     });
   }
 

@@ -38,11 +38,11 @@ let gate: PolicyAuthorizer;
 let api: RunningApi;
 beforeEach(async () => {
   gate = new PolicyAuthorizer({
-    isOwn: (authorization) => isInternalAuthorization(keys, authorization),
+    isInternal: (authorization) => isInternalAuthorization(keys, authorization),
     audit,
   });
   gate.adopt(compileFilePolicy(grants));
-  api = await new RunningApi({}, { gate }).start();
+  api = await new RunningApi({}, { authorizer: gate }).start();
 });
 afterEach(() => api.stop());
 
@@ -139,7 +139,7 @@ describe('a worker with access control', () => {
 it('a worker without an access policy rejects all requests', async () => {
   const closed = await new RunningApi(
     {},
-    { gate: new PolicyAuthorizer({ isOwn: () => true, audit }) },
+    { authorizer: new PolicyAuthorizer({ isInternal: () => true, audit }) },
   ).start();
   const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
   expect(problem).toMatchObject({ status: 503, code: 'policy-not-loaded', retryable: true });

@@ -7,7 +7,7 @@ let api: RunningApi;
 const bounds = { headMs: 300, bodyMs: 300, lingerMs: 100 };
 
 beforeAll(async () => {
-  api = await new RunningApi({ maxValueBytes: 100_000 }, { bounds }).start();
+  api = await new RunningApi({ maxValueBytes: 100_000 }, { httpLimits: bounds }).start();
 });
 afterAll(() => api.stop());
 afterEach(async () => {

@@ -9,7 +9,7 @@ import { RunningApi } from './running-api.js';
 let api: RunningApi;
 
 beforeEach(async () => {
-  api = await new RunningApi({}, { bounds: { lingerMs: 100, bufferedBytesMax: 200_000 } }).start();
+  api = await new RunningApi({}, { httpLimits: { lingerMs: 100, bufferedBytesMax: 200_000 } }).start();
 });
 afterEach(() => api.stop());
 
@@ -179,7 +179,7 @@ describe('at the connection limit', () => {
   const connectionsMax = 20;
   beforeEach(async () => {
     await api.stop();
-    api = await new RunningApi({}, { bounds: { connectionsMax } }).start();
+    api = await new RunningApi({}, { httpLimits: { connectionsMax } }).start();
   });
 
   it('evicts the longest-idle connection, and serves probes', async () => {
@@ -225,7 +225,7 @@ describe('slow clients', () => {
     // Larger than the kernel's socket buffers.
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
-    api = await new RunningApi({ maxValueBytes }, { bounds: { lingerMs: 100 } }).start();
+    api = await new RunningApi({ maxValueBytes }, { httpLimits: { lingerMs: 100 } }).start();
     const value = 'v'.repeat(maxValueBytes);
     await api.put('bigger', value);
     const paused = [];
@@ -251,7 +251,10 @@ describe('slow clients', () => {
   it('cause 429 for large values while unsent responses fill the buffer limit', async () => {
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
-    api = await new RunningApi({ maxValueBytes }, { bounds: { waitingBytesMax: 3 * maxValueBytes } }).start();
+    api = await new RunningApi(
+      { maxValueBytes },
+      { httpLimits: { waitingBytesMax: 3 * maxValueBytes } },
+    ).start();
     await api.put('bigger', 'v'.repeat(maxValueBytes));
     await api.put('small', 'v');
     const stuck = Array.from({ length: 5 }, () => api.connect());
@@ -269,7 +272,7 @@ describe('slow clients', () => {
 
   it('get an unknown outcome when the response to an applied write cannot be buffered', async () => {
     await api.stop();
-    api = await new RunningApi({}, { bounds: { waitingBytesMax: 1 } }).start();
+    api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
     await api.put('large', 'v'.repeat(20_000));
     const post = async (operations: object[]) =>
       (await api.fetch('/v1/batch', { method: 'POST', body: JSON.stringify(operations) })).json();
@@ -282,7 +285,7 @@ describe('slow clients', () => {
 
   it('are disconnected when they do not read', async () => {
     await api.stop();
-    api = await new RunningApi({}, { bounds: { writeMs: 100 } }).start();
+    api = await new RunningApi({}, { httpLimits: { writeMs: 100 } }).start();
     await api.put('big', 'v'.repeat(1_000_000));
     const connection = api.connect();
     connection.socket.pause();
@@ -294,14 +297,14 @@ describe('slow clients', () => {
 
   it('are disconnected after the idle timeout', async () => {
     await api.stop();
-    api = await new RunningApi({}, { bounds: { idleMs: 50, lingerMs: 50 } }).start();
+    api = await new RunningApi({}, { httpLimits: { idleMs: 50, lingerMs: 50 } }).start();
     const connection = api.connect();
     expect(await connection.untilClosed()).toBe('');
   });
 
   it('get a Keep-Alive timeout that is shorter than the idle timeout', async () => {
     await api.stop();
-    api = await new RunningApi({}, { bounds: { idleMs: 10_000 } }).start();
+    api = await new RunningApi({}, { httpLimits: { idleMs: 10_000 } }).start();
     const { headers } = await api.put('a', 'one');
     expect(headers.get('Keep-Alive')).toBe('timeout=8');
     api.api.leave();

@@ -5,7 +5,7 @@ import { RunningApi } from './running-api.js';
 const livePage = 'http://localhost:7400/';
 let api: RunningApi;
 beforeEach(async () => {
-  api = await new RunningApi({}, { livePage }).start();
+  api = await new RunningApi({}, { statusPageUrl: livePage }).start();
 });
 afterEach(() => api.stop());
 

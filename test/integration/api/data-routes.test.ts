@@ -48,8 +48,8 @@ const watch: Endpoint = {
 
 const routes: DataRoute[] = [
   ...dataRoutes,
-  { path: '/v1/echo', contract: { post: {} }, endpoint: () => echo },
-  { path: '/v1/watch', contract: { get: {} }, endpoint: () => watch },
+  { path: '/v1/echo', pathItem: { post: {} }, endpoint: () => echo },
+  { path: '/v1/watch', pathItem: { get: {} }, endpoint: () => watch },
 ];
 
 let api: RunningApi;

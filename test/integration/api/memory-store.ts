@@ -128,7 +128,7 @@ export class MemoryStore implements KvBackend {
     ring: () => null,
     readChanges: (_partition, _epoch, _read, reply) =>
       reply({ type: 'found', entries: [], through: { epoch: 3, seq: this.seq } }),
-    readPast: (_partition, { fromSeq, throughSeq }, reply) => {
+    readHistory: (_partition, { fromSeq, throughSeq }, reply) => {
       const first = Math.max(fromSeq, this.baseSeq + 1);
       const entries = this.entries.filter(({ seq }) => seq >= first && seq <= throughSeq);
       reply({ type: 'found', entries, baseSeq: this.baseSeq, lastSeq: this.seq });

@@ -90,7 +90,7 @@ class Subject {
     };
     const identify = () => ({ subject: '', access: [], rules: [] });
     const nothing = () => undefined;
-    const proved = () => Promise.resolve();
+    const awaitVerification = () => Promise.resolve();
     const unlimited = {
       admit: nothing,
       start: nothing,
@@ -102,12 +102,12 @@ class Subject {
       isOpen: false,
       check,
       identify,
-      proved,
+      awaitVerification,
       ...unlimited,
-      answered: nothing,
+      complete: nothing,
       onChange: nothing,
     };
-    this.api = new RunningApi({}, { store, gate });
+    this.api = new RunningApi({}, { store, authorizer: gate });
   }
 
   begin(rows: readonly [key: string, version: string | undefined][]): void {

@@ -18,7 +18,7 @@ export class RunningApi {
   readonly store = new MemoryStore();
   readonly logLines: string[] = [];
   readonly api: Api;
-  attemptLastsMs = 0;
+  reconfigurationAgeMs = 0;
   ring: RingRecord | null = ringOf(7, 3, 'a');
   readonly latency = new LatencyHistory();
   notReady: string | null = null;
@@ -28,11 +28,11 @@ export class RunningApi {
     const perspective = {
       ...{ id: 'a', pid: 42 },
       isConnected: (peer: string) => peer === 'b',
-      attemptLastsMs: () => this.attemptLastsMs,
+      reconfigurationAgeMs: () => this.reconfigurationAgeMs,
       lag: () => null,
-      putAside: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },
+      quarantine: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },
     };
-    const views: ApiOptions['views'] = {
+    const views: ApiOptions['statusProviders'] = {
       ring: () => this.ring,
       status: () => buildStatusResponse(this.ring, perspective),
       explain: (key) => Promise.resolve(this.ring === null ? null : explainKey(this.ring, key, perspective)),
@@ -40,8 +40,8 @@ export class RunningApi {
         readActivity(
           {
             worker: 'a',
-            run: 'run-a',
-            folder: tmpdir(),
+            bootId: 'run-a',
+            directory: tmpdir(),
             latency: this.latency,
             wall: () => Date.now(),
           },
@@ -51,7 +51,7 @@ export class RunningApi {
     this.api = createApi({
       workerId: 'a',
       store: this.store,
-      views,
+      statusProviders: views,
       probes: { live: () => null, ready: () => this.notReady, started: () => this.notReady },
       limits: { ...defaultLimits, ...limits },
       clock: new SystemClock(),

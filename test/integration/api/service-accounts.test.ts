@@ -25,9 +25,9 @@ beforeEach(async () => {
   maker = await TokenMaker.create();
   rules = { mode: 'enforce', grants: [teams], issuers: [maker.known] };
   const audit = { level: 'none', tell: () => undefined } as const;
-  gate = new PolicyAuthorizer({ isOwn: () => false, audit, help: 'Mount a token.', wall: () => wall });
+  gate = new PolicyAuthorizer({ isInternal: () => false, audit, help: 'Mount a token.', wall: () => wall });
   gate.adopt(rules);
-  api = await new RunningApi({}, { gate }).start();
+  api = await new RunningApi({}, { authorizer: gate }).start();
 });
 afterEach(() => api.stop());
 
@@ -159,7 +159,7 @@ it('does not let forged tokens from one address exhaust the verification budget 
     }
   };
   for (let index = 0; index < 20; index += 1)
-    await gate.proved(`Bearer ${await forger.token(`shop/a${index}`)}`, '10.0.0.7');
+    await gate.awaitVerification(`Bearer ${await forger.token(`shop/a${index}`)}`, '10.0.0.7');
   const fresh = await maker.token('shop/cart');
   expect([codeOf(fresh, '10.0.0.7'), codeOf(fresh, '10.0.0.8')]).toEqual(['overloaded', 'unauthenticated']);
 });

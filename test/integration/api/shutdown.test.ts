@@ -7,7 +7,7 @@ import { RunningApi, type RawConnection } from './running-api.js';
 let api: RunningApi;
 
 beforeEach(async () => {
-  api = await new RunningApi({}, { bounds: { lingerMs: 50 } }).start();
+  api = await new RunningApi({}, { httpLimits: { lingerMs: 50 } }).start();
 });
 afterEach(() => api.stop());
 

@@ -79,8 +79,8 @@ describe('clients', () => {
     for (const path of ['/livez', '/v1/status', '/v1/kv/a'])
       if (hasTls) expect([path, (await ask(api, path)).status]).toEqual([path, 200]);
     const counted = { none: [0, 0], optional: [1, 0], required: [0, 1] }[mode];
-    expect([tls.plain.served, tls.plain.refused]).toEqual(counted);
-    expect(tls.takePlainAddresses()).toEqual(mode === 'none' ? [] : ['127.0.0.1']);
+    expect([tls.plaintextCounts.served, tls.plaintextCounts.rejected]).toEqual(counted);
+    expect(tls.takePlaintextAddresses()).toEqual(mode === 'none' ? [] : ['127.0.0.1']);
   });
 
   it('get tls-required for a plaintext request when TLS is required', async () => {
@@ -107,7 +107,7 @@ describe('clients', () => {
   });
 
   it('are disconnected when they do not read', async () => {
-    const { api } = await started('optional', { bounds: { writeMs: 200 } });
+    const { api } = await started('optional', { httpLimits: { writeMs: 200 } });
     await api.put('big', 'v'.repeat(1_000_000));
     const socket = await secured(api);
     socket.pause();
@@ -140,7 +140,7 @@ describe('clients', () => {
 
 describe('a TLS handshake', () => {
   it('that stalls or is malformed closes the connection', async () => {
-    const { api } = await started('required', { bounds: { headMs: 100 } });
+    const { api } = await started('required', { httpLimits: { headMs: 100 } });
     const hello = connect(api.port, '127.0.0.1');
     // The header of a TLS record whose body never arrives.
     hello.write(Buffer.from('16030100ff01', 'hex'));
@@ -206,7 +206,7 @@ describe('cluster processes', () => {
 
 describe('the loopback bypass', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
-    const { api } = await started('required', { door: new LoopbackBypass(true) });
+    const { api } = await started('required', { loopbackBypass: new LoopbackBypass(true) });
     expect(await plainStatus(api)).toBe(404);
     expect((await api.fetch('/v1/status')).status).toBe(200);
     for (const field of ['X-Forwarded-For', 'Forwarded']) {
@@ -217,10 +217,14 @@ describe('the loopback bypass', () => {
 
   it('does not apply to cross-origin requests, even from allowed origins', async () => {
     const audit = { level: 'none', tell: () => undefined } as const;
-    const gate = new PolicyAuthorizer({ isOwn: () => false, audit });
+    const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
     const door = new LoopbackBypass(true);
-    const { api } = await started('optional', { door, gate, allowedOrigins: ['*'] });
+    const { api } = await started('optional', {
+      loopbackBypass: door,
+      authorizer: gate,
+      allowedOrigins: ['*'],
+    });
     const own = api.url('');
     for (const path of ['/v1/kv/a', '/v1/status', '/v1/whoami']) {
       const ask = async (Origin: string) => (await api.fetch(path, { headers: { Origin } })).status;

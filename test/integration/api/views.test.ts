@@ -59,7 +59,7 @@ describe('status endpoints', () => {
     if (record === undefined) throw new Error('no partition');
     record.attempt = record.epoch + 1;
     expect(await read('/v1/status')).toMatchObject({ partitions: { withoutQuorum: 0, moving: 1 } });
-    api.attemptLastsMs = 60_000;
+    api.reconfigurationAgeMs = 60_000;
     expect(await read('/v1/status')).toMatchObject({
       phase: 'unavailable',
       partitions: { total: 1, fullyReplicated: 0, withoutQuorum: 1 },
@@ -144,7 +144,7 @@ describe('status endpoints', () => {
       throw new Error('a secret');
     };
     const views = { ring: failing, status: failing, explain: failing, activity: failing };
-    api = await new RunningApi({}, { views }).start();
+    api = await new RunningApi({}, { statusProviders: views }).start();
     const problem = await problemIn('GET', '/v1/status', await api.fetch('/v1/status'));
     expect(problem).toMatchObject({ status: 500, code: 'internal', retryable: false });
     expect(JSON.stringify(problem)).not.toContain('secret');
@@ -258,9 +258,9 @@ describe('metrics', () => {
 
   it("report the coordinator's counters as of the scrape", async () => {
     const metrics = new Metrics();
-    const zero = { forwarded: 0, forwardsBroken: 0, retried: 0, overloaded: 0, expired: 0 };
+    const zero = { forwarded: 0, forwardFailures: 0, retried: 0, overloaded: 0, timedOut: 0 };
     const counts = { inFlight: 3, ...zero, forwarded: 5 };
-    registerGatewayMetrics(metrics, { counts, watching: 2 });
+    registerGatewayMetrics(metrics, { counts, watchCount: 2 });
     expect(await metrics.text()).toContain('kvorum_forwards_total 5');
     counts.forwarded = 9;
     const text = await metrics.text();

@@ -51,7 +51,7 @@ describe('the request limit', () => {
   it('counts each request once in observe mode, and rejects none', async () => {
     const token = secured.limitedToken({ requestsPerSecond: 3 }, 'permissive');
     await expectAdmitted({ method: 'POST', target: '/v1/txn', body: '{"read":["a"]}' }, token, 10);
-    expect(secured.gate.wouldRefuse.limited).toBe(7);
+    expect(secured.gate.permissiveDenials.limited).toBe(7);
   });
 });
 

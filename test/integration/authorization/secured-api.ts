@@ -129,7 +129,7 @@ export class SecuredApi {
   /** While not null, writes are applied and their outcomes wait here. */
   heldWrites: (() => void)[] | null = null;
   readonly gate = new PolicyAuthorizer({
-    isOwn: () => false,
+    isInternal: () => false,
     audit: { level: 'writes', tell: (line) => void this.audit.push(line) },
     now: () => this.now,
   });
@@ -148,7 +148,10 @@ export class SecuredApi {
       watch: (watch, sink) => this.store.watch(watch, sink),
       ring: () => this.store.ring(),
     };
-    this.api = new RunningApi({}, { store, gate: this.gate, tls: new ClientTls('none', null, testKeys) });
+    this.api = new RunningApi(
+      {},
+      { store, authorizer: this.gate, tls: new ClientTls('none', null, testKeys) },
+    );
     this.adopt([]);
   }
 

@@ -92,7 +92,9 @@ describe('the matrix has an entry', () => {
   });
 
   it('for every route that Express serves', () => {
-    expect(routesWithoutEntry(createStatusApp({ gate: null } as StatusAppOptions), entries)).toEqual([]);
+    expect(routesWithoutEntry(createStatusApp({ authorizer: null } as StatusAppOptions), entries)).toEqual(
+      [],
+    );
   });
 
   it('for every method that is not rejected', async () => {

@@ -81,7 +81,7 @@ export class ArchivedTable implements BackupReplicas {
     });
   }
 
-  readPast(
+  readHistory(
     partition: number,
     { fromSeq, bytesMax }: HistoryRead,
     done: (outcome: HistoryReadOutcome) => void,

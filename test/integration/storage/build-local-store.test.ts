@@ -95,8 +95,11 @@ describe('local store built from a backup', () => {
     const ends = store.table.get(5, expiryRecordKey(bytes('kept')));
     if (ends === null || ends === 'corrupt') throw new Error('no deadline');
     expect(parseExpiryRecord(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
-    expect(store.table.getReply(2, 'once')).toMatchObject({ version: { epoch, seq: 5 }, digest: 12 });
-    const { result = '' } = store.table.getReply(2, 'transaction') ?? {};
+    expect(store.table.getIdempotencyRecord(2, 'once')).toMatchObject({
+      version: { epoch, seq: 5 },
+      digest: 12,
+    });
+    const { result = '' } = store.table.getIdempotencyRecord(2, 'transaction') ?? {};
     expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(answer);
     await store.close();
   });

@@ -132,9 +132,9 @@ it('limits buffering while the target is unavailable, and resumes when it recove
   logged.source.write(0, {});
   logged.follow(0);
   let read = 0;
-  const readPast = source.readPast.bind(source);
-  source.readPast = (partition, past, done) =>
-    readPast(partition, past, (outcome) => {
+  const readHistory = source.readHistory.bind(source);
+  source.readHistory = (partition, past, done) =>
+    readHistory(partition, past, (outcome) => {
       if (outcome.type === 'found') for (const { bytes } of outcome.entries) read += bytes.length;
       done(outcome);
     });

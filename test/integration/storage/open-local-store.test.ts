@@ -218,12 +218,12 @@ describe('openStore', () => {
     await submitDone(source, [promise(1, 5), sync(1, 5, 0, [entry(5, 1, { key: 'new-1' })])]);
     await apply(source, 1, [entry(5, 1, { key: 'new-1' })]);
     const copy = await new Promise<{ handle: number; atSeq: number }>((done) =>
-      source.table.openCopy(1, done),
+      source.table.openSnapshot(1, done),
     );
     const chunk = await new Promise<{ rows: Uint8Array; last: boolean }>((done) =>
-      source.table.readCopy(copy.handle, 1e6, done),
+      source.table.readSnapshot(copy.handle, 1e6, done),
     );
-    source.table.closeCopy(copy.handle);
+    source.table.closeSnapshot(copy.handle);
     await source.close();
 
     const target = newFolder();

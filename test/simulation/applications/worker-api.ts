@@ -31,7 +31,7 @@ export class WorkerApi {
     this.api = createApi({
       workerId: name,
       store: this.store(),
-      views: {
+      statusProviders: {
         ring: () => worker.ring(),
         status: notSimulated,
         explain: notSimulated,

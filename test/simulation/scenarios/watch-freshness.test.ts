@@ -81,7 +81,7 @@ it('keeps idle watches open without renewing the read lease', () => {
   expect(watches.map(({ events }) => events)).toEqual(watches.map(() => ['live']));
   const { worker } = primary.run;
   // One confirmation every two seconds, regardless of the number of watchers.
-  expect(worker.measured.readsByRound + worker.measured.readsByLease).toBeLessThan(20);
+  expect(worker.stats.readsByRound + worker.stats.readsByLease).toBeLessThan(20);
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });
 

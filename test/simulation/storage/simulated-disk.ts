@@ -153,7 +153,7 @@ export class SimulatedDisk {
       valueBytes: (partition, key) => engine.valueBytes(partition, key),
       readRange: (partition, read) => engine.readRange(partition, read),
       // The process may have been killed while it hung in the previous call.
-      getReply: (partition, idempotencyKey) =>
+      getIdempotencyRecord: (partition, idempotencyKey) =>
         process.alive ? engine.getReply(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>
         later('apply', () => {
@@ -166,15 +166,16 @@ export class SimulatedDisk {
           done('applied');
         }),
       checkpoint: (done) => later('checkpoint', () => done(engine.checkpoint())),
-      openCopy: (partition, done) => later('copy open', () => done(engine.openCopy(partition))),
-      readCopy: (handle, bytesMax, done) => later('copy read', () => done(engine.readCopy(handle, bytesMax))),
-      closeCopy: (handle) => later('copy close', () => engine.closeCopy(handle)),
+      openSnapshot: (partition, done) => later('copy open', () => done(engine.openCopy(partition))),
+      readSnapshot: (handle, bytesMax, done) =>
+        later('copy read', () => done(engine.readCopy(handle, bytesMax))),
+      closeSnapshot: (handle) => later('copy close', () => engine.closeCopy(handle)),
       stage: (partition, stage, done) =>
         later('stage', () => {
           const fits = this.takes('rows', this.files?.takeRows(stage.rows.length));
           done(fits ? engine.stage(partition, stage) : 'full');
         }),
-      installCopy: (partition, stageNumber, done) =>
+      installSnapshot: (partition, stageNumber, done) =>
         later('adopt', () => {
           done(engine.installCopy(partition, stageNumber));
         }),

@@ -22,7 +22,10 @@ describeWith('chromium')('the data browser with TLS required and access control 
   const [reader, writer] = [generateToken(), generateToken()];
   const certificates = new CertificateFolder();
   const open: WatchedPage[] = [];
-  const gate = new PolicyAuthorizer({ isOwn: () => false, audit: { level: 'none', tell: () => undefined } });
+  const gate = new PolicyAuthorizer({
+    isInternal: () => false,
+    audit: { level: 'none', tell: () => undefined },
+  });
   const grantOf = (name: string, token: string, verbs: readonly ('read' | 'write')[]) => ({
     ...{ name, subjects: [{ tokenSha256: hashToken(token) }] },
     ...{ rules: [{ keys: ['shop/*'], verbs }], limits: null },
@@ -36,7 +39,10 @@ describeWith('chromium')('the data browser with TLS required and access control 
     gate.adopt(compileFilePolicy(grants));
     const certificate = new ServerCertificate(certificates.files, null);
     certificate.read();
-    api = await new RunningApi({}, { gate, tls: new ClientTls('required', certificate, null) }).start();
+    api = await new RunningApi(
+      {},
+      { authorizer: gate, tls: new ClientTls('required', certificate, null) },
+    ).start();
     url = api.url('').replace('http:', 'https:');
     const reply = await fetchWithCa(certificates.caFile)(`${url}/v1/kv/shop%2F1`, {
       ...{ method: 'PUT', body: Buffer.from('tea'), redirect: 'manual', cache: 'no-store' },

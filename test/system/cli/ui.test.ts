@@ -44,7 +44,7 @@ it('discovers the status page through a worker, unless it belongs to another clu
   });
   await new Promise<void>((resolve) => controller.listen(0, '127.0.0.1', resolve));
   const livePage = `http://localhost:${(controller.address() as AddressInfo).port}/`;
-  const told = await new RunningApi({}, { allowedHosts: [], livePage }).start();
+  const told = await new RunningApi({}, { allowedHosts: [], statusPageUrl: livePage }).start();
   try {
     const ofAnother = await openPages(await startPages(['--endpoint', told.url('')]));
     expect((await ofAnother('/')).headers.get('location')).toBe('/ui/');

@@ -271,9 +271,9 @@ describe('a restoring worker', () => {
     const load = async (request: Partial<RecoveryTarget>) => {
       const wanted = formatRestoreSpec({ target: { folder }, store: '', backup: '', ...request });
       const found = await eventually('a point', () =>
-        Promise.resolve(restorer.take(wanted, null).found ?? undefined),
+        Promise.resolve(restorer.advance(wanted, null).found ?? undefined),
       );
-      const take = () => restorer.take(wanted, { folder: found.folder, epoch: 9, partitions: [0, 1] });
+      const take = () => restorer.advance(wanted, { folder: found.folder, epoch: 9, partitions: [0, 1] });
       const isOver = () => take().failed !== '' || take().made?.storeId !== '';
       await eventually('the end of the load', () => Promise.resolve(isOver() || undefined));
       return take;
@@ -290,7 +290,8 @@ describe('a restoring worker', () => {
     const folder = path.join(work, 'not-mounted');
     fs.writeFileSync(folder, '');
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
-    const take = () => restorer.take(formatRestoreSpec({ target: { folder }, store: '', backup: '' }), null);
+    const take = () =>
+      restorer.advance(formatRestoreSpec({ target: { folder }, store: '', backup: '' }), null);
     const failed = await eventually('a failure', () =>
       Promise.resolve(take().failed === '' ? undefined : take().failed),
     );

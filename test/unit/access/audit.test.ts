@@ -26,7 +26,7 @@ const put: ApiRequest = {
 function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
   const lines: string[] = [];
   const output = { backlogBytes: 0, write: (line: string) => void lines.push(line) };
-  const gate = new PolicyAuthorizer({ isOwn: () => false, audit: new AuditLog(level, output, () => 0) });
+  const gate = new PolicyAuthorizer({ isInternal: () => false, audit: new AuditLog(level, output, () => 0) });
   const grant = { name: 'shop', subjects: [{ tokenSha256: hashToken(token) }] };
   const rules = [{ keys: ['shop/*'], verbs: ['read', 'write'] as const }];
   gate.adopt({ mode, grants: [{ ...grant, rules, limits: null }], issuers: [] });
@@ -35,7 +35,7 @@ function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
     try {
       gate.check(asked, call);
       gate.start(asked, call, 0);
-      gate.answered(asked, call, 201);
+      gate.complete(asked, call, 201);
       return 'performed';
     } catch (error) {
       return (error as KvorumError).code;
@@ -97,7 +97,7 @@ describe('the audit log', () => {
       { audit: 'would-deny', subject: expect.stringContaining('shop, by') as unknown, status: 403 },
       { audit: 'would-deny', subject: 'nobody', status: 401 },
     ]);
-    expect(gate.wouldRefuse).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
+    expect(gate.permissiveDenials).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });
 
   it('drops and counts records of rejected requests under a backlog, but not records of writes', () => {

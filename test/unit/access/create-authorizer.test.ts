@@ -25,18 +25,18 @@ function started(
 ) {
   const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
   const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
-  return createAuthorizer(settings, { keys: null, kept, tls: { mode: 'none' }, ...around });
+  return createAuthorizer(settings, { keys: null, policyFile: kept, tls: { mode: 'none' }, ...around });
 }
 
 it('allows all clients without a stored policy, unless configured to wait for one', () => {
-  expect([started(false).isOpen, started(true).isClosed]).toEqual([true, true]);
+  expect([started(false).isOpen, started(true).isPolicyMissing]).toEqual([true, true]);
 });
 
 it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
   'rejects all clients when the stored policy is corrupt: %j',
   (contents) => {
     writeFileSync(path.join(folder, 'access.json'), contents);
-    expect(started(false).isClosed).toBe(true);
+    expect(started(false).isPolicyMissing).toBe(true);
   },
 );
 
@@ -49,7 +49,7 @@ it.each([
   started(true, kept, rejected);
   const deliver = async (version: number, body: string) => {
     const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };
-    if (await new Promise<boolean>((resolve) => kept.keep(copy, resolve))) kept.adopt(copy);
+    if (await new Promise<boolean>((resolve) => kept.save(copy, resolve))) kept.adopt(copy);
   };
   await deliver(1, text);
   expect(rejected.current()).toEqual([{ kind: 'access_policy', reason: expect.stringContaining(reason) }]);

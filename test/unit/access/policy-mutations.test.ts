@@ -32,7 +32,7 @@ const tokenSubject = { tokenSha256: hashToken(token) };
 const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*' } }, { oidc }];
 const entry = { auth: 'enforce', tls: 'required' } as const;
 const audit = { level: 'none', tell: () => undefined } as const;
-const gate = new PolicyAuthorizer({ isOwn: () => false, audit });
+const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
 let maker: TokenMaker;
 let signed: string;
 
@@ -49,7 +49,7 @@ async function authenticated(policy: CompiledPolicy): Promise<number> {
     // A new address each time, so that failed verifications are not throttled.
     const address = String(Math.random());
     try {
-      await gate.proved(authorization, address);
+      await gate.awaitVerification(authorization, address);
       gate.identify(authorization, address);
       count += 1;
     } catch (error) {

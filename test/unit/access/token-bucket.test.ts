@@ -10,7 +10,7 @@ it('limits each worker to its share, and blocks until an overdraft is repaid', (
     () => now,
   );
   const ask = (bytes: number) => {
-    if (allowance.isUsedUp) return false;
+    if (allowance.isExhausted) return false;
     allowance.spendRequest();
     allowance.spendBytes(bytes);
     return true;
@@ -35,7 +35,7 @@ it('never throttles without a configured limit', () => {
     () => 0,
   );
   for (let times = 0; times < 3; times += 1) allowance.spendBytes(1e12);
-  expect(allowance.isUsedUp).toBe(false);
+  expect(allowance.isExhausted).toBe(false);
 });
 
 it('reduces the share of each worker when workers are added', () => {
@@ -48,7 +48,7 @@ it('reduces the share of each worker when workers are added', () => {
   );
   const served = () => {
     let count = 0;
-    for (; !allowance.isUsedUp; count += 1) allowance.spendRequest();
+    for (; !allowance.isExhausted; count += 1) allowance.spendRequest();
     return count;
   };
   expect(served()).toBe(8);

@@ -21,7 +21,7 @@ function counting() {
 function pushAll(body: Body, bytes: Buffer, sizes: number[] = []): Buffer {
   let rest = bytes;
   for (const size of [...sizes, bytes.length]) {
-    if (body.isWhole) break;
+    if (body.isComplete) break;
     const part = rest.subarray(0, size);
     rest = rest.subarray(body.push(part));
   }
@@ -31,7 +31,11 @@ function pushAll(body: Body, bytes: Buffer, sizes: number[] = []): Buffer {
 const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
   const body = new ChunkedBody(lengthMax, counting(), tooLarge);
   const rest = pushAll(body, Buffer.from(text, 'latin1'), sizes);
-  return { isWhole: body.isWhole, text: Buffer.from(body.value()).toString('latin1'), rest: rest.toString() };
+  return {
+    isWhole: body.isComplete,
+    text: Buffer.from(body.value()).toString('latin1'),
+    rest: rest.toString(),
+  };
 };
 
 describe('a body of known length', () => {
@@ -41,7 +45,7 @@ describe('a body of known length', () => {
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), pieces, (value, sizes) => {
         const body = new SizedBody(value.length, counting());
         const rest = pushAll(body, Buffer.concat([value, Buffer.from('next')]), sizes);
-        expect(body.isWhole).toBe(true);
+        expect(body.isComplete).toBe(true);
         expect(body.value()).toEqual(value);
         expect(rest.toString()).toBe('next');
       }),
@@ -54,7 +58,7 @@ describe('a body of known length', () => {
     body.push(Buffer.alloc(10));
     expect(budget.taken).toBeLessThan(20_000);
     pushAll(body, Buffer.alloc(999_990), Array<number>(100).fill(10_000));
-    expect(body.isWhole).toBe(true);
+    expect(body.isComplete).toBe(true);
     expect(budget.taken).toBe(1_000_000);
   });
 });

@@ -6,11 +6,11 @@ it('logs at most ten failed requests per second, and counts the suppressed ones'
   const clock = { time: 5_000, now: () => clock.time };
   const log = new FailureLog({ warn: (message, fields) => told.push([message, fields]) }, clock);
   const failed = { requestId: 'order-4711', method: 'PUT', status: 503, code: 'no-quorum' };
-  for (let count = 0; count < 25; count += 1) log.tell(failed);
+  for (let count = 0; count < 25; count += 1) log.record(failed);
   expect(told).toEqual(Array.from({ length: 10 }, () => ['request failed', failed]));
   clock.time += 1_000;
-  log.tell(failed);
-  log.tell(failed);
+  log.record(failed);
+  log.record(failed);
   expect(told.slice(10)).toEqual([
     ['request failed', { ...failed, untold: 15 }],
     ['request failed', failed],

@@ -13,18 +13,18 @@ it('evicts a stalled import when all slots are taken, but none that is sending d
   const ends: Promise<unknown>[] = [];
   const leave: (() => void)[] = [];
   for (let at = 0; at < 8; at += 1) {
-    const place = places.take();
+    const place = places.acquire();
     if (place === null) throw new Error('no place');
-    const pieces = place.pieces(body(at === 3 ? 10 : 10_000_000));
+    const pieces = place.chunks(body(at === 3 ? 10 : 10_000_000));
     await pieces.next();
     ends.push(pieces.next());
-    leave.push(place.leave);
+    leave.push(place.release);
   }
-  expect(places.take()).toBeNull();
+  expect(places.acquire()).toBeNull();
   now = 10_000;
-  expect(places.take()).not.toBeNull();
+  expect(places.acquire()).not.toBeNull();
   await expect(ends[3]).rejects.toBeInstanceOf(ImportEvictedError);
-  expect(places.take()).toBeNull();
+  expect(places.acquire()).toBeNull();
   leave[0]?.();
-  expect(places.take()).not.toBeNull();
+  expect(places.acquire()).not.toBeNull();
 });

@@ -20,7 +20,7 @@ function codeOf(run: () => unknown): string {
 
 describe('the head of a request', () => {
   it('is parsed into the relevant header fields', () => {
-    const { head, isKept } = lines(
+    const { head, keepAlive: isKept } = lines(
       'PUT /v1/kv/a?b HTTP/1.1',
       'HOST:x',
       'Content-Length: 12',
@@ -50,7 +50,7 @@ describe('the head of a request', () => {
     [['GET / HTTP/1.0'], false],
     [['GET / HTTP/1.0', host], false],
   ])('%j keeps the connection alive: %j', (parts, isKept) => {
-    expect(lines(...parts).isKept).toBe(isKept);
+    expect(lines(...parts).keepAlive).toBe(isKept);
   });
 
   it.each([

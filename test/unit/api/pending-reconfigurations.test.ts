@@ -13,13 +13,13 @@ it('measures from the first reconfiguration attempt until a new epoch is confirm
     attempts.ringChanged(ring, now);
   };
   show({}, 0);
-  expect(attempts.lastsMs(0, 50_000)).toBe(0);
+  expect(attempts.ageMs(0, 50_000)).toBe(0);
   show({ attempt: 4 }, 60_000);
   show({ attempt: 5 }, 65_000);
-  expect(attempts.lastsMs(0, 72_000)).toBe(12_000);
+  expect(attempts.ageMs(0, 72_000)).toBe(12_000);
   // One reconfiguration completed, and the next started before this worker received the ring.
   show({ epoch: 5, attempt: 6 }, 80_000);
-  expect(attempts.lastsMs(0, 81_000)).toBe(1_000);
+  expect(attempts.ageMs(0, 81_000)).toBe(1_000);
   show({ epoch: 6 }, 82_000);
-  expect(attempts.lastsMs(0, 99_000)).toBe(0);
+  expect(attempts.ageMs(0, 99_000)).toBe(0);
 });

@@ -17,7 +17,7 @@ it('does not start to wait after a revocation during the first read', () => {
       done: ({ type }) => results.push(type),
     },
     { store, clock: { now: () => 0 }, timers: { after: () => () => undefined } } as never,
-    { isGone: false, whenBarred: (end) => listeners.push(end) },
+    { isGone: false, onRevoked: (end) => listeners.push(end) },
   ).start();
   for (const revoke of listeners) revoke();
   reads[0]?.({ type: 'missing' });

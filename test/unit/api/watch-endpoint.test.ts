@@ -22,7 +22,7 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
       },
     } as unknown as KvBackend;
     const service = new KvService({ store, authorizer: null } as KvServiceOptions);
-    const endpoint = new WatchEndpoint({ service, metrics: { counted: () => undefined } });
+    const endpoint = new WatchEndpoint({ service, metrics: { count: () => undefined } });
     const watched = [{ text: 'a', isPrefix: false, bytes: bytes('a') }];
     const call = { type: 'watch', watched, hasValues: false, isInitial: false, since: '', waitMs: null };
     let takes = true;
@@ -38,7 +38,7 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
         end: () => undefined,
       } as never);
     };
-    endpoint.perform('GET', call as never, bytes(''), respond, { whenBarred: () => undefined } as never);
+    endpoint.perform('GET', call as never, bytes(''), respond, { onRevoked: () => undefined } as never);
     const writtenWithin = (ms: number) => {
       written = 0;
       jest.advanceTimersByTime(ms);

@@ -15,7 +15,7 @@ function compactedSeq(
 ) {
   const found = { lastSeq, commitSeq: lastSeq, appliedSeq: lastSeq - 1, tail: [entry(1, lastSeq)], logBytes };
   const worker = new ScriptedWorker(found);
-  const replicas = { inspect: () => [worker.replica], readPast: () => undefined };
+  const replicas = { inspect: () => [worker.replica], readHistory: () => undefined };
   prepare((afterSeq) => {
     const feed = new CommittedFeed({ replicas, send: () => undefined, missed: () => false });
     feed.follow(0, afterSeq);

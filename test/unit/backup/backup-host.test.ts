@@ -25,7 +25,7 @@ class Scene {
     ...{ worker: 'w', tablePath: 'table.db' },
     replicas: () => ({
       inspect: () => replicas,
-      readPast: () => undefined,
+      readHistory: () => undefined,
       foundCorruption: () => undefined,
     }),
     report: (_controller, report) => this.reports.push(report),

@@ -22,7 +22,7 @@ class BusyLogs {
     });
   }
 
-  readPast(
+  readHistory(
     partition: number,
     { fromSeq, bytesMax }: HistoryRead,
     done: (outcome: HistoryReadOutcome) => void,

@@ -30,7 +30,7 @@ async function restored(existing: 'keep' | 'replace') {
     store,
     clock: new SystemClock(),
     limits: defaultLimits,
-    existing,
+    onConflict: existing,
     isDryRun: false,
   });
   await rows.write([parseImportRow({ key: 'a', value: 'old' }, 'it', defaultLimits, 0)]);

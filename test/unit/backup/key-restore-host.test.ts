@@ -19,7 +19,7 @@ const order: KeyRestoreTask = {
 };
 
 let host: KeyRestoreSupervisor;
-afterEach(() => host.controllerGone('c'));
+afterEach(() => host.controllerDisconnected('c'));
 
 /** Starts a host whose reader returns `parts` and then rejects with `failure`, if one is given. */
 function start(parts: KeyPart[], failure?: KeyReaderFailure) {
@@ -64,7 +64,7 @@ it('writes absent keys and reports the outcome counts', async () => {
     { rows: [], done: 8, ended: 2 },
   ]);
   store.rows.set('a', { version: { epoch: 1, seq: 1 }, contentType: '', value: Buffer.from('2') });
-  host.order('c', order);
+  host.handleCommand('c', order);
   expect(await over).toMatchObject({
     ...{ state: 'done', id: '2026', instantMs: 5, partitions: 8, done: 8 },
     counts: { created: 1, replaced: 0, equal: 0, kept: 1, ownerless: 0, ended: 3 },
@@ -76,10 +76,10 @@ it('writes absent keys and reports the outcome counts', async () => {
 
 it('distinguishes transient from permanent failures', async () => {
   const away = start([], new KeyReaderFailure('the bucket is away', true));
-  host.order('c', order);
+  host.handleCommand('c', order);
   expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is away', done: 3 });
   const wrong = start([], new KeyReaderFailure('there is no backup', false));
-  host.order('c', order);
+  host.handleCommand('c', order);
   expect(await wrong.over).toMatchObject({ state: 'failed', reason: 'there is no backup' });
 });
 
@@ -87,9 +87,9 @@ it('stops when the controller disconnects', async () => {
   const rows = [{ key: 'a', value: '1' }];
   const { store, ends, reports } = start(Array.from({ length: 50 }, () => ({ rows, done: 4, ended: 0 })));
   store.held = [];
-  host.order('c', order);
+  host.handleCommand('c', order);
   await new Promise((resolve) => setImmediate(resolve));
-  host.controllerGone('c');
+  host.controllerDisconnected('c');
   store.release();
   // The store and the reader are in memory, so all remaining work finishes within this event loop iteration.
   await new Promise((resolve) => setImmediate(resolve));
@@ -108,7 +108,7 @@ it.each([
     { rows: [{ key: 'a', value: '1' }], done: 4, ended: 0 },
     { rows: [row], done: 8, ended: 0 },
   ]);
-  host.order('c', order);
+  host.handleCommand('c', order);
   const { state, counts, reason } = await over;
   expect([state, counts.created]).toEqual(['failed', 1]);
   expect(reason).toContain(setting);

@@ -26,7 +26,7 @@ class Scene {
   readonly reports: [controller: string, report: LogArchiveReport][] = [];
   readonly host = new LogArchiveSupervisor({
     worker: 'w',
-    replicas: () => ({ inspect: () => replicas, readPast: () => undefined }),
+    replicas: () => ({ inspect: () => replicas, readHistory: () => undefined }),
     report: (controller, report) => this.reports.push([controller, report]),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
     startChild: (told, ended) => {

@@ -249,7 +249,7 @@ describe('a failover', () => {
     workers.publish(ringOf(2, 5, 'a'));
     workers.a.replicas.takeRead().done(found);
     expect(readBack).toEqual([found]);
-    expect(workers.a.coordinator.counts.forwardsBroken).toBe(2);
+    expect(workers.a.coordinator.counts.forwardFailures).toBe(2);
   });
 
   it('retries on the new primary a read that the old one has not responded to', () => {
@@ -354,7 +354,7 @@ describe('reads that any replica can serve', () => {
 
 describe('admission', () => {
   it('rejects requests above the count or byte limit, and accepts them again later', () => {
-    workers = new JoinedWorkers({ requestsMax: 2, requestBytesMax: 10 });
+    workers = new JoinedWorkers({ maxRequests: 2, maxRequestBytes: 10 });
     workers.publish(ringOf(1, 4, 'a'));
     write({ value: new Uint8Array(8) });
     write({ value: new Uint8Array(8) });
@@ -369,7 +369,7 @@ describe('admission', () => {
   });
 
   it('also limits requests forwarded by peers', () => {
-    workers = new JoinedWorkers({ requestsMax: 1 });
+    workers = new JoinedWorkers({ maxRequests: 1 });
     workers.publish(ringOf(1, 4, 'b'));
     write();
     workers.deliver();

@@ -2,16 +2,16 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { InFlightRequests } from '../../../node/cluster/coordinator/in-flight-requests.js';
-import { readRequest, type Request } from '../../../node/cluster/coordinator/request.js';
+import { createReadRequest, type Request } from '../../../node/cluster/coordinator/request.js';
 
 function requestNumber(deadline: number): Request {
   const operation = { key: new Uint8Array([1]), consistency: 'linearizable', atLeast: null } as const;
-  return readRequest({ ...operation, headOnly: false }, deadline, () => undefined);
+  return createReadRequest({ ...operation, headOnly: false }, deadline, () => undefined);
 }
 
 function listed(requests: InFlightRequests): number[] {
   const found: number[] = [];
-  for (let next = requests.first; next !== null; next = next.later) found.push(next.deadline);
+  for (let next = requests.first; next !== null; next = next.next) found.push(next.deadline);
   return found;
 }
 

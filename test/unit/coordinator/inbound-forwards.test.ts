@@ -27,8 +27,8 @@ class Receiver {
       local,
       send: (_peer, message) => this.sent.push(message),
       bulkBytesTo: () => this.bulkBytes,
-      requestsMax: 100,
-      requestBytesMax: 1_000_000,
+      maxRequests: 100,
+      maxRequestBytes: 1_000_000,
       largeWrites: new LargeWriteLimiter({
         limits: defaultLimits,
         clock: { now: () => 0, wall: () => 0 },

@@ -76,7 +76,7 @@ export class ScriptedReplicas implements LocalReplicas {
     throw new Error('nobody watches here');
   }
 
-  readPast(): void {
+  readHistory(): void {
     throw new Error('nobody looks back here');
   }
 

@@ -28,7 +28,7 @@ describe('a congested peer connection', () => {
 
   beforeEach(() => {
     calls = [];
-    workers = new JoinedWorkers({ whenRoom: (_peer, run) => calls.push(run) });
+    workers = new JoinedWorkers({ whenWritable: (_peer, run) => calls.push(run) });
     workers.publish(ringOf(1, 4, 'b'));
   });
 

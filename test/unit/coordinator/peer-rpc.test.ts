@@ -7,14 +7,14 @@ function asked() {
   const sent: PeerMessage[] = [];
   const send = (_peer: string, message: PeerMessage) => void sent.push(message);
   const clock = { now: () => 0, wall: () => 0 };
-  const questions = new PeerRpc({ clock, send, isConnected: () => true });
-  questions.answer('number', (body, answer) => {
+  const rpc = new PeerRpc({ clock, send, isConnected: () => true });
+  rpc.register('number', (body, answer) => {
     decode(u32, body);
     answer(body);
   });
-  questions.answer('change', () => undefined);
+  rpc.register('change', () => undefined);
   const ask = (id: number, kind: string, body: Uint8Array) =>
-    questions.message('b', { type: 'ask', id, kind, body, deadlineMs: 1_000 });
+    rpc.peerMessage('b', { type: 'ask', id, kind, body, deadlineMs: 1_000 });
   const results = () => sent.map((message) => (message.type === 'answer' ? message.result : message.type));
   return { ask, results };
 }

@@ -79,7 +79,7 @@ class Cluster {
       ring: () => this.ring,
       write: () => undefined,
       readChanges: () => undefined,
-      readPast: () => undefined,
+      readHistory: () => undefined,
       awaitCommit: () => undefined,
       logTime: () => null,
       read: (partition, _epoch, { key }, done) => {

@@ -24,7 +24,7 @@ class Voters {
   now = 0;
   readonly reads: HistoryRead[] = [];
   readonly away = new Set<WorkerId>();
-  private readonly questions = new Map<WorkerId, PeerRpc>();
+  private readonly rpc = new Map<WorkerId, PeerRpc>();
   private readonly histories = new Map<WorkerId, HistoryService>();
 
   constructor(
@@ -34,10 +34,10 @@ class Voters {
     const clock = { now: () => this.now, wall: () => 0 };
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
-      const send = (peer: WorkerId, message: PeerMessage) => this.questions.get(peer)?.message(id, message);
-      const questions = new PeerRpc({ clock, isConnected, send });
-      this.questions.set(id, questions);
-      const options = { id, clock, isConnected, questions, local: this.replicaOf(id) };
+      const send = (peer: WorkerId, message: PeerMessage) => this.rpc.get(peer)?.peerMessage(id, message);
+      const rpc = new PeerRpc({ clock, isConnected, send });
+      this.rpc.set(id, rpc);
+      const options = { id, clock, isConnected, rpc, local: this.replicaOf(id) };
       this.histories.set(id, new HistoryService(options, defaultLimits));
     }
   }
@@ -53,7 +53,7 @@ class Voters {
             ? { type: 'found', entries: [], through: { epoch: 1, seq: lastSeq } }
             : { type: 'notApplied', reason: 'moved', detail: 'not here' },
         ),
-      readPast: (_partition: number, read: HistoryRead, done: (outcome: object) => void) => {
+      readHistory: (_partition: number, read: HistoryRead, done: (outcome: object) => void) => {
         this.reads.push(read);
         const baseSeq = this.baseSeqs[id] ?? 0;
         const first = Math.max(read.fromSeq, baseSeq + 1);
@@ -71,7 +71,7 @@ class Voters {
     this.histories.get(id)?.read({ ...plain, ...query }, (found) => (result = found));
     for (let step = 0; result === undefined && step < 1_000; step += 1) {
       this.now += 50;
-      for (const questions of this.questions.values()) questions.tick();
+      for (const rpc of this.rpc.values()) rpc.tick();
       for (const histories of this.histories.values()) histories.tick();
     }
     return result;
@@ -128,11 +128,11 @@ it('reads the expiry record of a key from the partition of that key', () => {
   const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };
   const local = {
     ring: () => ({ partitionCount, partitions: Array.from({ length: partitionCount }, () => record) }),
-    readPast: (partition: number) => asked.push(partition),
+    readHistory: (partition: number) => asked.push(partition),
   } as unknown as LocalReplicas;
   const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
-  const questions = new PeerRpc({ ...options, send: () => undefined });
-  const histories = new HistoryService({ ...options, id: 'a', questions, local }, defaultLimits);
+  const rpc = new PeerRpc({ ...options, send: () => undefined });
+  const histories = new HistoryService({ ...options, id: 'a', rpc, local }, defaultLimits);
   const key = bytes('session');
   const query = {
     key: expiryRecordKey(key),

@@ -13,7 +13,7 @@ function suspended(forMs: number): { hasLease: boolean; jumps: number } {
   a.suspendedMs = forMs;
   a.pass(defaultLimits.tickIntervalMs);
   const { leaseUntil = 0 } = a.replica.leader?.peers.get('b') ?? {};
-  return { hasLease: leaseUntil > a.now, jumps: a.worker.measured.clockJumps };
+  return { hasLease: leaseUntil > a.now, jumps: a.worker.stats.clockJumps };
 }
 
 describe('a primary whose host was suspended', () => {

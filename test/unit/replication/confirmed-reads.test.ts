@@ -25,7 +25,7 @@ describe('a primary in the confirmed read mode', () => {
     expect(requests).toHaveLength(1);
     a.from('b', a.ackMessage(2, 0, requests[0]?.round));
     expect(answers.flat().map(({ type }) => type)).toEqual(['missing', 'missing', 'missing']);
-    expect(a.worker.measured).toMatchObject({ readsByLease: 0, readsByRound: 3 });
+    expect(a.worker.stats).toMatchObject({ readsByLease: 0, readsByRound: 3 });
   });
 
   it('also confirms writes that append no log entry', () => {
@@ -42,6 +42,6 @@ describe('a primary in the lease read mode', () => {
   it('responds to reads immediately under its read lease', () => {
     const a = leased('lease');
     expect(a.ask('x')).toHaveLength(1);
-    expect(a.worker.measured).toMatchObject({ readsByLease: 1, readsByRound: 0 });
+    expect(a.worker.stats).toMatchObject({ readsByLease: 1, readsByRound: 0 });
   });
 });

@@ -135,14 +135,14 @@ export class ScriptedWorker {
         },
       },
       restorer: {
-        take: () => {
+        advance: () => {
           this.restoresAsked += 1;
           return { failed: '', found: null, made: null };
         },
       },
       defer: (run) => this.deferred.push(run),
       observe: () => undefined,
-      deletePutAside: (number) => this.deletedAside.push(number),
+      deleteQuarantined: (number) => this.deletedAside.push(number),
       stop: (reason, isKept) => this.stops.push(isKept ? `${reason} (kept)` : reason),
     });
     this.worker.start();
@@ -171,7 +171,7 @@ export class ScriptedWorker {
       has: (_partition, key) => this.lookUp(key) !== null,
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partition, read) => this.rangeOf(read),
-      getReply: (_partition, recordId) => this.replies.get(recordIdScope(recordId)) ?? null,
+      getIdempotencyRecord: (_partition, recordId) => this.replies.get(recordIdScope(recordId)) ?? null,
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
@@ -186,17 +186,17 @@ export class ScriptedWorker {
         });
       },
       checkpoint: (done) => this.checkpoints.push(done),
-      openCopy: (_partition, done) => {
+      openSnapshot: (_partition, done) => {
         this.copiesOpened += 1;
         const handle = this.copiesOpened;
         this.deferred.push(() => done({ handle, atSeq: this.replica.log.appliedSeq }));
       },
-      readCopy: (_handle, _bytesMax, done) => {
+      readSnapshot: (_handle, _bytesMax, done) => {
         this.deferred.push(() => done({ rows: new Uint8Array(10), last: false }));
       },
-      closeCopy: () => undefined,
+      closeSnapshot: () => undefined,
       stage: (_partition, _stage, done) => this.deferred.push(() => done('staged')),
-      installCopy: () => undefined,
+      installSnapshot: () => undefined,
       drop: (partition, done) => {
         this.dropped.push(partition);
         this.deferred.push(done);

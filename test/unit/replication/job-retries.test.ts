@@ -210,7 +210,7 @@ describe('the dead-letter queue', () => {
       expect(dead.startsWith(`${name}~dead/${job.slice(name.length)}~`)).toBe(true);
       expect(textOf(written(queue, Buffer.from(dead)))).toBe('payload');
       expect(storedKeys(queue)).toEqual([dead]);
-      expect(queue.a.worker.measured.jobsDeadLettered).toBe(1);
+      expect(queue.a.worker.stats.jobsDeadLettered).toBe(1);
       expect(queue.claim()).toBeUndefined();
       queue.lead();
       expect(queue.claim()).toBeUndefined();

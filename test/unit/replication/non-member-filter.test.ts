@@ -47,7 +47,7 @@ describe('a worker that is not a ring member', () => {
     a.pass(100);
     expect([a.worker.ring()?.version, a.replica.promisedEpoch]).toEqual([ring.version, 2]);
     expect(a.replica.leader?.active).toBe(true);
-    expect(a.worker.measured.strangersIgnored).toBe(2);
+    expect(a.worker.stats.strangersIgnored).toBe(2);
   });
 
   it('is trusted once it is added to the ring', () => {
@@ -82,7 +82,7 @@ describe('an out-of-range epoch', () => {
       refused: 'such an epoch is impossible',
       items: [],
     });
-    expect([a.replica.promisedEpoch, a.worker.measured.impossibleEpochs]).toEqual([2, 1]);
+    expect([a.replica.promisedEpoch, a.worker.stats.impossibleEpochs]).toEqual([2, 1]);
   });
 
   it('is rejected from a leader and in a ring', () => {
@@ -93,7 +93,7 @@ describe('an out-of-range epoch', () => {
     a.worker.controllerRequest('controller', { type: 'ring', payload });
     a.settle();
     expect([a.replica.promisedEpoch, a.worker.ring()?.version]).toEqual([2, ring.version]);
-    expect(a.worker.measured.impossibleEpochs).toBe(3);
+    expect(a.worker.stats.impossibleEpochs).toBe(3);
   });
 
   it('has an equivalent for boot counts: a peer with an out-of-range count is ignored', () => {

@@ -21,8 +21,8 @@ function started(found: SerializedPolicy | null) {
   const adopted: number[] = [];
   const disk: (() => void)[] = [];
   const access: PolicyStore = {
-    found,
-    keep: ({ hash }, done) => disk.push(() => done(hash === 'good')),
+    stored: found,
+    save: ({ hash }, done) => disk.push(() => done(hash === 'good')),
     adopt: ({ version }) => adopted.push(version),
   };
   const a = new ScriptedWorker({}, {}, { access });

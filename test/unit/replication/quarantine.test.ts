@@ -18,7 +18,7 @@ describe('a worker with quarantined local stores', () => {
     a.diskMeasured({ freeBytes: 1_000, putAside });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ putAside, hasDiskPressure: true });
-    expect(a.worker.putAside).toEqual({ count: 2, bytes: 30_000, retainedCount: 1, retainedBytes: 10_000 });
+    expect(a.worker.quarantine).toEqual({ count: 2, bytes: 30_000, retainedCount: 1, retainedBytes: 10_000 });
   });
 
   it('deletes one only on a valid command, and never a retained one', () => {

@@ -28,7 +28,7 @@ it('keeps each response within the message size limit, and eventually returns al
       after: { epoch: 1, seq },
     }));
     const told: PartitionChanges[] = [];
-    answers.answer({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => told.push(...parts));
+    answers.serve({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => told.push(...parts));
     expect(encode(changesResponseCodec, { parts: told, ringVersion: 1 }).length).toBeLessThan(
       messageBytesMax,
     );
@@ -47,7 +47,7 @@ it('does not withhold the positions of healthy partitions while another partitio
   const answers = new ChangeFeedServer(local, { now: () => now, wall: () => 0 }, () => undefined);
   const partitions = [0, 1].map((partition) => ({ partition, epoch: 1, after: null }));
   const received: PartitionChanges[] = [];
-  answers.answer({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
+  answers.serve({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
   now = 1_000;
   answers.tick();
   expect(received).toMatchObject([{ partition: 1, state: 'found' }]);

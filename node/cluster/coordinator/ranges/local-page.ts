@@ -30,134 +30,135 @@ import { readValues } from './read-values.js';
 const spareShare = 1.5;
 const spareRows = 3;
 /** Approximate CPU costs, in microseconds. */
-const togetherCost = 10;
+const batchedReadCost = 10;
 const stepCost = 20;
 const rowCost = 1;
 const countedCost = 0.2;
 
 export class LocalPageReader {
-  private readonly runs: PartitionScan[];
-  private lookedAt = 0;
+  private readonly scans: PartitionScan[];
+  private firstReadsDone = 0;
   private reading = 0;
-  private more: number;
+  private batchRows: number;
 
   constructor(
     private readonly local: LocalReplicas,
-    private readonly turns: EventLoopBudget,
-    private readonly question: RangeRequest,
+    private readonly budget: EventLoopBudget,
+    private readonly request: RangeRequest,
     /** Called exactly once. */
-    private readonly done: (answer: RangeResponse) => void,
+    private readonly done: (respond: RangeResponse) => void,
   ) {
-    const { partitions, start, end, isReverse, wanted, limit } = question;
+    const { partitions, start, end, isReverse, wanted, limit } = request;
     const isAlone = partitions.length === 1;
     const share = Math.ceil((limit * spareShare) / partitions.length) + spareRows;
-    this.more = isAlone ? limit : Math.min(limit, share);
-    const enough = wanted === 'count' ? Infinity : this.more;
+    this.batchRows = isAlone ? limit : Math.min(limit, share);
+    const enough = wanted === 'count' ? Infinity : this.batchRows;
     // With several partitions, read only keys first, and then the values that are needed.
     const first = wanted === 'values' && !isAlone ? 'keys' : wanted;
     const next = isReverse ? (end ?? keyspaceEnd) : start;
-    this.runs = partitions.map(
-      ({ partition, epoch }) => new PartitionScan(partition, epoch, question, first, next, enough),
+    this.scans = partitions.map(
+      ({ partition, epoch }) => new PartitionScan(partition, epoch, request, first, next, enough),
     );
   }
 
   start(): void {
-    const [first] = this.runs;
-    if (this.runs.length === 1 || this.question.wanted === 'count' || !first?.next) this.readOn(this.runs);
-    else this.lookAtAll(first.step(first.next), 0);
+    const [first] = this.scans;
+    if (this.scans.length === 1 || this.request.wanted === 'count' || !first?.next)
+      this.continueScans(this.scans);
+    else this.readFirstOfAll(first.nextRead(first.next), 0);
   }
 
   /** Performs the first read, which is the same for all partitions, so that the table can batch it. */
-  private lookAtAll(read: RangeRead, from: number): void {
-    for (let at = from; at < this.runs.length; at += thresholds.listingPartitionsPerStep) {
-      if (this.turns.isSpent) return this.turns.wait(() => this.lookAtAll(read, at));
-      const runs = this.runs.slice(at, at + thresholds.listingPartitionsPerStep);
-      const asked = { ...read, together: runs.map(({ partition }) => partition) };
-      for (const run of runs) this.lookAt(run, asked);
-      this.turns.spend(runs.length * (togetherCost + rowCost * read.limit));
+  private readFirstOfAll(read: RangeRead, from: number): void {
+    for (let at = from; at < this.scans.length; at += thresholds.listingPartitionsPerStep) {
+      if (this.budget.isSpent) return this.budget.wait(() => this.readFirstOfAll(read, at));
+      const scans = this.scans.slice(at, at + thresholds.listingPartitionsPerStep);
+      const batchRead = { ...read, together: scans.map(({ partition }) => partition) };
+      for (const scan of scans) this.readFirst(scan, batchRead);
+      this.budget.spend(scans.length * (batchedReadCost + rowCost * read.limit));
     }
   }
 
-  private lookAt(run: PartitionScan, read: RangeRead): void {
-    this.local.readRange(run.partition, run.epoch, read, (outcome) => {
-      run.take(outcome);
-      this.lookedAt += 1;
-      if (this.lookedAt === this.runs.length) this.readOn(this.runs);
+  private readFirst(scan: PartitionScan, read: RangeRead): void {
+    this.local.readRange(scan.partition, scan.epoch, read, (outcome) => {
+      scan.addOutcome(outcome);
+      this.firstReadsDone += 1;
+      if (this.firstReadsDone === this.scans.length) this.continueScans(this.scans);
     });
   }
 
-  private readOn(runs: readonly PartitionScan[]): void {
-    this.reading = runs.length;
-    if (runs.length === 0) return this.settled();
-    for (const run of runs) this.advance(run);
+  private continueScans(scans: readonly PartitionScan[]): void {
+    this.reading = scans.length;
+    if (scans.length === 0) return this.onScansSettled();
+    for (const scan of scans) this.advance(scan);
   }
 
-  private advance(run: PartitionScan): void {
-    while (!run.isSettled && run.next !== null) {
-      if (this.turns.isSpent) return this.turns.wait(() => this.advance(run));
-      const step = { isAnswered: false, isLate: false };
-      this.local.readRange(run.partition, run.epoch, run.step(run.next), (outcome) => {
-        run.take(outcome);
-        if (outcome.type === 'found') this.turns.spend(countedCost * outcome.count);
-        step.isAnswered = true;
-        if (step.isLate) this.advance(run);
+  private advance(scan: PartitionScan): void {
+    while (!scan.isSettled && scan.next !== null) {
+      if (this.budget.isSpent) return this.budget.wait(() => this.advance(scan));
+      const step = { hasResult: false, isLate: false };
+      this.local.readRange(scan.partition, scan.epoch, scan.nextRead(scan.next), (outcome) => {
+        scan.addOutcome(outcome);
+        if (outcome.type === 'found') this.budget.spend(countedCost * outcome.count);
+        step.hasResult = true;
+        if (step.isLate) this.advance(scan);
       });
-      this.turns.spend(stepCost + rowCost * run.rows.length);
+      this.budget.spend(stepCost + rowCost * scan.rows.length);
       step.isLate = true;
-      if (!step.isAnswered) return;
+      if (!step.hasResult) return;
     }
     this.reading -= 1;
-    if (this.reading === 0) this.settled();
+    if (this.reading === 0) this.onScansSettled();
   }
 
-  private settled(): void {
-    const { limit, isReverse, wanted } = this.question;
-    const answering = this.runs.filter(({ refusal }) => refusal === null);
-    const merged = mergeRangeResults(answering, limit, isReverse);
-    const short = wanted === 'count' ? [] : this.runsToReadOn(answering, merged);
-    if (short.length === 0) return this.finish(merged);
-    this.more *= 2;
-    for (const run of short) run.enough = run.rows.length + this.more;
-    this.readOn(short);
+  private onScansSettled(): void {
+    const { limit, isReverse, wanted } = this.request;
+    const succeeded = this.scans.filter(({ rejection }) => rejection === null);
+    const merged = mergeRangeResults(succeeded, limit, isReverse);
+    const unfinished = wanted === 'count' ? [] : this.scansToContinue(succeeded, merged);
+    if (unfinished.length === 0) return this.finish(merged);
+    this.batchRows *= 2;
+    for (const scan of unfinished) scan.rowTarget = scan.rows.length + this.batchRows;
+    this.continueScans(unfinished);
   }
 
   /** Returns the scans that bound the merged result and must continue, or none if the page is complete. */
-  private runsToReadOn(
-    answering: readonly PartitionScan[],
+  private scansToContinue(
+    succeeded: readonly PartitionScan[],
     { rows, next }: PartitionRangeResult,
   ): PartitionScan[] {
-    if (next === null || rows.length >= this.question.limit) return [];
-    const place = toKeyString(next);
-    const bounding = answering.filter((run) => run.next !== null && toKeyString(run.next) === place);
-    return bounding.some((run) => run.isFull) ? [] : bounding;
+    if (next === null || rows.length >= this.request.limit) return [];
+    const position = toKeyString(next);
+    const bounding = succeeded.filter((scan) => scan.next !== null && toKeyString(scan.next) === position);
+    return bounding.some((scan) => scan.isFull) ? [] : bounding;
   }
 
   private finish(merged: PartitionRangeResult): void {
-    const { wanted, partitions } = this.question;
-    if (wanted !== 'values' || partitions.length === 1) return this.answer(merged, []);
-    readValues({ local: this.local, turns: this.turns }, this.question, merged, (part, refused) =>
-      this.answer(part, refused),
+    const { wanted, partitions } = this.request;
+    if (wanted !== 'values' || partitions.length === 1) return this.respond(merged, []);
+    readValues({ local: this.local, budget: this.budget }, this.request, merged, (part, refused) =>
+      this.respond(part, refused),
     );
   }
 
-  private answer(
+  private respond(
     merged: PartitionRangeResult,
-    refusedValues: { partition: number; refusal: NotApplied }[],
+    refusedValues: { partition: number; rejection: NotApplied }[],
   ): void {
-    const { bytesMax, limit, isReverse, start, wanted } = this.question;
+    const { bytesMax, limit, isReverse, start, wanted } = this.request;
     let count = 0;
-    const refused = refusedValues.map(({ partition, refusal }) => ({ partition, ...fieldsOf(refusal) }));
-    for (const { partition, refusal, count: counted } of this.runs) {
-      if (refusal === null) count += counted;
-      else refused.push({ partition, ...fieldsOf(refusal) });
+    const refused = refusedValues.map(({ partition, rejection }) => ({ partition, ...fieldsOf(rejection) }));
+    for (const { partition, rejection, count: counted } of this.scans) {
+      if (rejection === null) count += counted;
+      else refused.push({ partition, ...fieldsOf(rejection) });
     }
     const part = truncateChunk({ ...merged, count }, limit, bytesMax, isReverse);
-    const isOfDeadlines = wanted === 'values' && isInternalKey(toKeyString(start));
-    const rows = isOfDeadlines ? part.rows.map((row) => this.toldOutside(row)) : part.rows;
+    const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));
+    const rows = isExpiryListing ? part.rows.map((row) => this.withTtl(row)) : part.rows;
     this.done({ ...part, rows, refused, ringVersion: this.local.ring()?.version ?? 0 });
   }
 
-  private toldOutside(row: RangeRow): RangeRow {
+  private withTtl(row: RangeRow): RangeRow {
     const partition = partitionOf(dataKeyOf(row.key), this.local.ring()?.partitionCount ?? 1);
     return withRemainingTtl(row, this.local.logTime(partition));
   }

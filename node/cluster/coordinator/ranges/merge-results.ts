@@ -23,7 +23,7 @@ export function mergeRangeResults(
   const [only] = parts;
   const isAlone = parts.length === 1 && only !== undefined;
   const sorted = isAlone ? only.rows : isInKeyOrder(rowsUpTo(parts, next, isReverse), isReverse);
-  const rows = sorted.filter(isFirstOfItsKind);
+  const rows = sorted.filter(isFirstOccurrence);
   const last = rows[limit - 1];
   if (rows.length <= limit || last === undefined) return { rows, next };
   return { rows: rows.slice(0, limit), next: resumePositionAfter(last, isReverse) };
@@ -32,14 +32,14 @@ export function mergeRangeResults(
 /** Returns the earliest position, in read order, at which a part was truncated, or null if none was. */
 function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');
-  let found: { place: Uint8Array; text: string } | null = null;
+  let found: { position: Uint8Array; text: string } | null = null;
   for (const { next } of parts) {
     if (next === null) continue;
     const text = toKeyString(next);
     if (found === null || (takesSmallest ? text < found.text : text > found.text))
-      found = { place: next, text };
+      found = { position: next, text };
   }
-  return found?.place ?? null;
+  return found?.position ?? null;
 }
 
 /**
@@ -51,12 +51,12 @@ function rowsUpTo(
   next: Uint8Array | null,
   isReverse: boolean,
 ): KeyedRow[] {
-  const place = next === null ? null : toKeyString(next);
+  const position = next === null ? null : toKeyString(next);
   const found: KeyedRow[] = [];
   for (const { rows } of parts) {
     for (const row of rows) {
       const text = toKeyString(row.key);
-      if (place !== null && (isReverse ? text < place : text >= place)) break;
+      if (position !== null && (isReverse ? text < position : text >= position)) break;
       found.push({ row, text });
     }
   }
@@ -64,7 +64,7 @@ function rowsUpTo(
 }
 
 /** Returns false for a repeated common prefix. Its keys span many partitions, but it is listed only once. */
-function isFirstOfItsKind(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
+function isFirstOccurrence(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];
   if (row.version !== null || before?.version !== null) return true;
   return toKeyString(row.key) !== toKeyString(before.key);

@@ -13,64 +13,64 @@ import {
 import { groupByDelimiter } from './delimiter-grouping.js';
 
 /** Number of keys that one step of a count scans. */
-const countedAtOnce = 20_000;
+const countBatchSize = 20_000;
 
 export class PartitionScan {
   readonly rows: RangeRow[] = [];
   count = 0;
-  refusal: NotApplied | null = null;
+  rejection: NotApplied | null = null;
   private bytes = 0;
 
   constructor(
     readonly partition: number,
     readonly epoch: number,
-    private readonly question: RangeRequest,
+    private readonly request: RangeRequest,
     private readonly wanted: RangeProjection,
     /** The position at which to resume, or null if the range is exhausted. */
     public next: Uint8Array | null,
     /** Number of rows at which the scan pauses. */
-    public enough: number,
+    public rowTarget: number,
   ) {}
 
   get isSettled(): boolean {
-    if (this.next === null || this.refusal !== null) return true;
-    return this.rows.length >= this.enough || this.isFull;
+    if (this.next === null || this.rejection !== null) return true;
+    return this.rows.length >= this.rowTarget || this.isFull;
   }
 
   /** True if the values have reached the response size limit. */
   get isFull(): boolean {
-    return this.bytes >= this.question.bytesMax;
+    return this.bytes >= this.request.bytesMax;
   }
 
   /** Returns the read that continues the scan at `next`. */
-  step(next: Uint8Array): RangeRead {
-    const { start, end, isReverse, bytesMax, consistency } = this.question;
+  nextRead(next: Uint8Array): RangeRead {
+    const { start, end, isReverse, bytesMax, consistency } = this.request;
     return {
       range: remainingRange({ start, end }, next, isReverse),
       wanted: this.wanted,
       isReverse,
-      limit: this.wanted === 'count' ? countedAtOnce : this.enough - this.rows.length,
+      limit: this.wanted === 'count' ? countBatchSize : this.rowTarget - this.rows.length,
       bytesMax: bytesMax - this.bytes,
       consistency,
     };
   }
 
-  take(outcome: RangeOutcome): void {
+  addOutcome(outcome: RangeOutcome): void {
     if (outcome.type === 'notApplied') {
-      this.refusal = outcome;
+      this.rejection = outcome;
       return;
     }
     this.next = outcome.next;
     this.count += outcome.count;
-    for (const row of outcome.rows) this.add(groupByDelimiter(row, this.question));
+    for (const row of outcome.rows) this.add(groupByDelimiter(row, this.request));
   }
 
   private add(row: RangeRow): void {
     const last = this.rows.at(-1);
     if (row.version === null) {
       // Skip the remaining keys with this common prefix.
-      const behind = resumePositionAfter(row, this.question.isReverse);
-      if (this.next !== null) this.next = this.furthest(this.next, behind);
+      const resumeAt = resumePositionAfter(row, this.request.isReverse);
+      if (this.next !== null) this.next = this.furthest(this.next, resumeAt);
       if (last?.version === null && toKeyString(last.key) === toKeyString(row.key)) return;
     }
     this.rows.push(row);
@@ -79,6 +79,6 @@ export class PartitionScan {
 
   private furthest(a: Uint8Array, b: Uint8Array | null): Uint8Array | null {
     if (b === null) return null;
-    return toKeyString(a) > toKeyString(b) === this.question.isReverse ? b : a;
+    return toKeyString(a) > toKeyString(b) === this.request.isReverse ? b : a;
   }
 }

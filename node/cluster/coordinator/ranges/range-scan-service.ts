@@ -14,15 +14,15 @@ const listingsMax = { keys: 256, values: 24, count: 64 };
 
 export class RangeScanService {
   private readonly open = new Set<RangeScan>();
-  private readonly inWork = { keys: 0, values: 0, count: 0 };
+  private readonly inFlight = { keys: 0, values: 0, count: 0 };
 
   constructor(
     private readonly options: RangeScanOptions,
     private readonly limits: Limits,
   ) {
-    options.questions.answer(rangeRpcKind, (body, answer) => {
-      const question = decode(rangeRequestCodec, body);
-      new LocalPageReader(options.local, options.turns, question, (found) =>
+    options.rpc.register(rangeRpcKind, (body, answer) => {
+      const request = decode(rangeRequestCodec, body);
+      new LocalPageReader(options.local, options.budget, request, (found) =>
         answer(encode(rangeResponseCodec, found)),
       ).start();
     });
@@ -33,12 +33,12 @@ export class RangeScanService {
    */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const { wanted } = query;
-    if (this.inWork[wanted] >= listingsMax[wanted])
+    if (this.inFlight[wanted] >= listingsMax[wanted])
       return done({ type: 'notApplied', reason: 'overloaded', detail: 'this worker lists too much already' });
-    this.inWork[wanted] += 1;
+    this.inFlight[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const listing = new RangeScan(this.options, query, deadline, (result) => {
-      this.inWork[wanted] -= 1;
+      this.inFlight[wanted] -= 1;
       this.open.delete(listing);
       done(result);
     });

@@ -18,7 +18,7 @@ import { hasHashTag, partitionOf } from '../../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
-import { describeRpcFailure, type PeerRpc, type RpcFailure } from '../peer-rpc.js';
+import { rpcFailureMessages, type PeerRpc, type RpcFailure } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeRangeResults } from './merge-results.js';
 import { LocalPageReader } from './local-page.js';
@@ -30,18 +30,18 @@ export interface RangeScanOptions {
   clock: Clock;
   local: LocalReplicas;
   isConnected: (peer: WorkerId) => boolean;
-  questions: PeerRpc;
-  turns: EventLoopBudget;
+  rpc: PeerRpc;
+  budget: EventLoopBudget;
 }
 
 export const rangeRpcKind = 'range';
-const patienceMs = 1_000;
-const pauseFirstMs = 25;
-const pauseMaxMs = 200;
+const baseTimeoutMs = 1_000;
+const minBackoffMs = 25;
+const maxBackoffMs = 200;
 /**
  * Standard deviations added to a worker's expected share of a page. Only one page in thousands needs more.
  */
-const deviationsMost = 4;
+const marginDeviations = 4;
 
 type Partitions = RangeRequest['partitions'];
 
@@ -50,7 +50,7 @@ interface Missing {
   detail: string;
 }
 
-const notAsked: Missing = { reason: 'unavailable', detail: 'not asked yet' };
+const notRequested: Missing = { reason: 'unavailable', detail: 'not asked yet' };
 const noRing: Missing = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
 export class RangeScan {
@@ -59,15 +59,15 @@ export class RangeScan {
   private count = 0;
   private range;
   /** The responses received in this round. */
-  private answers: RangeResponse[] = [];
+  private responses: RangeResponse[] = [];
   /** Partitions without a response in this round, with the reason. Null until there is a ring. */
   private missing: Map<number, Missing> | null = null;
-  private asking = 0;
+  private pendingRequests = 0;
   private attempts = 0;
   private round = 0;
-  private pauseMs = 0;
+  private backoffMs = 0;
   private retryAt = Infinity;
-  private isOver = false;
+  private isFinished = false;
 
   constructor(
     private readonly options: RangeScanOptions,
@@ -85,12 +85,12 @@ export class RangeScan {
 
   tick(now: number): void {
     if (now >= this.deadline) this.expire();
-    else if (this.retryAt <= now) this.ask();
+    else if (this.retryAt <= now) this.sendRequests();
   }
 
   /** Retries a paused listing immediately, because its partitions may be reachable now. */
   retry(): void {
-    if (this.retryAt < Infinity) this.ask();
+    if (this.retryAt < Infinity) this.sendRequests();
   }
 
   private beginRound(): void {
@@ -100,28 +100,28 @@ export class RangeScan {
     const partitions = hasHashTag(prefix)
       ? [partitionOf(prefix, ring.partitionCount)]
       : Array.from({ length: ring.partitionCount }, (_, partition) => partition);
-    this.answers = [];
+    this.responses = [];
     this.round += 1;
-    this.missing = new Map(partitions.map((partition) => [partition, notAsked]));
-    this.ask();
+    this.missing = new Map(partitions.map((partition) => [partition, notRequested]));
+    this.sendRequests();
   }
 
   private pause(): void {
-    this.pauseMs = Math.min(pauseMaxMs, Math.max(pauseFirstMs, this.pauseMs * 2));
-    this.retryAt = this.options.clock.now() + this.pauseMs;
+    this.backoffMs = Math.min(maxBackoffMs, Math.max(minBackoffMs, this.backoffMs * 2));
+    this.retryAt = this.options.clock.now() + this.backoffMs;
   }
 
-  private ask(): void {
+  private sendRequests(): void {
     this.retryAt = Infinity;
     const ring = this.options.local.ring();
     if (ring === null || this.missing === null) return this.beginRound();
     const groups = this.partitionsByWorker(ring, this.missing);
     this.attempts += 1;
     if (groups.size === 0) return this.pause();
-    this.asking = groups.size;
+    this.pendingRequests = groups.size;
     const { size } = this.missing;
     for (const [worker, partitions] of groups)
-      this.askWorker(worker, partitions, this.rowsWanted(partitions.length / size));
+      this.requestFrom(worker, partitions, this.rowsWanted(partitions.length / size));
   }
 
   private partitionsByWorker(ring: RingRecord, missing: Map<number, Missing>): Map<WorkerId, Partitions> {
@@ -145,17 +145,19 @@ export class RangeScan {
     return groups;
   }
 
-  private askWorker(worker: WorkerId, partitions: Partitions, limit: number): void {
-    const { id, local, turns, questions, clock } = this.options;
-    const question = this.questionFor(partitions, limit);
+  private requestFrom(worker: WorkerId, partitions: Partitions, limit: number): void {
+    const { id, local, budget, rpc, clock } = this.options;
+    const request = this.createRequest(partitions, limit);
     if (worker === id) {
-      new LocalPageReader(local, turns, question, (answer) => this.answered(partitions, answer)).start();
+      new LocalPageReader(local, budget, request, (response) =>
+        this.onResponse(partitions, response),
+      ).start();
       return;
     }
-    const leftMs = Math.min(patienceMs * (1 + this.attempts), this.deadline - clock.now());
-    questions.ask(worker, rangeRpcKind, encode(rangeRequestCodec, question), leftMs, (answer) => {
-      if (answer instanceof Uint8Array) this.answered(partitions, decodeAnswer(answer));
-      else this.unanswered(worker, partitions, answer);
+    const remainingMs = Math.min(baseTimeoutMs * (1 + this.attempts), this.deadline - clock.now());
+    rpc.call(worker, rangeRpcKind, encode(rangeRequestCodec, request), remainingMs, (response) => {
+      if (response instanceof Uint8Array) this.onResponse(partitions, decodeAnswer(response));
+      else this.onFailure(worker, partitions, response);
     });
   }
 
@@ -168,10 +170,10 @@ export class RangeScan {
     const missing = this.query.limit - this.rows.length;
     if (this.round > 1 || this.attempts > 1 || this.query.delimiter.length > 0) return missing;
     const deviation = Math.sqrt(missing * share * (1 - share));
-    return Math.min(missing, Math.ceil(missing * share + deviationsMost * deviation));
+    return Math.min(missing, Math.ceil(missing * share + marginDeviations * deviation));
   }
 
-  private questionFor(partitions: Partitions, limit: number): RangeRequest {
+  private createRequest(partitions: Partitions, limit: number): RangeRequest {
     const { wanted, isReverse, bytesMax, consistency, prefix, delimiter } = this.query;
     return {
       ...{ partitions, wanted, isReverse, consistency, prefix, delimiter },
@@ -181,37 +183,37 @@ export class RangeScan {
     };
   }
 
-  private unanswered(worker: WorkerId, partitions: Partitions, why: RpcFailure): void {
-    const detail = `${worker} ${describeRpcFailure[why]}`;
+  private onFailure(worker: WorkerId, partitions: Partitions, why: RpcFailure): void {
+    const detail = `${worker} ${rpcFailureMessages[why]}`;
     const reason = why === 'overloaded' ? 'overloaded' : 'unavailable';
     for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
-    this.settled();
+    this.onRequestSettled();
   }
 
-  private answered(partitions: Partitions, answer: RangeResponse | null): void {
-    if (answer !== null) {
+  private onResponse(partitions: Partitions, response: RangeResponse | null): void {
+    if (response !== null) {
       for (const { partition } of partitions) this.missing?.delete(partition);
-      for (const { partition, ...refusal } of answer.refused) this.missing?.set(partition, refusal);
-      this.answers.push(answer);
+      for (const { partition, ...rejection } of response.refused) this.missing?.set(partition, rejection);
+      this.responses.push(response);
     }
-    this.settled();
+    this.onRequestSettled();
   }
 
-  private settled(): void {
-    this.asking -= 1;
-    if (this.isOver || this.asking > 0) return;
+  private onRequestSettled(): void {
+    this.pendingRequests -= 1;
+    if (this.isFinished || this.pendingRequests > 0) return;
     if (this.missing === null || this.missing.size > 0) this.pause();
     else this.endRound();
   }
 
   private endRound(): void {
     const { limit, bytesMax, isReverse, wanted } = this.query;
-    const merged = mergeRangeResults(this.answers, limit - this.rows.length, isReverse);
+    const merged = mergeRangeResults(this.responses, limit - this.rows.length, isReverse);
     const part = truncateChunk({ ...merged, count: 0 }, limit, bytesMax - this.bytes, isReverse);
     this.rows.push(...part.rows);
     for (const { value } of part.rows) this.bytes += value.length;
-    for (const { count } of this.answers) this.count += count;
-    this.pauseMs = 0;
+    for (const { count } of this.responses) this.count += count;
+    this.backoffMs = 0;
     const { next } = part;
     const isFull =
       this.rows.length >= limit || this.bytes >= bytesMax || part.rows.length < merged.rows.length;
@@ -227,8 +229,8 @@ export class RangeScan {
   }
 
   private finish(result: RangeResult): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isFinished) return;
+    this.isFinished = true;
     this.done(result);
   }
 }

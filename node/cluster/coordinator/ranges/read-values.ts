@@ -20,31 +20,31 @@ const readCost = 10;
 
 export interface RejectedPartition {
   partition: number;
-  refusal: NotApplied;
+  rejection: NotApplied;
 }
 
 type Done = (part: PartitionRangeResult, refused: RejectedPartition[]) => void;
 
 export function readValues(
-  { local, turns }: { local: LocalReplicas; turns: EventLoopBudget },
+  { local, budget }: { local: LocalReplicas; budget: EventLoopBudget },
   { partitions, consistency, bytesMax, isReverse }: RangeRequest,
   { rows, next }: PartitionRangeResult,
   done: Done,
 ): void {
   const partitionCount = local.ring()?.partitionCount ?? 1;
   const epochs = new Map(partitions.map(({ partition, epoch }) => [partition, epoch]));
-  const refusals = new Map<number, NotApplied>();
+  const rejections = new Map<number, NotApplied>();
   const found: { row: RangeRow; partition: number }[] = [];
   let bytes = 0;
-  const finish = (place: Uint8Array | null) => {
+  const finish = (position: Uint8Array | null) => {
     // Omit all rows of a partition that rejected a read, because the caller retries that partition from the
     // start.
-    const told = found.filter(({ partition }) => !refusals.has(partition)).map(({ row }) => row);
-    const refused = [...refusals].map(([partition, refusal]) => ({ partition, refusal }));
-    done({ rows: told, next: place }, refused);
+    const accepted = found.filter(({ partition }) => !rejections.has(partition)).map(({ row }) => row);
+    const refused = [...rejections].map(([partition, rejection]) => ({ partition, rejection }));
+    done({ rows: accepted, next: position }, refused);
   };
-  const take = (row: RangeRow, partition: number, outcome: ReadOutcome) => {
-    if (outcome.type === 'notApplied') refusals.set(partition, outcome);
+  const addOutcome = (row: RangeRow, partition: number, outcome: ReadOutcome) => {
+    if (outcome.type === 'notApplied') rejections.set(partition, outcome);
     if (outcome.type !== 'found') return;
     const { version, contentType, value } = outcome.row;
     found.push({ row: { key: row.key, version, contentType, value }, partition });
@@ -56,22 +56,22 @@ export function readValues(
       if (row === undefined) return finish(next);
       const before = rows[at - 1];
       if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
-      if (turns.isSpent) return turns.wait(() => readFrom(at));
+      if (budget.isSpent) return budget.wait(() => readFrom(at));
       if (row.version === null) {
         found.push({ row, partition: -1 });
         continue;
       }
       const partition = partitionOf(dataKeyOf(row.key), partitionCount);
-      const step = { isAnswered: false, isLate: false };
+      const step = { hasResult: false, isLate: false };
       const operation = { key: row.key, consistency, atLeast: null, headOnly: false };
       local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {
-        take(row, partition, outcome);
-        step.isAnswered = true;
+        addOutcome(row, partition, outcome);
+        step.hasResult = true;
         if (step.isLate) readFrom(at + 1);
       });
-      turns.spend(readCost);
+      budget.spend(readCost);
       step.isLate = true;
-      if (!step.isAnswered) return;
+      if (!step.hasResult) return;
     }
   };
   readFrom(0);
