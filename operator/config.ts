@@ -121,8 +121,8 @@ export function validateControllerSettings(values: ControllerSettingValues): str
     problems.push('--restore does not describe a backup');
   if (values.backupTarget !== '' && parseTarget(values.backupTarget) === null)
     problems.push('--backup-target must be a folder, or an address such as s3://BUCKET/PREFIX');
-  const timesFault = validateCronExpression(values.backupSchedule);
-  if (timesFault !== '') problems.push(`--backup-schedule: ${timesFault}`);
+  const cronProblem = validateCronExpression(values.backupSchedule);
+  if (cronProblem !== '') problems.push(`--backup-schedule: ${cronProblem}`);
   if (values.workers.length === 0) problems.push('--workers must name at least one worker');
   const ids = values.workers.map(({ id }) => id);
   if (new Set(ids).size < ids.length) problems.push('--workers names one worker twice');

@@ -43,7 +43,7 @@ export interface ControllerOptions {
    */
   replicationFactor: number | null;
   /** Deployment ID of the ring store. See `core/protocol/model/boot-id.ts`. */
-  home: string;
+  deploymentId: string;
   /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
   acceptedLoss?: () => string;
   /** A `RestoreSpec` as JSON, from which a new cluster is restored; '' to start empty. */
@@ -52,9 +52,9 @@ export interface ControllerOptions {
   release?: string;
   clock: Clock;
   ringStore: RingStore;
-  links: WorkerConnections;
+  connections: WorkerConnections;
   /** Stats to update, shared between successive controllers. Defaults to a new instance. */
-  measurements?: OperatorStats;
+  stats?: OperatorStats;
   observe: (note: ControllerLogEvent) => void;
   /**
    * Called once when the controller halts. It stays halted, and reports that in its status, until the problem
@@ -68,7 +68,7 @@ export interface ControllerOptions {
 /** Runs the controller state machine, together with backups, the log archive and key restores. */
 export class Controller implements ControllerInbox {
   private readonly machine: ControllerMachine;
-  private readonly measured: OperatorStats;
+  private readonly stats: OperatorStats;
   readonly backups: BackupRunner;
   readonly log: LogArchiveRunner;
   readonly keyRestores: KeyRestoreRunner;
@@ -76,35 +76,39 @@ export class Controller implements ControllerInbox {
   private expected: ExpectedWorker[] = [];
   private access: SerializedPolicy | null = null;
   /** Events that arrived while another event was being processed. */
-  private readonly waiting: ControlEvent[] = [];
+  private readonly queue: ControlEvent[] = [];
   private stepping = false;
 
   constructor(private readonly options: ControllerOptions) {
-    this.measured = options.measurements ?? new OperatorStats();
-    this.machine = new ControllerMachine({ ...options, measurements: this.measured.control });
-    const { clusterId, home, release = '', clock, links, observe } = options;
-    const around = {
-      ...{ clusterId, home, release, clock },
+    this.stats = options.stats ?? new OperatorStats();
+    this.machine = new ControllerMachine({
+      ...options,
+      home: options.deploymentId,
+      measurements: this.stats.control,
+    });
+    const { clusterId, deploymentId, release = '', clock, connections, observe } = options;
+    const shared = {
+      ...{ clusterId, deploymentId, release, clock },
       view: () => this.controllerView(),
-      takeMark: (done: Parameters<Controller['takeMark']>[0]) => this.takeMark(done),
-      note: (message: string, fields: ControllerLogEvent['fields']) => observe({ message, fields }),
+      takeCut: (done: Parameters<Controller['takeCut']>[0]) => this.takeCut(done),
+      log: (message: string, fields: ControllerLogEvent['fields']) => observe({ message, fields }),
     };
     this.backups = new BackupRunner({
-      ...around,
-      measured: this.measured.backups,
-      send: (worker, order) => links.send(worker, { type: 'backup', order }),
+      ...shared,
+      stats: this.stats.backups,
+      send: (worker, command) => connections.send(worker, { type: 'backup', order: command }),
     });
     this.log = new LogArchiveRunner({
       id: options.id,
-      ...around,
-      measured: this.measured.log,
+      ...shared,
+      stats: this.stats.log,
       backups: this.backups,
-      send: (worker, order) => links.send(worker, { type: 'log', order }),
+      send: (worker, command) => connections.send(worker, { type: 'log', order: command }),
     });
     this.keyRestores = new KeyRestoreRunner({
       clock,
       view: () => this.controllerView(),
-      send: (worker, order) => links.send(worker, { type: 'keyRestore', order }),
+      send: (worker, command) => connections.send(worker, { type: 'keyRestore', order: command }),
     });
   }
 
@@ -132,7 +136,7 @@ export class Controller implements ControllerInbox {
    * Takes a consistent cut (one log position per partition) and passes it, or the reason for failure, to
    * `done`. This is usually fast, but can take up to 30 seconds while partitions are moving.
    */
-  takeMark(done: (outcome: ConsistentCut | { refused: string }) => void): void {
+  takeCut(done: (outcome: ConsistentCut | { refused: string }) => void): void {
     if (this.running) this.step({ type: 'markWanted', done });
     else done({ refused: 'this controller is not the active one' });
   }
@@ -184,16 +188,16 @@ export class Controller implements ControllerInbox {
   }
 
   workerDisconnected(worker: WorkerId): void {
-    this.backups.disconnected(worker);
-    this.log.disconnected(worker);
-    this.keyRestores.disconnected(worker);
+    this.backups.handleDisconnect(worker);
+    this.log.handleDisconnect(worker);
+    this.keyRestores.handleDisconnect(worker);
     this.step({ type: 'disconnected', worker });
   }
 
   workerReport(worker: WorkerId, report: WorkerReport, via: WorkerId | null): void {
-    if (report.type === 'backup') return this.backups.reported(worker, report.report);
-    if (report.type === 'log') return this.log.reported(worker, report.report);
-    if (report.type === 'keyRestore') return this.keyRestores.reported(worker, report.report);
+    if (report.type === 'backup') return this.backups.handleReport(worker, report.report);
+    if (report.type === 'log') return this.log.handleReport(worker, report.report);
+    if (report.type === 'keyRestore') return this.keyRestores.handleReport(worker, report.report);
     if (report.type !== 'relayed') {
       this.step({ type: 'report', worker, report, via });
       return;
@@ -217,15 +221,15 @@ export class Controller implements ControllerInbox {
 
   private step(event: ControlEvent): void {
     if (!this.running) return;
-    this.waiting.push(event);
+    this.queue.push(event);
     if (this.stepping) return;
     this.stepping = true;
     const isIdle = () => this.machine.isIdle;
     const wasIdle = isIdle();
     try {
-      for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) {
+      for (let next = this.queue.shift(); next !== undefined; next = this.queue.shift()) {
         const { clock } = this.options;
-        for (const effect of this.machine.step(next, clock.now(), clock.wall())) this.act(effect);
+        for (const effect of this.machine.step(next, clock.now(), clock.wall())) this.execute(effect);
       }
     } finally {
       this.stepping = false;
@@ -234,17 +238,17 @@ export class Controller implements ControllerInbox {
     if (this.isRunning() && wasIdle && !isIdle()) this.options.wake?.();
   }
 
-  private act(effect: ControlEffect): void {
-    const { links, ringStore, observe } = this.options;
+  private execute(effect: ControlEffect): void {
+    const { connections, ringStore, observe } = this.options;
     switch (effect.type) {
       case 'connect':
-        return links.connect(effect.workers);
+        return connections.connect(effect.workers);
       case 'send':
-        if (effect.via === null) return links.send(effect.worker, effect.request);
-        return links.sendThrough(effect.via, effect.worker, effect.request);
+        if (effect.via === null) return connections.send(effect.worker, effect.request);
+        return connections.sendThrough(effect.via, effect.worker, effect.request);
       case 'probe': {
         const { token, worker, timeoutMs } = effect;
-        return links.probe(worker, timeoutMs, (outcome) =>
+        return connections.probe(worker, timeoutMs, (outcome) =>
           this.step({ type: 'probed', token, worker, outcome }),
         );
       }
@@ -256,7 +260,7 @@ export class Controller implements ControllerInbox {
         const { token, expected, record, notes } = effect;
         const startedAt = this.options.clock.now();
         return ringStore.swap(expected, record, notes, (outcome) => {
-          this.measured.ringWritten(outcome.status, this.options.clock.now() - startedAt);
+          this.stats.recordRingWrite(outcome.status, this.options.clock.now() - startedAt);
           this.step({ type: 'swapped', token, outcome });
         });
       }

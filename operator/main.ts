@@ -114,15 +114,15 @@ async function runLocally(
   const metrics = metricsOf(values);
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const id = `controller-${runId.slice(0, 8)}`;
-  const measurements = new OperatorStats();
+  const stats = new OperatorStats();
   const self = { role: 'controller' as const, clusterId, id, storeId: '', bootCount: 0, runId };
   const connecting = connectingOf({ values, limits }, clock, logger, new StreamMetrics(metrics));
-  const links = new TcpWorkerConnections(
+  const connections = new TcpWorkerConnections(
     { self: { ...self, pid: process.pid }, ...connecting },
     () => controller,
   );
   const controller: Controller = new Controller({
-    ...{ id, clusterId, home: values.deploymentId },
+    ...{ id, clusterId, deploymentId: values.deploymentId },
     limits,
     partitionCount: values.partitions,
     replicationFactor: values.replicationFactor === 0 ? null : values.replicationFactor,
@@ -131,15 +131,15 @@ async function runLocally(
     release: packageVersion(),
     clock,
     ringStore: new LocalRingStore(path.join(dataDir, ringFile), limits.ringUpdateTimeoutMs),
-    links,
-    measurements,
+    connections,
+    stats,
     observe: (note) => {
       logger.info(note.message, note.fields);
-      events.note(note);
+      events.handle(note);
     },
     wake: () => ticks.wake(),
     stop: (reason) => {
-      page.tell('Warning', 'ControllerHalted', reason);
+      page.emit('Warning', 'ControllerHalted', reason);
       // The process keeps running, so that its status can report the problem to an administrator.
       logger.error('the controller does nothing more', { event: 'controller_halted', reason });
     },
@@ -150,43 +150,46 @@ async function runLocally(
     heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
     controllerView: () => controller.controllerView(),
     active: () => id,
-    backup: () => backupHealth(measurements, timers.wall()),
+    backup: () => backupHealth(stats, timers.wall()),
   };
-  const askWorker = createActivityFetcher(connecting.keys);
-  const page = localPage(dataDir, { streamId: runId, source: seen, askWorker, timers });
-  const facts = { counts: () => controller.status().partitions, isMissed: () => controller.ring() !== null };
-  const events = new ClusterEvents(timers, facts, page.tell);
+  const fetchActivity = createActivityFetcher(connecting.keys);
+  const page = localPage(dataDir, { streamId: runId, source: seen, fetchActivity, timers });
+  const input = {
+    counts: () => controller.status().partitions,
+    shouldReportLoss: () => controller.ring() !== null,
+  };
+  const events = new ClusterEvents(timers, input, page.emit);
   registerControllerMetrics(metrics, {
     controllerView: () => controller.controllerView(),
     isLeader: () => controller.controllerView().halted === '',
-    measurements,
+    stats,
     now: () => clock.now(),
   });
   const backups = {
     clusterId,
-    ...startLocalBackups(controller, values, timers, measurements, connecting.keys),
+    ...startLocalBackups(controller, values, timers, stats, connecting.keys),
   };
-  const source = { ...sourceOf(controller, links), backup: seen.backup };
-  const shown = { source, viewers: page.viewers, doors: values, backups };
+  const source = { ...sourceOf(controller, connections), backup: seen.backup };
+  const shown = { source, viewers: page.viewers, allowedOrigins: values, backups };
   const server = createStatusServer({ id, metrics, logger, ...shown });
   const port = await listenOn(server, values.host, values.port);
-  page.tell('Normal', 'ControllerStarted', `${id} started`);
+  page.emit('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
   new LocalWorkers(values.workers, values.clientTls, controller).start();
   const everyMs = limits.tickIntervalMs;
   const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTickFactor * everyMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
-  stopInOrder(logger, { ticks, controller, links, server, timers });
+  stopInOrder(logger, { ticks, controller, connections, server, timers });
 }
 
-function sourceOf(controller: Controller, links: TcpWorkerConnections): StatusSource {
+function sourceOf(controller: Controller, connections: TcpWorkerConnections): StatusSource {
   return {
     status: () => controller.status(),
     ring: () => controller.ring(),
     safety: () => safetyOf(controller.controllerView()),
     dataBrowser: () => dataBrowserOf(controller.status()),
-    pidOf: (worker) => links.pidOf(worker),
+    pidOf: (worker) => connections.pidOf(worker),
     notReady: () => notReadyLocally(controller),
   };
 }
@@ -194,9 +197,9 @@ function sourceOf(controller: Controller, links: TcpWorkerConnections): StatusSo
 /** Creates the status page, with the events persisted by the previous controller. */
 function localPage(dataDir: string, options: StatusPageOptions): StatusPage {
   const told = new EventFile(path.join(dataDir, `${ringFile}.events`));
-  const page = new StatusPage({ ...options, keep: (events) => told.write(events) });
-  page.recall(told.read());
-  page.rememberWorkers();
+  const page = new StatusPage({ ...options, persist: (events) => told.write(events) });
+  page.mergeEvents(told.read());
+  page.startPolling();
   return page;
 }
 
@@ -222,12 +225,12 @@ function notReadyLocally(controller: Controller): string | null {
 interface Parts {
   ticks: Ticker;
   controller: Controller;
-  links: TcpWorkerConnections;
+  connections: TcpWorkerConnections;
   server: Server;
   timers: SystemTimers;
 }
 
-function stopInOrder(logger: Logger, { ticks, controller, links, server, timers }: Parts): void {
+function stopInOrder(logger: Logger, { ticks, controller, connections, server, timers }: Parts): void {
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
   shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
     writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
@@ -235,7 +238,7 @@ function stopInOrder(logger: Logger, { ticks, controller, links, server, timers 
   shutdown.addStep('stop deciding', stepTimeoutMs, () => {
     ticks.stop();
     controller.stop();
-    links.close();
+    connections.close();
   });
   shutdown.addStep('stop answering', stepTimeoutMs, () => {
     server.close();
@@ -286,10 +289,10 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   const { limits } = limitsFromSettings(values);
   const timers = new SystemTimers();
   const identity = values.podName ?? `${hostname()}-${process.pid}`;
-  const measurements = new OperatorStats();
+  const stats = new OperatorStats();
   const operator = new KubernetesOperator({
-    transport: new InstrumentedTransport(new ClientTransport(config), timers, measurements),
-    measurements,
+    transport: new InstrumentedTransport(new ClientTransport(config), timers, stats),
+    stats,
     timers,
     namespace: values.namespace ?? namespace,
     cluster: values.cluster ?? '',
@@ -298,22 +301,22 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     leaseDurationMs: values.leaderElectLeaseDurationMs,
     leaseRetryMs: values.leaderElectRetryPeriodMs,
     limits,
-    createLinks: linksFactory(logger, new StreamMetrics(metrics)),
+    createConnections: linksFactory(logger, new StreamMetrics(metrics)),
     watchProcess: watchProcessExit,
     port: values.port,
     log: logger,
-    tell: (type, reason, text) => page.tell(type, reason, text),
-    recall: (events) => page.recall(events),
+    emit: (type, reason, text) => page.emit(type, reason, text),
+    mergeEvents: (events) => page.mergeEvents(events),
     definitions: readCrds(values.crdFile === 'none' ? undefined : values.crdFile),
     managesDefinitions: values.crdFile !== 'none',
-    readPublic: fetchPublicJson,
+    fetchPublic: fetchPublicJson,
   });
-  const backup = () => backupHealth(measurements, timers.wall());
+  const backup = () => backupHealth(stats, timers.wall());
   const source = { ...operatorSource(operator), backup };
   registerControllerMetrics(metrics, {
     controllerView: () => operator.controllerView(),
     isLeader: () => operator.isActive,
-    measurements,
+    stats,
     now: () => timers.now(),
   });
   const page = new StatusPage({
@@ -325,10 +328,10 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
       active: () => operator.active(),
       backup,
     },
-    askWorker: createActivityFetcher(operator.keys),
+    fetchActivity: createActivityFetcher(operator.keys),
     timers,
-  }).rememberWorkers();
-  const shown = { viewers: page.viewers, doors: values };
+  }).startPolling();
+  const shown = { viewers: page.viewers, allowedOrigins: values };
   const server = createStatusServer({ id: identity, source, metrics, logger, ...shown });
   const port = await listenOn(server, values.host, values.port);
   operator.start();
@@ -356,7 +359,7 @@ function operatorSource(operator: KubernetesOperator): StatusSource {
 }
 
 /** Returns a factory of worker connections. Each controller that the operator starts gets its own. */
-function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createLinks'] {
+function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createConnections'] {
   const clock = new SystemClock();
   return (id, cluster, limits, inbox, keys) =>
     new TcpWorkerConnections(
@@ -367,7 +370,7 @@ function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOpt
           id,
           storeId: '',
           bootCount: 0,
-          runId: formatBootId(randomId(), cluster.home, localCapabilities),
+          runId: formatBootId(randomId(), cluster.deploymentId, localCapabilities),
           pid: process.pid,
         },
         keys,

@@ -51,7 +51,7 @@ export interface StatusServerOptions {
   logger: Logger;
   /** The viewers of the status page. */
   viewers: SseClients;
-  doors?: AllowedOrigins;
+  allowedOrigins?: AllowedOrigins;
   /** Enables the backup endpoints. Omitted on Kubernetes. */
   backups?: BackupRoutesOptions;
 }
@@ -80,11 +80,11 @@ export function createStatusServer(options: StatusServerOptions): Server {
 }
 
 function createApp(options: StatusServerOptions): Express {
-  const { id, source, metrics, logger, viewers, doors = {}, backups } = options;
+  const { id, source, metrics, logger, viewers, allowedOrigins = {}, backups } = options;
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
-  installOriginGuard(app, new OriginGuard(doors));
+  installOriginGuard(app, new OriginGuard(allowedOrigins));
   addGetRoute(app, '/v1/status', (_request, response) => {
     const { workers, ...status } = source.status();
     jsonResponse(response, {

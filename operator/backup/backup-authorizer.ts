@@ -24,7 +24,7 @@ interface Caller {
 }
 
 const timeoutMs = 2_000;
-const bytesMax = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 /** Workers never apply the loopback authentication bypass to a forwarded request. */
 const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';
@@ -35,7 +35,13 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
       const url = `${worker}/v1/whoami`;
-      return (await fetchFromProcess(keys, { url, headers, onBehalfOf, timeoutMs, bytesMax })) as Caller;
+      return (await fetchFromProcess(keys, {
+        url,
+        headers,
+        onBehalfOf,
+        timeoutMs,
+        bytesMax: maxBytes,
+      })) as Caller;
     } catch (error) {
       if (error instanceof StatusError && error.status === 401) return null;
       throw error;
@@ -46,8 +52,8 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
       throw new KvorumError('unavailable', 'No backup was started: no worker can authorize the request.');
     });
     if (caller === null) throw new KvorumError('unauthenticated', `No backup was started. ${requirement}`);
-    const rights = new Permissions(caller.rules.map(compileRule));
-    if (rights.lacking([{ verb: 'read', keys: keyPatternRange('*') }]) === null) return caller.subject;
+    const permissions = new Permissions(caller.rules.map(compileRule));
+    if (permissions.lacking([{ verb: 'read', keys: keyPatternRange('*') }]) === null) return caller.subject;
     throw new KvorumError('forbidden', `No backup was started. ${requirement} You are ${caller.subject}.`);
   };
 }

@@ -5,35 +5,35 @@ import type { BackupSnapshot } from '../../core/status-snapshot/cluster-snapshot
 import type { BackupStats } from '../metrics/backup-stats.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
 
-type Told = Pick<BackupSnapshot, 'state' | 'message'>;
-type Measured = Pick<OperatorStats, 'backups' | 'log'>;
+type Health = Pick<BackupSnapshot, 'state' | 'message'>;
+type HealthInput = Pick<OperatorStats, 'backups' | 'log'>;
 
 /** Returns the backup health at the wall-clock time `wallMs`. */
-export function backupHealth({ backups, log }: Measured, wallMs: number): BackupSnapshot {
-  const { lastGoodMs: lastSuccessAtMs, lastGoodBytes: lastSuccessBytes } = backups;
+export function backupHealth({ backups, log }: HealthInput, wallMs: number): BackupSnapshot {
+  const { lastSuccessAtMs, lastSuccessBytes } = backups;
   return {
-    ...stateOf(backups, log, wallMs),
+    ...assessHealth(backups, log, wallMs),
     lastSuccessAtMs,
     lastSuccessBytes,
     recoveryWindow: log.restorable,
   };
 }
 
-function stateOf(measured: BackupStats, log: Measured['log'], wallMs: number): Told {
-  const { lastGoodMs, failure, hasTarget, isKnown, lookFailure } = measured;
+function assessHealth(stats: BackupStats, log: HealthInput['log'], wallMs: number): Health {
+  const { lastSuccessAtMs, failure, hasTarget, isKnown, listError } = stats;
   const { restorable } = log;
-  const newest =
-    lastGoodMs === 0
+  const summary =
+    lastSuccessAtMs === 0
       ? 'There is no successful backup'
-      : `The latest successful backup is from ${timeText(lastGoodMs)}`;
-  if (failure !== '') return { state: 'failed', message: `The last backup failed: ${failure} ${newest}` };
-  if (measured.areLost) return { state: 'failed', message: 'All backups have disappeared from the target' };
-  if (hasTarget && lookFailure !== '')
-    return { state: 'failed', message: `Cannot list the backups in the target: ${lookFailure}` };
-  if (hasTarget && !isKnown && lastGoodMs === 0)
+      : `The latest successful backup is from ${formatTime(lastSuccessAtMs)}`;
+  if (failure !== '') return { state: 'failed', message: `The last backup failed: ${failure} ${summary}` };
+  if (stats.areLost) return { state: 'failed', message: 'All backups have disappeared from the target' };
+  if (hasTarget && listError !== '')
+    return { state: 'failed', message: `Cannot list the backups in the target: ${listError}` };
+  if (hasTarget && !isKnown && lastSuccessAtMs === 0)
     return { state: 'unknown', message: 'The backups in the target have not been listed yet' };
-  if (lastGoodMs > 0 && log.missesObjective(wallMs)) {
-    const latest = timeText(log.latestPointMs === 0 ? lastGoodMs : log.latestPointMs);
+  if (lastSuccessAtMs > 0 && log.missesObjective(wallMs)) {
+    const latest = formatTime(log.latestPointMs === 0 ? lastSuccessAtMs : log.latestPointMs);
     const cause = log.problem === '' ? '' : `: ${log.problem.replace(/\.$/, '')}`;
     const objective = `the recovery point objective of ${log.objectiveMs / 1_000} s`;
     return {
@@ -41,13 +41,13 @@ function stateOf(measured: BackupStats, log: Measured['log'], wallMs: number): T
       message: `The latest restore point (${latest}) is older than ${objective}${cause}`,
     };
   }
-  const dueMs = measured.dueMs();
+  const dueMs = stats.dueMs();
   if (dueMs !== null && wallMs > dueMs)
-    return { state: 'late', message: `${newest}; the next was due at ${timeText(dueMs)}` };
-  if (lastGoodMs > 0) {
+    return { state: 'late', message: `${summary}; the next was due at ${formatTime(dueMs)}` };
+  if (lastSuccessAtMs > 0) {
     const range =
-      restorable === null ? '' : `; any time from ${timeText(restorable.fromMs)} onward can be restored`;
-    return { state: 'good', message: newest + range };
+      restorable === null ? '' : `; any time from ${formatTime(restorable.fromMs)} onward can be restored`;
+    return { state: 'good', message: summary + range };
   }
   if (!hasTarget) return { state: 'none', message: 'Backups are disabled' };
   return {
@@ -56,6 +56,6 @@ function stateOf(measured: BackupStats, log: Measured['log'], wallMs: number): T
   };
 }
 
-function timeText(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

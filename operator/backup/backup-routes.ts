@@ -27,9 +27,9 @@ export interface BackupRoutesOptions {
   /** The ID under which this cluster's backups are stored. */
   clusterId: string;
   authorize: BackupAuthorizer;
-  backups: Pick<BackupRunner, 'begin' | 'current' | 'recent' | 'progress'>;
+  backups: Pick<BackupRunner, 'start' | 'current' | 'recent' | 'progress'>;
   /** The backup scheduler; null if no target was configured at startup. */
-  scheduled: Pick<BackupScheduler, 'stored'> | null;
+  scheduler: Pick<BackupScheduler, 'stored'> | null;
   log: Pick<LogArchiveStats, 'restorable'>;
   /** Default target for requests that specify none; null if no target is configured. */
   target: TargetSpec | null;
@@ -37,25 +37,25 @@ export interface BackupRoutesOptions {
   recipients: readonly string[];
 }
 
-const bodyBytesMax = 16 * 1024;
-const withinMs = 6 * 3_600_000;
+const maxBodyBytes = 16 * 1024;
+const timeoutMs = 6 * 3_600_000;
 
 /** Registers `POST /v1/backups`, `GET /v1/backups` and `GET /v1/backups/:id`. */
 export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logger: Logger): void {
-  const { backups, scheduled } = options;
-  app.post('/v1/backups', express.json({ limit: bodyBytesMax }), async (request, response) => {
+  const { backups, scheduler } = options;
+  app.post('/v1/backups', express.json({ limit: maxBodyBytes }), async (request, response) => {
     const address = request.socket.remoteAddress ?? '';
     const subject = await options.authorize(request.headers.authorization ?? null).catch((error: unknown) => {
       logger.warn('backup request rejected', { address, reason: String(error) });
       throw error;
     });
-    const target = wantedTarget(request.body, options);
-    const begun = backups.begin({ target, withinMs, keepUntilMs: 0 });
-    if ('refused' in begun) throw new KvorumError('unavailable', begun.refused);
-    logger.info('backup requested', { subject, address, id: begun.id, target: formatTarget(target) });
+    const target = resolveTarget(request.body, options);
+    const started = backups.start({ target, timeoutMs, keepUntilMs: 0 });
+    if ('refused' in started) throw new KvorumError('unavailable', started.refused);
+    logger.info('backup requested', { subject, address, id: started.id, target: formatTarget(target) });
     response.status(202);
-    const progress = backups.progress(begun.id);
-    jsonResponse(response, progress === null ? begun : backupJson(progress));
+    const progress = backups.progress(started.id);
+    jsonResponse(response, progress === null ? started : toBackupJson(progress));
   });
   app.get('/v1/backups', (_request, response) => {
     const { current, recent } = backups;
@@ -64,9 +64,9 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
     jsonResponse(response, {
       clusterId: options.clusterId,
       target,
-      current: current === null ? null : backupJson(current),
-      recent: recent.map(backupJson),
-      stored: scheduled?.stored?.backups.map(backupJson) ?? null,
+      current: current === null ? null : toBackupJson(current),
+      recent: recent.map(toBackupJson),
+      stored: scheduler?.stored?.backups.map(toBackupJson) ?? null,
       recoveryWindow: options.log.restorable,
     });
   });
@@ -74,12 +74,12 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
     if (progress === null) throw new KvorumError('unknown-path', 'This controller knows of no such backup.');
-    jsonResponse(response, backupJson(progress));
+    jsonResponse(response, toBackupJson(progress));
   });
 }
 
 /** Returns the JSON form of a backup. Its internal field names are those of the manifest format. */
-function backupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
+function toBackupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
   const { begunAtMs, endedAtMs, markMs, archived, ...others } = backup;
   return {
     ...others,
@@ -96,13 +96,13 @@ function backupJson(backup: (BackupProgress | BackupSummary) & { archived?: numb
  * @throws KvorumError `malformed-body` if there is no valid target; `forbidden` without proof of write
  *   access.
  */
-function wantedTarget(
+function resolveTarget(
   body: unknown,
-  { target: usual, recipients }: Pick<BackupRoutesOptions, 'target' | 'recipients'>,
+  { target: defaultTarget, recipients }: Pick<BackupRoutesOptions, 'target' | 'recipients'>,
 ): TargetSpec {
   const { folder, proof } = (body ?? {}) as Record<string, unknown>;
   if (folder === undefined) {
-    if (usual !== null) return usual;
+    if (defaultTarget !== null) return defaultTarget;
     throw new KvorumError('malformed-body', 'Name a folder: the store was started without --backup-target.');
   }
   const spec = typeof folder === 'string' ? parseTarget(folder) : null;

@@ -25,21 +25,21 @@ import type { Clock } from '../ports.js';
 
 export interface BackupRunnerOptions {
   clusterId: string;
-  home: string;
+  deploymentId: string;
   release: string;
   clock: Clock;
-  measured: BackupStats;
+  stats: BackupStats;
   view: () => ControllerView;
-  takeMark: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
-  send: (worker: WorkerId, order: BackupCommand) => void;
-  note: (message: string, fields: Record<string, string | number>) => void;
+  takeCut: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
+  send: (worker: WorkerId, command: BackupCommand) => void;
+  log: (message: string, fields: Record<string, string | number>) => void;
 }
 
 /** A request to start a backup. */
 export interface BackupRequest {
   target: TargetSpec;
   /** Timeout after which the backup fails, in milliseconds. */
-  withinMs: number;
+  timeoutMs: number;
   /** Wall-clock time until which the backup is retained regardless of the retention policy; 0 for none. */
   keepUntilMs: number;
 }
@@ -47,28 +47,28 @@ export interface BackupRequest {
 /** A worker's listing of the backups in a target. A non-empty `reason` means that the listing failed. */
 export type BackupListing = BackupReportOf<'surveyed'>;
 
-interface Surveying {
+interface PendingListing {
   run: string;
   worker: WorkerId;
-  giveUpAt: number;
+  deadline: number;
   location: string;
   startedAtMs: number;
-  done: (survey: BackupListing) => void;
+  done: (listing: BackupListing) => void;
 }
 
 const tickMs = 250;
-const surveyMs = 600_000;
+const listTimeoutMs = 600_000;
 /** Interval at which the target is listed when there is no log archive, whose restore points check it. */
-const checkEveryMs = 600_000;
+const targetCheckIntervalMs = 600_000;
 /** Maximum number of finished backups kept for status reporting. */
-const recentMax = 20;
+const maxRecent = 20;
 
 /** Starts backups, tracks their progress, and has workers list and prune backup targets. */
 export class BackupRunner {
   private run: BackupMachine | null = null;
   /** The serialized target of the backup in progress. */
   private target = '';
-  private surveying: Surveying[] = [];
+  private listings: PendingListing[] = [];
   private tickedAt = -Infinity;
   /** Recently finished backups, latest first. */
   readonly recent: BackupProgress[] = [];
@@ -76,14 +76,14 @@ export class BackupRunner {
   private configured: { target: TargetSpec; keepMs: number } | null = null;
   /** The location of the backup in progress. */
   private location = '';
-  private surveyedAt = Infinity;
+  private listedAt = Infinity;
 
   constructor(private readonly options: BackupRunnerOptions) {}
 
   /** Sets the target whose backups determine the reported health. */
   configure(configured: { target: TargetSpec; keepMs: number } | null): void {
     this.configured = configured;
-    this.options.measured.useTarget(configured === null ? '' : locationOf(configured.target));
+    this.options.stats.useTarget(configured === null ? '' : locationOf(configured.target));
   }
 
   private affectsHealth(location: string): boolean {
@@ -91,7 +91,7 @@ export class BackupRunner {
   }
 
   get isIdle(): boolean {
-    return this.run === null && this.surveying.length === 0;
+    return this.run === null && this.listings.length === 0;
   }
 
   /** Progress of the running backup, or null if none is running. */
@@ -106,13 +106,13 @@ export class BackupRunner {
   }
 
   /** Starts a backup. Returns its ID, or the reason why the request was rejected. */
-  begin({ target, withinMs, keepUntilMs }: BackupRequest): { id: string } | { refused: string } {
+  start({ target, timeoutMs, keepUntilMs }: BackupRequest): { id: string } | { refused: string } {
     const { clusterId, release, clock, view } = this.options;
     const { record, life, halted } = view();
     const { current } = this;
     // Reuse the running backup if it has no consistent cut yet: it will include all writes up to now.
-    const isSame = current?.phase === 'Running' && current.markMs === null && keepUntilMs === 0;
-    if (current !== null && isSame && this.target === toAsciiJson(target)) return { id: current.id };
+    const isReusable = current?.phase === 'Running' && current.markMs === null && keepUntilMs === 0;
+    if (current !== null && isReusable && this.target === toAsciiJson(target)) return { id: current.id };
     if (this.run !== null) return { refused: 'Another backup is in progress.' };
     if (halted !== '') return { refused: `The controller has halted: ${halted}` };
     if (record === null) return { refused: 'The cluster has not been initialized yet.' };
@@ -120,26 +120,26 @@ export class BackupRunner {
     const now = clock.now();
     const id = formatBackupId(new Date(wallMs).toISOString());
     if (this.progress(id) !== null) return { refused: 'Another backup was started in the same second.' };
-    const place = { id, run: randomId(), ...this.placeOf(target) };
-    const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + withinMs };
-    const mark = new ConsistentCutAdapter(this.options.takeMark);
-    this.target = place.target;
+    const destination = { id, run: randomId(), ...this.destinationOf(target) };
+    const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + timeoutMs };
+    const mark = new ConsistentCutAdapter(this.options.takeCut);
+    this.target = destination.target;
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
     this.run = new BackupMachine(
-      { ...place, ...times, release, clusterId, life, mark, encryption },
+      { ...destination, ...times, release, clusterId, life, mark, encryption },
       record.partitionCount,
       now,
     );
-    this.options.note('backup begun', { id, target: place.target });
+    this.options.log('backup begun', { id, target: destination.target });
     this.tickedAt = -Infinity;
     return { id };
   }
 
-  private placeOf(target: TargetSpec): { target: string; folder: string } {
-    const { clusterId, home, view } = this.options;
-    return { target: toAsciiJson(target), folder: timelineDirectory(clusterId, view().life, home) };
+  private destinationOf(target: TargetSpec): { target: string; folder: string } {
+    const { clusterId, deploymentId, view } = this.options;
+    return { target: toAsciiJson(target), folder: timelineDirectory(clusterId, view().life, deploymentId) };
   }
 
   /**
@@ -147,83 +147,88 @@ export class BackupRunner {
    *
    * @param keep - The retention policy to apply first; null expires no backup.
    */
-  survey(target: TargetSpec, keep: RetentionPolicy | null, done: (survey: BackupListing) => void): void {
+  list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
-    const able = view()
+    const available = view()
       .workers.all()
       .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
-    const pruner = able.find(({ runId }) => hasCapability(runId, 'rpo'));
-    const worker = (pruner ?? able[0])?.id;
+    const pruner = available.find(({ runId }) => hasCapability(runId, 'rpo'));
+    const worker = (pruner ?? available[0])?.id;
     const run = randomId();
-    this.surveyedAt = clock.now();
-    if (worker === undefined) return done(unanswered(run, 'no worker is available'));
-    const times = { giveUpAt: clock.now() + surveyMs, startedAtMs: clock.wall() };
-    this.surveying.push({ run, worker, ...times, location: locationOf(target), done });
-    const order = { run, ...this.placeOf(target), wallMs: clock.wall(), busy: this.current?.id ?? '' };
+    this.listedAt = clock.now();
+    if (worker === undefined) return done(failedListing(run, 'no worker is available'));
+    const times = { deadline: clock.now() + listTimeoutMs, startedAtMs: clock.wall() };
+    this.listings.push({ run, worker, ...times, location: locationOf(target), done });
+    const command = {
+      run,
+      ...this.destinationOf(target),
+      wallMs: clock.wall(),
+      busy: this.current?.id ?? '',
+    };
     const logMs = this.configured?.keepMs ?? null;
     // Older workers ignore backup ownership and log gaps, so they must not delete anything.
-    if (pruner === undefined) send(worker, { type: 'survey', ...order, keep: null, logMs: null });
-    else if (keep === null) send(worker, { type: 'survey', ...order, keep, logMs });
-    else send(worker, { type: 'prune', ...order, keep: { groups: [], ...keep }, logMs });
+    if (pruner === undefined) send(worker, { type: 'survey', ...command, keep: null, logMs: null });
+    else if (keep === null) send(worker, { type: 'survey', ...command, keep, logMs });
+    else send(worker, { type: 'prune', ...command, keep: { groups: [], ...keep }, logMs });
   }
 
   /** Advances the running backup and times out listings. Call it on every controller tick. */
   tick(): void {
     const now = this.options.clock.now();
-    if (this.configured?.keepMs === 0 && now - this.surveyedAt >= checkEveryMs)
-      this.survey(this.configured.target, null, () => undefined);
+    if (this.configured?.keepMs === 0 && now - this.listedAt >= targetCheckIntervalMs)
+      this.list(this.configured.target, null, () => undefined);
     if (this.isIdle || now - this.tickedAt < tickMs) return;
     this.tickedAt = now;
-    const late = this.surveying.filter(({ giveUpAt }) => now >= giveUpAt);
-    for (const { run } of late) this.surveyed(unanswered(run, 'the listing timed out'));
+    const expired = this.listings.filter(({ deadline }) => now >= deadline);
+    for (const { run } of expired) this.finishListing(failedListing(run, 'the listing timed out'));
     const { record, workers, view } = this.options.view();
-    const facts = record === null || view === null ? null : { record, workers };
-    this.act(this.run?.tick(now, this.options.clock.wall(), facts) ?? []);
+    const input = record === null || view === null ? null : { record, workers };
+    this.execute(this.run?.tick(now, this.options.clock.wall(), input) ?? []);
   }
 
-  private act(orders: readonly AddressedBackupCommand[]): void {
-    for (const { worker, order } of orders) this.options.send(worker, order);
+  private execute(commands: readonly AddressedBackupCommand[]): void {
+    for (const { worker, order: command } of commands) this.options.send(worker, command);
     const { run } = this;
     if (run?.isOver !== true) return;
     this.run = null;
     const progress = run.progress();
     const { id, phase, reason, bytes, begunAtMs, endedAtMs } = progress;
     this.recent.unshift(progress);
-    this.recent.length = Math.min(this.recent.length, recentMax);
-    this.options.measured.over(progress, this.affectsHealth(this.location));
-    this.options.note('backup ended', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
+    this.recent.length = Math.min(this.recent.length, maxRecent);
+    this.options.stats.recordBackup(progress, this.affectsHealth(this.location));
+    this.options.log('backup ended', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
   }
 
-  reported(worker: WorkerId, report: BackupReport): void {
-    if (report.type === 'surveyed') return this.surveyed(report);
+  handleReport(worker: WorkerId, report: BackupReport): void {
+    if (report.type === 'surveyed') return this.finishListing(report);
     const { clock } = this.options;
     this.run?.reported(worker, report, clock.now(), clock.wall());
     // Record a finished backup immediately instead of at the next tick.
-    if (this.run?.isOver === true) this.act(this.run.cancel('', clock.wall()));
+    if (this.run?.isOver === true) this.execute(this.run.cancel('', clock.wall()));
   }
 
-  private surveyed(survey: BackupListing): void {
-    const asked = this.surveying.find(({ run }) => run === survey.run);
-    if (asked === undefined) return;
-    this.surveying = this.surveying.filter((other) => other !== asked);
-    this.options.send(asked.worker, { type: 'end', run: asked.run });
-    const { measured } = this.options;
-    if (this.affectsHealth(asked.location)) {
-      if (survey.reason === '') measured.found(survey.backups, asked.startedAtMs);
-      else measured.lookFailure = survey.reason;
+  private finishListing(listing: BackupListing): void {
+    const pending = this.listings.find(({ run }) => run === listing.run);
+    if (pending === undefined) return;
+    this.listings = this.listings.filter((other) => other !== pending);
+    this.options.send(pending.worker, { type: 'end', run: pending.run });
+    const { stats } = this.options;
+    if (this.affectsHealth(pending.location)) {
+      if (listing.reason === '') stats.recordListing(listing.backups, pending.startedAtMs);
+      else stats.listError = listing.reason;
     }
-    asked.done(survey);
+    pending.done(listing);
   }
 
-  disconnected(worker: WorkerId): void {
+  handleDisconnect(worker: WorkerId): void {
     this.run?.disconnected(worker, this.options.clock.now());
-    for (const asked of this.surveying.filter((one) => one.worker === worker))
-      this.surveyed(unanswered(asked.run, `${worker} disconnected during the listing`));
+    for (const pending of this.listings.filter((one) => one.worker === worker))
+      this.finishListing(failedListing(pending.run, `${worker} disconnected during the listing`));
   }
 
   /** Cancels the running backup. Called when the controller stops. */
   stop(): void {
-    this.act(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
+    this.execute(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
   }
 }
 
@@ -233,27 +238,27 @@ function locationOf(target: TargetSpec): string {
   return formatTarget('claim' in target ? { claim: target.claim } : target);
 }
 
-function unanswered(run: string, reason: string): BackupListing {
+function failedListing(run: string, reason: string): BackupListing {
   return { type: 'surveyed', run, reason, backups: [], expired: [] };
 }
 
-/** Adapts the controller's callback-based `takeMark` to the polling `ConsistentCutProvider` interface. */
+/** Adapts the controller's callback-based `takeCut` to the polling `ConsistentCutProvider` interface. */
 export class ConsistentCutAdapter implements ConsistentCutProvider {
-  private asked = 0;
-  private found: ReturnType<ConsistentCutProvider['tick']> = 'waiting';
+  private generation = 0;
+  private result: ReturnType<ConsistentCutProvider['tick']> = 'waiting';
 
-  constructor(private readonly take: BackupRunnerOptions['takeMark']) {}
+  constructor(private readonly take: BackupRunnerOptions['takeCut']) {}
 
   begin(): void {
-    this.asked += 1;
-    this.found = 'waiting';
-    const { asked } = this;
+    this.generation += 1;
+    this.result = 'waiting';
+    const { generation } = this;
     this.take((outcome) => {
-      if (asked === this.asked) this.found = outcome;
+      if (generation === this.generation) this.result = outcome;
     });
   }
 
   tick(): ReturnType<ConsistentCutProvider['tick']> {
-    return this.found;
+    return this.result;
   }
 }

@@ -14,80 +14,80 @@ import { scheduleIntervalMs, nextScheduledTime } from './cron-schedule.js';
 export interface BackupSchedule {
   target: TargetSpec;
   /** Cron expression, evaluated in UTC. */
-  times: string;
+  cron: string;
   keep: RetentionCounts;
 }
 
-const lookMs = 5_000;
+const pollMs = 5_000;
 /** Retry interval for listing the target, which may be temporarily unavailable. */
-const surveyAgainMs = 10_000;
+const listRetryMs = 10_000;
 
 export class BackupScheduler {
   /** The latest listing of the target; null until the first one completes. */
   stored: BackupListing | null = null;
   private dueAt: number | null;
-  private begun = '';
-  private surveyAt = -Infinity;
-  private isLooking = false;
+  private runningId = '';
+  private nextListAt = -Infinity;
+  private isListing = false;
   private isCaughtUp = false;
   /** Set after a successful backup, until a listing has applied the retention policy. */
   private isRetentionDue = false;
 
   constructor(
     private readonly schedule: BackupSchedule,
-    private readonly backups: Pick<BackupRunner, 'begin' | 'progress' | 'survey' | 'isIdle'>,
+    private readonly backups: Pick<BackupRunner, 'start' | 'progress' | 'list' | 'isIdle'>,
     private readonly timers: Timers,
-    measured: BackupStats,
+    stats: BackupStats,
   ) {
     const wall = timers.wall();
-    measured.scheduled(scheduleIntervalMs(schedule.times, null, wall), wall);
-    this.dueAt = nextScheduledTime(schedule.times, null, wall);
+    stats.setSchedule(scheduleIntervalMs(schedule.cron, null, wall), wall);
+    this.dueAt = nextScheduledTime(schedule.cron, null, wall);
   }
 
   start(): void {
-    this.look();
-    this.timers.after(lookMs, () => this.start());
+    this.poll();
+    this.timers.after(pollMs, () => this.start());
   }
 
-  private look(): void {
+  private poll(): void {
     const wall = this.timers.wall();
-    if (this.begun !== '') this.ended(this.backups.progress(this.begun));
+    if (this.runningId !== '') this.checkFinished(this.backups.progress(this.runningId));
     // If the clock was ahead and has been corrected, the due time computed earlier may be years away.
-    const next = nextScheduledTime(this.schedule.times, null, wall);
+    const next = nextScheduledTime(this.schedule.cron, null, wall);
     if (next !== null && next < (this.dueAt ?? Infinity)) this.dueAt = next;
-    if (this.dueAt !== null && wall >= this.dueAt && this.begun === '') this.begin(wall);
+    if (this.dueAt !== null && wall >= this.dueAt && this.runningId === '') this.startBackup(wall);
     const isUnknown = this.stored?.reason !== '';
-    if ((isUnknown || this.isRetentionDue) && this.timers.now() >= this.surveyAt) this.survey();
+    if ((isUnknown || this.isRetentionDue) && this.timers.now() >= this.nextListAt) this.list();
   }
 
-  private begin(wall: number): void {
-    const { target, times } = this.schedule;
+  private startBackup(wall: number): void {
+    const { target, cron } = this.schedule;
     // Backups do not overlap, so this one must finish before the next is due.
-    const withinMs = Math.min(scheduleIntervalMs(times, null, wall), 86_400_000);
-    const begun = this.backups.begin({ target, withinMs, keepUntilMs: 0 });
+    const timeoutMs = Math.min(scheduleIntervalMs(cron, null, wall), 86_400_000);
+    const started = this.backups.start({ target, timeoutMs, keepUntilMs: 0 });
     // A rejected backup is retried at the next poll.
-    if ('refused' in begun) return;
-    this.begun = begun.id;
-    this.dueAt = nextScheduledTime(times, null, wall);
+    if ('refused' in started) return;
+    this.runningId = started.id;
+    this.dueAt = nextScheduledTime(cron, null, wall);
   }
 
-  private ended(progress: BackupProgress | null): void {
+  private checkFinished(progress: BackupProgress | null): void {
     if (progress?.endedAtMs === 0) return;
-    this.begun = '';
+    this.runningId = '';
     if (progress?.phase === 'Completed') this.isRetentionDue = true;
-    this.survey();
+    this.list();
   }
 
-  private survey(): void {
-    if (this.isLooking) return;
+  private list(): void {
+    if (this.isListing) return;
     const keep = this.isRetentionDue ? this.schedule.keep : null;
     this.isRetentionDue = false;
-    this.isLooking = true;
-    this.surveyAt = this.timers.now() + surveyAgainMs;
-    this.backups.survey(this.schedule.target, keep, (survey) => {
-      this.isLooking = false;
-      this.stored = survey;
-      if (survey.reason === '') this.catchUp(survey);
+    this.isListing = true;
+    this.nextListAt = this.timers.now() + listRetryMs;
+    this.backups.list(this.schedule.target, keep, (listing) => {
+      this.isListing = false;
+      this.stored = listing;
+      if (listing.reason === '') this.catchUp(listing);
       else if (keep !== null) this.isRetentionDue = true;
     });
   }
@@ -96,9 +96,9 @@ export class BackupScheduler {
     if (this.isCaughtUp) return;
     this.isCaughtUp = true;
     const wall = this.timers.wall();
-    const good = backups.filter(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= wall);
-    const newest = Math.max(0, ...good.map(({ begunAtMs }) => begunAtMs));
-    const missed = nextScheduledTime(this.schedule.times, null, newest);
-    if (missed !== null && missed <= wall && this.begun === '') this.dueAt = missed;
+    const successful = backups.filter(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= wall);
+    const latestMs = Math.max(0, ...successful.map(({ begunAtMs }) => begunAtMs));
+    const missed = nextScheduledTime(this.schedule.cron, null, latestMs);
+    if (missed !== null && missed <= wall && this.runningId === '') this.dueAt = missed;
   }
 }

@@ -12,13 +12,13 @@ import type { BackupRunner } from './backup-runner.js';
 
 export interface BaseBackupSchedulerOptions {
   clock: Clock;
-  measured: LogArchiveStats;
-  backups: Pick<BackupRunner, 'begin' | 'survey' | 'current'>;
-  note: (message: string, fields: Record<string, string | number>) => void;
+  stats: LogArchiveStats;
+  backups: Pick<BackupRunner, 'start' | 'list' | 'current'>;
+  log: (message: string, fields: Record<string, string | number>) => void;
 }
 
-const surveyEveryMs = 3_600_000;
-const surveyAgainMs = 30_000;
+const listIntervalMs = 3_600_000;
+const listRetryMs = 30_000;
 /** Bounds of the backoff between base backups, which keeps repeated gaps from causing continuous backups. */
 const backoffMinMs = 30_000;
 const backoffMaxMs = 1_800_000;
@@ -31,10 +31,10 @@ const outageBackupMaxMs = 86_400_000;
 
 /** Periodically lists the target's backups and starts a base backup when the log archive needs one. */
 export class BaseBackupScheduler {
-  private surveyAt = -Infinity;
+  private nextListAt = -Infinity;
   /** The start of the log range for which the target was last listed. */
-  private surveyedSinceMs = 0;
-  private isSurveying = false;
+  private listedSinceMs = 0;
+  private isListing = false;
   private isStopped = false;
   private backupAllowedAt = -Infinity;
   private backoffMs = backoffMinMs;
@@ -54,15 +54,15 @@ export class BaseBackupScheduler {
    * @param keepMs - The length of the recovery window.
    */
   tick(now: number, keepMs: number): void {
-    const { backups, measured } = this.options;
+    const { backups, stats } = this.options;
     const { sinceMs, markedMs } = this.archive;
-    if (sinceMs === 0 || measured.fromMs < sinceMs) measured.fromMs = 0;
-    if (measured.fromMs > 0) measured.latestPointMs = Math.max(measured.latestPointMs, markedMs);
+    if (sinceMs === 0 || stats.fromMs < sinceMs) stats.fromMs = 0;
+    if (stats.fromMs > 0) stats.latestPointMs = Math.max(stats.latestPointMs, markedMs);
     // The backup in progress will be the latest base, so the target is listed when it completes.
-    if (backups.current !== null) this.surveyAt = now;
-    if (backups.current !== null || this.isSurveying) return;
+    if (backups.current !== null) this.nextListAt = now;
+    if (backups.current !== null || this.isListing) return;
     if (this.coverOutage(now)) return;
-    if (sinceMs !== 0 && (now >= this.surveyAt || sinceMs !== this.surveyedSinceMs)) this.survey(now, keepMs);
+    if (sinceMs !== 0 && (now >= this.nextListAt || sinceMs !== this.listedSinceMs)) this.list(now, keepMs);
   }
 
   stop(): void {
@@ -70,25 +70,25 @@ export class BaseBackupScheduler {
   }
 
   /** Handles the loss of files in the target: nothing is considered restorable until it is listed again. */
-  filesLost(): void {
-    const { measured } = this.options;
-    measured.fromMs = 0;
-    measured.latestPointMs = 0;
+  handleFileLoss(): void {
+    const { stats } = this.options;
+    stats.fromMs = 0;
+    stats.latestPointMs = 0;
     this.archive.baseId = '';
-    this.surveyAt = -Infinity;
+    this.nextListAt = -Infinity;
     this.backupAllowedAt = -Infinity;
   }
 
-  unusable({ id, problem }: LogArchiveReportOf<'unusableBase'>): void {
+  handleUnusableBase({ id, problem }: LogArchiveReportOf<'unusableBase'>): void {
     if (id !== this.archive.baseId) return;
-    if (problem === 'missing') return this.filesLost();
+    if (problem === 'missing') return this.handleFileLoss();
     if (id !== this.obsoleteId) this.supersede('the encryption recipients have changed');
   }
 
   private supersede(reason: string): void {
-    this.options.note('a new base backup is needed', { reason });
+    this.options.log('a new base backup is needed', { reason });
     this.obsoleteId = this.archive.baseId;
-    this.surveyAt = -Infinity;
+    this.nextListAt = -Infinity;
   }
 
   /**
@@ -104,55 +104,55 @@ export class BaseBackupScheduler {
     }
     const intervalMs = outageBackupFirstMs;
     const outage = (this.outage ??= { backupAt: refusedSince + intervalMs, intervalMs, hasBackup: false });
-    if (now < outage.backupAt || !this.begin('no restore point can be created')) return false;
+    if (now < outage.backupAt || !this.startBackup('no restore point can be created')) return false;
     outage.hasBackup = true;
     outage.intervalMs = Math.min(2 * outage.intervalMs, outageBackupMaxMs);
     outage.backupAt = now + outage.intervalMs;
     return true;
   }
 
-  private survey(now: number, keepMs: number): void {
+  private list(now: number, keepMs: number): void {
     const { backups, clock } = this.options;
     const { sinceMs } = this.archive;
-    this.isSurveying = true;
-    this.surveyAt = now + surveyEveryMs;
-    this.surveyedSinceMs = sinceMs;
-    backups.survey(this.target, null, ({ reason, backups: found }) => {
-      this.isSurveying = false;
+    this.isListing = true;
+    this.nextListAt = now + listIntervalMs;
+    this.listedSinceMs = sinceMs;
+    backups.list(this.target, null, ({ reason, backups: found }) => {
+      this.isListing = false;
       if (this.isStopped || sinceMs !== this.archive.sinceMs) return;
-      if (reason === '') this.surveyed(found, keepMs);
-      else this.surveyAt = clock.now() + surveyAgainMs;
+      if (reason === '') this.handleListing(found, keepMs);
+      else this.nextListAt = clock.now() + listRetryMs;
     });
   }
 
-  private surveyed(found: readonly BackupSummary[], keepMs: number): void {
-    const { measured, clock } = this.options;
+  private handleListing(found: readonly BackupSummary[], keepMs: number): void {
+    const { stats, clock } = this.options;
     const { sinceMs, markedMs } = this.archive;
-    const good = found.flatMap(({ id, outcome, markMs }) =>
+    const successful = found.flatMap(({ id, outcome, markMs }) =>
       outcome === 'good' ? [{ id, atMs: markMs ?? 0 }] : [],
     );
-    good.sort((a, b) => a.atMs - b.atMs);
-    const bases = good.filter(({ atMs }) => atMs >= sinceMs);
+    successful.sort((a, b) => a.atMs - b.atMs);
+    const bases = successful.filter(({ atMs }) => atMs >= sinceMs);
     const [oldest] = bases;
     // Retention may have deleted the log that follows an older base.
-    measured.fromMs = oldest === undefined ? 0 : Math.max(oldest.atMs, markedMs - keepMs);
-    const newestMs = good.at(-1)?.atMs;
-    const logMs = oldest === undefined ? measured.latestPointMs : markedMs;
-    measured.latestPointMs = newestMs === undefined ? 0 : Math.max(newestMs, logMs);
+    stats.fromMs = oldest === undefined ? 0 : Math.max(oldest.atMs, markedMs - keepMs);
+    const latestMs = successful.at(-1)?.atMs;
+    const logMs = oldest === undefined ? stats.latestPointMs : markedMs;
+    stats.latestPointMs = latestMs === undefined ? 0 : Math.max(latestMs, logMs);
     this.archive.baseId = bases.at(-1)?.id ?? '';
     if (oldest !== undefined && this.archive.baseId !== this.obsoleteId) return;
     const now = clock.now();
-    this.surveyAt = Math.max(now + surveyAgainMs, this.backupAllowedAt);
-    if (now < this.backupAllowedAt || !this.begin('the log archive needs a base backup')) return;
+    this.nextListAt = Math.max(now + listRetryMs, this.backupAllowedAt);
+    if (now < this.backupAllowedAt || !this.startBackup('the log archive needs a base backup')) return;
     const isRepeated = now - this.backupAllowedAt < backoffMaxMs;
     this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, backoffMaxMs) : backoffMinMs;
     this.backupAllowedAt = now + this.backoffMs;
   }
 
-  private begin(reason: string): boolean {
-    const { backups, note } = this.options;
-    const begun = backups.begin({ target: this.target, withinMs: deadlineMs, keepUntilMs: 0 });
-    if ('id' in begun) note('automatic backup started', { id: begun.id, reason });
-    return 'id' in begun;
+  private startBackup(reason: string): boolean {
+    const { backups, log } = this.options;
+    const started = backups.start({ target: this.target, timeoutMs: deadlineMs, keepUntilMs: 0 });
+    if ('id' in started) log('automatic backup started', { id: started.id, reason });
+    return 'id' in started;
   }
 }

@@ -10,19 +10,19 @@ const pollMs = 50;
  * Resolves when the restore point is written, cannot be written, or has timed out. The controller must keep
  * running until then.
  *
- * @param note - Receives the outcome, unless the log is not archived.
+ * @param report - Receives the outcome, unless the log is not archived.
  */
 export async function writeFinalRestorePoint(
   log: Pick<LogArchiveRunner, 'finish' | 'isIdle'>,
   timers: Timers,
-  note: (message: string) => void,
+  report: (message: string) => void,
 ): Promise<void> {
   if (log.isIdle) return;
   const deadline = timers.now() + finalRestorePointTimeoutMs;
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
   const isWritten = log.finish() === 'written';
-  note(
+  report(
     isWritten
       ? 'final restore point written'
       : 'final restore point not written; the backup lacks the latest writes',

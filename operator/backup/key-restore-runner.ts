@@ -24,7 +24,7 @@ export interface KeyRestoreRequest {
   id: string;
   target: TargetSpec;
   /** ID of the source cluster. */
-  store: string;
+  sourceCluster: string;
   /** Backup ID; '' selects the latest complete backup. */
   backup: string;
   /** Target time for point-in-time recovery; null restores the backup as it is. */
@@ -55,31 +55,31 @@ export interface KeyRestoreProgress {
 export interface KeyRestoreRunnerOptions {
   clock: Clock;
   view: () => ControllerView;
-  send: (worker: WorkerId, order: KeyRestoreCommand) => void;
+  send: (worker: WorkerId, command: KeyRestoreCommand) => void;
 }
 
-interface Current {
-  wish: KeyRestoreRequest;
+interface ActiveRestore {
+  request: KeyRestoreRequest;
   progress: KeyRestoreProgress;
   /** Progress at the time the current worker started. */
   before: KeyRestoreProgress;
   run: string;
   /** The assigned worker, or null if there is none. */
   worker: WorkerId | null;
-  last: WorkerId | null;
-  heardAt: number;
+  previousWorker: WorkerId | null;
+  reportedAt: number;
   /** Time at which the restore last made progress. */
-  movedAt: number;
-  restUntil: number;
+  progressedAt: number;
+  retryAt: number;
 }
 
-const restMs = 5_000;
+const retryMs = 5_000;
 /** Timeout for a worker's progress reports, which it sends every second. */
-const silentMs = 15_000;
+const reportTimeoutMs = 15_000;
 /**
  * A restore fails after this long without progress. It leaves time to fix problems such as bad credentials.
  */
-const patienceMs = 600_000;
+const stallTimeoutMs = 600_000;
 
 /** The initial progress of a restore. */
 export const initialKeyRestoreProgress: KeyRestoreProgress = {
@@ -89,24 +89,24 @@ export const initialKeyRestoreProgress: KeyRestoreProgress = {
 };
 
 /** Maximum number of finished restores kept in memory, so that callers can persist their results. */
-const recentMax = 20;
+const maxRecent = 20;
 
 /** Assigns the current key restore to a worker and accumulates its progress across reassignments. */
 export class KeyRestoreRunner {
-  private current: Current | null = null;
+  private current: ActiveRestore | null = null;
   private readonly recent = new Map<string, KeyRestoreProgress>();
 
   constructor(private readonly options: KeyRestoreRunnerOptions) {}
 
   /** ID of the restore in progress, or null if there is none. */
-  get busyWith(): string | null {
-    return this.current?.wish.id ?? null;
+  get currentId(): string | null {
+    return this.current?.request.id ?? null;
   }
 
   /** Returns the progress or final result of a restore, or null if the ID is unknown. */
   progress(id: string): KeyRestoreProgress | null {
     const { current } = this;
-    return current?.wish.id === id ? current.progress : (this.recent.get(id) ?? null);
+    return current?.request.id === id ? current.progress : (this.recent.get(id) ?? null);
   }
 
   /**
@@ -114,23 +114,23 @@ export class KeyRestoreRunner {
    *
    * @param before - The progress made under a previous controller, from which the restore resumes.
    */
-  begin(wish: KeyRestoreRequest, before: KeyRestoreProgress = initialKeyRestoreProgress): void {
+  start(request: KeyRestoreRequest, before: KeyRestoreProgress = initialKeyRestoreProgress): void {
     const now = this.options.clock.now();
     const working = { ...before, state: 'working', reason: '' } as const;
     this.current = {
-      ...{ wish, progress: working, before: working, run: '', worker: null, last: null },
-      ...{ heardAt: now, movedAt: now, restUntil: now },
+      ...{ request, progress: working, before: working, run: '', worker: null, previousWorker: null },
+      ...{ reportedAt: now, progressedAt: now, retryAt: now },
     };
     this.tick();
   }
 
   /** Cancels the restore in progress, if any. */
   cancel(): void {
-    this.letGo();
+    this.releaseWorker();
     this.current = null;
   }
 
-  private letGo(): void {
+  private releaseWorker(): void {
     const { current } = this;
     const worker = current?.worker ?? null;
     if (current === null || worker === null) return;
@@ -143,82 +143,90 @@ export class KeyRestoreRunner {
     const { current } = this;
     if (current === null) return;
     const now = this.options.clock.now();
-    if (current.worker === null && now >= current.restUntil) this.give(current, now);
-    else if (current.worker !== null && now - current.heardAt > silentMs)
-      this.interrupted(`${current.worker} stopped responding.`);
+    if (current.worker === null && now >= current.retryAt) this.assignWorker(current, now);
+    else if (current.worker !== null && now - current.reportedAt > reportTimeoutMs)
+      this.interrupt(`${current.worker} stopped responding.`);
   }
 
-  private give(current: Current, now: number): void {
-    const { wish, progress } = current;
-    const able = this.options
+  private assignWorker(current: ActiveRestore, now: number): void {
+    const { request, progress } = current;
+    const available = this.options
       .view()
       .workers.all()
       .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
     // Prefer a different worker than in the previous attempt.
-    const worker = able.find(({ id }) => id !== current.last) ?? able[0];
-    if (worker === undefined) return this.interrupted('No worker is available.');
+    const worker = available.find(({ id }) => id !== current.previousWorker) ?? available[0];
+    if (worker === undefined) return this.interrupt('No worker is available.');
     const run = randomId();
-    Object.assign(current, { run, worker: worker.id, last: worker.id, heardAt: now, before: progress });
-    const { target, store, backup, existing, isDryRun } = wish;
+    Object.assign(current, {
+      run,
+      worker: worker.id,
+      previousWorker: worker.id,
+      reportedAt: now,
+      before: progress,
+    });
+    const { target, sourceCluster, backup, existing, isDryRun } = request;
     // Resume at the original recovery point, even if later backups have appeared since.
-    const atMs = backup === '' ? (progress.instantMs ?? wish.atMs) : wish.atMs;
+    const atMs = backup === '' ? (progress.instantMs ?? request.atMs) : request.atMs;
     this.options.send(worker.id, {
       type: 'work',
-      ...{ run, wanted: formatRestoreSpec({ target, store, backup }), atMs },
-      ...{ prefix: Buffer.from(wish.prefix), existing, isDryRun, from: progress.done },
+      ...{ run, wanted: formatRestoreSpec({ target, store: sourceCluster, backup }), atMs },
+      ...{ prefix: Buffer.from(request.prefix), existing, isDryRun, from: progress.done },
     });
   }
 
-  reported(worker: WorkerId, report: KeyRestoreReport): void {
+  handleReport(worker: WorkerId, report: KeyRestoreReport): void {
     const { current } = this;
     if (current?.worker !== worker || current.run !== report.run) return;
     const now = this.options.clock.now();
     const { before, progress } = current;
-    const next = progressAfter(before, report);
-    current.heardAt = now;
-    if (next.done > progress.done || countOf(next) > countOf(progress)) current.movedAt = now;
+    const next = mergeProgress(before, report);
+    current.reportedAt = now;
+    if (next.done > progress.done || totalKeys(next) > totalKeys(progress)) current.progressedAt = now;
     current.progress = next;
-    if (report.state === 'waiting') this.interrupted(report.reason);
+    if (report.state === 'waiting') this.interrupt(report.reason);
     else if (report.state !== 'working') this.end(current, next);
   }
 
-  private interrupted(reason: string): void {
+  private interrupt(reason: string): void {
     const { current } = this;
     if (current === null) return;
     const now = this.options.clock.now();
-    this.letGo();
-    current.restUntil = now + restMs;
+    this.releaseWorker();
+    current.retryAt = now + retryMs;
     current.progress = { ...current.progress, state: 'waiting', reason };
-    if (now - current.movedAt > patienceMs) this.end(current, { ...current.progress, state: 'failed' });
+    if (now - current.progressedAt > stallTimeoutMs)
+      this.end(current, { ...current.progress, state: 'failed' });
   }
 
-  private end({ wish }: Current, progress: KeyRestoreProgress): void {
+  private end({ request }: ActiveRestore, progress: KeyRestoreProgress): void {
     this.current = null;
-    this.recent.set(wish.id, progress);
+    this.recent.set(request.id, progress);
     const [oldest] = this.recent.keys();
-    if (this.recent.size > recentMax && oldest !== undefined) this.recent.delete(oldest);
+    if (this.recent.size > maxRecent && oldest !== undefined) this.recent.delete(oldest);
   }
 
-  disconnected(worker: WorkerId): void {
-    if (this.current?.worker === worker) this.interrupted(`${worker} disconnected.`);
+  handleDisconnect(worker: WorkerId): void {
+    if (this.current?.worker === worker) this.interrupt(`${worker} disconnected.`);
   }
 }
 
-function progressAfter(before: KeyRestoreProgress, report: KeyRestoreReport): KeyRestoreProgress {
+function mergeProgress(before: KeyRestoreProgress, report: KeyRestoreReport): KeyRestoreProgress {
   const { state, reason, id, instantMs, partitions, done } = report;
-  const textsOf = (names: readonly Uint8Array[]) => names.map((name) => Buffer.from(name).toString('utf8'));
-  const some = (known: readonly string[], names: readonly Uint8Array[]) =>
-    known.length > 0 ? [...known] : textsOf(names);
+  const decodeKeys = (names: readonly Uint8Array[]) =>
+    names.map((name) => Buffer.from(name).toString('utf8'));
+  const sample = (known: readonly string[], names: readonly Uint8Array[]) =>
+    known.length > 0 ? [...known] : decodeKeys(names);
   return {
     ...{ state, reason, backup: id === '' ? before.backup : id, instantMs: instantMs ?? before.instantMs },
     partitions: Math.max(before.partitions, partitions),
     done: Math.max(before.done, done),
     counts: addKeyRestoreCounts(before.counts, report.counts),
-    changed: some(before.changed, report.changed),
-    kept: some(before.kept, report.kept),
+    changed: sample(before.changed, report.changed),
+    kept: sample(before.kept, report.kept),
   };
 }
 
-function countOf({ counts }: KeyRestoreProgress): number {
+function totalKeys({ counts }: KeyRestoreProgress): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }

@@ -31,20 +31,20 @@ export interface LogArchiveRunnerOptions {
   /** Unique ID of this controller. */
   id: string;
   clusterId: string;
-  home: string;
+  deploymentId: string;
   release: string;
   clock: Clock;
-  measured: LogArchiveStats;
-  backups: Pick<BackupRunner, 'begin' | 'survey' | 'current' | 'configure'>;
+  stats: LogArchiveStats;
+  backups: Pick<BackupRunner, 'start' | 'list' | 'current' | 'configure'>;
   view: () => ControllerView;
-  takeMark: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
-  send: (worker: WorkerId, order: LogArchiveCommand) => void;
-  note: (message: string, fields: Record<string, string | number>) => void;
+  takeCut: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
+  send: (worker: WorkerId, command: LogArchiveCommand) => void;
+  log: (message: string, fields: Record<string, string | number>) => void;
 }
 
-interface Running {
+interface RunningArchive {
   /** Identifies the target, cluster incarnation, timeline and interval. A change restarts the archive. */
-  place: string;
+  key: string;
   archive: LogArchive;
   bases: BaseBackupScheduler;
   losses: number;
@@ -58,85 +58,93 @@ const tickMs = 250;
 
 /** Starts, drives and stops the log archive according to the desired configuration. */
 export class LogArchiveRunner {
-  private wish: LogArchiveSpec | null = null;
-  private running: Running | null = null;
+  private spec: LogArchiveSpec | null = null;
+  private running: RunningArchive | null = null;
   private tickedAt = -Infinity;
   private reason = '';
-  private runs = 0;
+  private sessionCount = 0;
 
   constructor(private readonly options: LogArchiveRunnerOptions) {}
 
   /** Sets the desired configuration, or null if there is no backup target. Idempotent. */
-  want(wish: LogArchiveSpec | null): void {
-    this.wish = wish !== null && wish.keepMs > 0 ? wish : null;
-    this.options.backups.configure(wish);
+  configure(spec: LogArchiveSpec | null): void {
+    this.spec = spec !== null && spec.keepMs > 0 ? spec : null;
+    this.options.backups.configure(spec);
   }
 
   /** Whether the log archive is neither configured nor running. */
   get isIdle(): boolean {
-    return this.wish === null && this.running === null;
+    return this.spec === null && this.running === null;
   }
 
   /** Advances the log archive. Call it on every controller tick. */
   tick(): void {
-    const { clock, view, measured } = this.options;
+    const { clock, view, stats } = this.options;
     const now = clock.now();
     if (this.isIdle || now - this.tickedAt < tickMs) return;
     this.tickedAt = now;
-    const seen = view();
-    const facts = factsOf(seen);
-    const running = this.keepRunning(seen);
-    if (running === null || this.wish === null) return;
-    measured.wanted(clock.wall(), this.wish.everyMs);
-    this.markBeforeExit(running, seen);
-    this.act(running.archive.tick(now, facts));
-    this.measure(running);
+    const state = view();
+    const input = toSelectionInput(state);
+    const running = this.ensureRunning(state);
+    if (running === null || this.spec === null) return;
+    stats.recordActive(clock.wall(), this.spec.everyMs);
+    this.requestShutdownRestorePoint(running, state);
+    this.execute(running.archive.tick(now, input));
+    this.updateStats(running);
     // A backup that starts now would be cancelled.
-    if (!running.isFinal) running.bases.tick(now, this.wish.keepMs);
+    if (!running.isFinal) running.bases.tick(now, this.spec.keepMs);
   }
 
-  private keepRunning({ record, life, branch, halted }: ControllerView): Running | null {
-    const { wish, options } = this;
-    const { clusterId, home, release, takeMark } = options;
-    if (wish === null || halted !== '') {
+  private ensureRunning({ record, life, branch, halted }: ControllerView): RunningArchive | null {
+    const { spec, options } = this;
+    const { clusterId, deploymentId, release, takeCut } = options;
+    if (spec === null || halted !== '') {
       this.end();
       return null;
     }
     if (record === null) return null;
-    const target = toAsciiJson(wish.target);
-    const folder = timelineDirectory(clusterId, life, home);
-    const { everyMs } = wish;
-    const place = JSON.stringify([target, folder, branch, everyMs]);
-    if (this.running?.place === place) return this.running;
+    const target = toAsciiJson(spec.target);
+    const folder = timelineDirectory(clusterId, life, deploymentId);
+    const { everyMs } = spec;
+    const key = JSON.stringify([target, folder, branch, everyMs]);
+    if (this.running?.key === key) return this.running;
     this.end();
-    const mark = new ConsistentCutAdapter(takeMark);
-    const archive = new LogArchive({ run: this.newRun(), target, folder, release, branch, everyMs, mark });
-    const bases = new BaseBackupScheduler(archive, wish.target, options);
-    this.running = { place, archive, bases, losses: 0, leaving: 0, isFinal: false };
+    const mark = new ConsistentCutAdapter(takeCut);
+    const archive = new LogArchive({
+      run: this.nextSessionId(),
+      target,
+      folder,
+      release,
+      branch,
+      everyMs,
+      mark,
+    });
+    const bases = new BaseBackupScheduler(archive, spec.target, options);
+    this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;
   }
 
-  private newRun(): string {
-    this.runs += 1;
-    return `${this.options.id}-log-${this.runs}`;
+  private nextSessionId(): string {
+    this.sessionCount += 1;
+    return `${this.options.id}-log-${this.sessionCount}`;
   }
 
-  private act(orders: ReturnType<LogArchive['tick']>): void {
-    for (const { worker, order } of orders) this.options.send(worker, order);
+  private execute(commands: ReturnType<LogArchive['tick']>): void {
+    for (const { worker, order: command } of commands) this.options.send(worker, command);
   }
 
-  private measure(running: Running): void {
-    const { measured, note } = this.options;
+  private updateStats(running: RunningArchive): void {
+    const { stats, log } = this.options;
     const { markedMs, lossCount, reason } = running.archive;
-    measured.markedMs = markedMs;
-    measured.problem = reason;
+    stats.markedMs = markedMs;
+    stats.problem = reason;
     if (lossCount > running.losses) {
-      measured.gaps += lossCount - running.losses;
+      stats.gaps += lossCount - running.losses;
       running.losses = lossCount;
-      note('the archived log has a gap', { count: lossCount });
+      log('the archived log has a gap', { count: lossCount });
     }
     if (reason !== '' && reason !== this.reason)
-      note('log archiving stalled', { event: 'log_archive_stalled', reason });
+      log('log archiving stalled', { event: 'log_archive_stalled', reason });
     this.reason = reason;
   }
 
@@ -144,9 +152,9 @@ export class LogArchiveRunner {
    * Requests a restore point when a worker starts to shut down. While all workers shut down, restore points
    * are written continuously, because their last writes cannot be archived later.
    */
-  private markBeforeExit(running: Running, { workers }: ControllerView): void {
-    const connected = workers.all().filter((facts) => facts.connected);
-    const leaving = connected.filter((facts) => facts.leaving).length;
+  private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerView): void {
+    const connected = workers.all().filter((input) => input.connected);
+    const leaving = connected.filter((input) => input.leaving).length;
     const areAllLeaving = leaving > 0 && leaving === connected.length;
     const isIdle = !running.archive.hasPendingRequest && !running.isFinal;
     if (leaving > running.leaving || (areAllLeaving && isIdle)) running.archive.requestMark();
@@ -173,20 +181,20 @@ export class LogArchiveRunner {
       : 'impossible';
   }
 
-  reported(worker: WorkerId, report: LogArchiveReport): void {
-    const { clock, view, measured } = this.options;
-    if (report.type === 'stored') measured.bytes += report.bytes;
-    if (report.type === 'unusableBase') this.running?.bases.unusable(report);
-    if (report.type === 'broken') this.running?.bases.filesLost();
-    this.running?.archive.reported(worker, report, clock.now(), factsOf(view()));
+  handleReport(worker: WorkerId, report: LogArchiveReport): void {
+    const { clock, view, stats } = this.options;
+    if (report.type === 'stored') stats.bytes += report.bytes;
+    if (report.type === 'unusableBase') this.running?.bases.handleUnusableBase(report);
+    if (report.type === 'broken') this.running?.bases.handleFileLoss();
+    this.running?.archive.reported(worker, report, clock.now(), toSelectionInput(view()));
   }
 
-  disconnected(worker: WorkerId): void {
+  handleDisconnect(worker: WorkerId): void {
     this.running?.archive.disconnected(worker, this.options.clock.now());
   }
 
   private end(): void {
-    this.act(this.running?.archive.end() ?? []);
+    this.execute(this.running?.archive.end() ?? []);
     this.stop();
   }
 
@@ -196,10 +204,10 @@ export class LogArchiveRunner {
   stop(): void {
     this.running?.bases.stop();
     this.running = null;
-    this.options.measured.ended();
+    this.options.stats.reset();
   }
 }
 
-function factsOf({ record, workers, view }: ControllerView): SourceSelectionInput | null {
+function toSelectionInput({ record, workers, view }: ControllerView): SourceSelectionInput | null {
   return record === null || view === null ? null : { record, workers };
 }

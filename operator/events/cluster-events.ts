@@ -9,7 +9,7 @@ export interface ClusterEventInput {
   /** Returns the partition counts, or null if there is no ring or this process has not loaded it. */
   counts: () => PartitionCounts | null;
   /** Whether the worker's absence should be reported. False for a worker that has never been up. */
-  isMissed: (worker: string) => boolean;
+  shouldReportLoss: (worker: string) => boolean;
 }
 
 export class ClusterEvents {
@@ -18,21 +18,24 @@ export class ClusterEvents {
 
   constructor(
     timers: Timers,
-    private readonly facts: ClusterEventInput,
-    tell: ClusterEventSink,
+    private readonly input: ClusterEventInput,
+    emit: ClusterEventSink,
   ) {
-    this.batcher = new EventBatcher(timers, tell);
-    this.recovery = new RecoveryDetector(timers, facts.counts, (...told) => {
+    this.batcher = new EventBatcher(timers, emit);
+    this.recovery = new RecoveryDetector(timers, input.counts, (...args) => {
       // Emit the events that led to the recovery before the recovery event.
       this.batcher.flush();
-      tell(...told);
+      emit(...args);
     });
   }
 
-  note(note: ControllerLogEvent): void {
-    if (note.fields.event === 'worker_unreachable' && !this.facts.isMissed(String(note.fields.worker)))
+  handle(handle: ControllerLogEvent): void {
+    if (
+      handle.fields.event === 'worker_unreachable' &&
+      !this.input.shouldReportLoss(String(handle.fields.worker))
+    )
       return;
-    this.batcher.note(note);
-    this.recovery.note(note);
+    this.batcher.handle(handle);
+    this.recovery.handle(handle);
   }
 }

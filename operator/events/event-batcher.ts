@@ -18,38 +18,38 @@ interface EventBatch {
 }
 
 /** Batching windows, in milliseconds. Long-running activities use the longer one to emit fewer events. */
-const batchMs = { prompt: 1_000, patient: 10_000 };
-const promptKinds = new Set(['first', 'failover']);
-const reasonsMax = 3;
-const workersMax = 16;
+const batchMs = { short: 1_000, long: 10_000 };
+const urgentKinds = new Set(['first', 'failover']);
+const maxReasons = 3;
+const maxWorkers = 16;
 
 export class EventBatcher {
   private readonly batches = new Map<string, EventBatch>();
 
   constructor(
     private readonly timers: Pick<Timers, 'after'>,
-    private readonly tell: ClusterEventSink,
+    private readonly emit: ClusterEventSink,
   ) {}
 
-  note({ fields }: ControllerLogEvent): void {
+  handle({ fields }: ControllerLogEvent): void {
     const worker = String(fields.worker ?? '');
     const awayMs = Number(fields.awayMs ?? 0);
     switch (fields.event) {
       case 'worker_unreachable':
-        return this.tell(
+        return this.emit(
           'Warning',
           'WorkerUnreachable',
           `${worker} is unreachable: ${String(fields.evidence)}`,
         );
       case 'worker_recovered':
-        return this.tell('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(awayMs)}`);
+        return this.emit('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(awayMs)}`);
       case 'ring_created':
-        return this.tell('Normal', 'RingCreated', 'The ring was created');
+        return this.emit('Normal', 'RingCreated', 'The ring was created');
       case 'quorum_lost': {
         const count = Number(fields.count);
         const because = count === 1 ? ':' : ', for example because';
         const text = `${formatPartitionCount(count)} ${count === 1 ? 'is' : 'are'} unavailable${because} ${String(fields.reason)}`;
-        return this.tell('Warning', 'QuorumLost', text);
+        return this.emit('Warning', 'QuorumLost', text);
       }
       case 'partitions_reconfigured':
         return this.add(String(fields.kind), {
@@ -68,25 +68,25 @@ export class EventBatcher {
     reason = '',
     worker = '',
   ): void {
-    let known = this.batches.get(kind);
-    if (known === undefined) {
-      known = { count: 0, tookMs: 0, reasons: new Set(), workers: new Set() };
-      this.batches.set(kind, known);
-      this.timers.after(batchMs[promptKinds.has(kind) ? 'prompt' : 'patient'], () => this.tellBatch(kind));
+    let batch = this.batches.get(kind);
+    if (batch === undefined) {
+      batch = { count: 0, tookMs: 0, reasons: new Set(), workers: new Set() };
+      this.batches.set(kind, batch);
+      this.timers.after(batchMs[urgentKinds.has(kind) ? 'short' : 'long'], () => this.emitBatch(kind));
     }
-    known.count += count;
-    known.tookMs = Math.max(known.tookMs, tookMs);
-    const why = reason === 'placement' ? 'rebalancing' : reason;
-    if (why !== '' && known.reasons.size < reasonsMax) known.reasons.add(why);
-    if (worker !== '' && known.workers.size < workersMax) known.workers.add(worker);
+    batch.count += count;
+    batch.tookMs = Math.max(batch.tookMs, tookMs);
+    const cause = reason === 'placement' ? 'rebalancing' : reason;
+    if (cause !== '' && batch.reasons.size < maxReasons) batch.reasons.add(cause);
+    if (worker !== '' && batch.workers.size < maxWorkers) batch.workers.add(worker);
   }
 
   /** Emits all pending batches immediately. */
   flush(): void {
-    for (const kind of [...this.batches.keys()]) this.tellBatch(kind);
+    for (const kind of [...this.batches.keys()]) this.emitBatch(kind);
   }
 
-  private tellBatch(kind: string): void {
+  private emitBatch(kind: string): void {
     const batch = this.batches.get(kind);
     if (batch === undefined) return;
     this.batches.delete(kind);
@@ -94,20 +94,20 @@ export class EventBatcher {
     const partitions = formatPartitionCount(count);
     switch (kind) {
       case 'failover':
-        return this.tell('Warning', 'Failover', `${partitions} failed over in ${Math.round(tookMs)} ms`);
+        return this.emit('Warning', 'Failover', `${partitions} failed over in ${Math.round(tookMs)} ms`);
       case 'first':
-        return this.tell('Normal', 'PartitionsReady', `Initialized ${partitions}`);
+        return this.emit('Normal', 'PartitionsReady', `Initialized ${partitions}`);
       case 'move':
-        return this.tell('Normal', 'PrimariesMoved', `Completed the primary handover of ${partitions}`);
+        return this.emit('Normal', 'PrimariesMoved', `Completed the primary handover of ${partitions}`);
       case 'replace':
-        return this.tell('Normal', 'ReplicasReplaced', `Replaced a replica in ${partitions}`);
+        return this.emit('Normal', 'ReplicasReplaced', `Replaced a replica in ${partitions}`);
       case 'copy': {
-        const why = [...reasons].join(', ');
+        const cause = [...reasons].join(', ');
         const to = [...workers].join(', ');
-        return this.tell(
+        return this.emit(
           'Normal',
           'ReplicaRebuildStarted',
-          `Building replicas of ${partitions} on ${to}: ${why}`,
+          `Building replicas of ${partitions} on ${to}: ${cause}`,
         );
       }
       default:

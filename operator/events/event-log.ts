@@ -8,12 +8,12 @@ import type { EventType } from './event-batcher.js';
 /** An event that has not been assigned an ID in this log. */
 export type StoredEvent = Omit<EventSnapshot, 'id'>;
 
-const eventsMax = 200;
-const textLengthMax = 500;
+const maxEvents = 200;
+const maxTextLength = 500;
 
 export class EventLog {
   private events: EventSnapshot[] = [];
-  private newest = 0;
+  private lastId = 0;
 
   constructor(
     private readonly wall: () => number,
@@ -23,11 +23,11 @@ export class EventLog {
 
   add(type: EventType, reason: string, text: string): void {
     const severity = type === 'Warning' ? 'warning' : 'info';
-    this.append([{ at: this.wall(), severity, reason, text: text.slice(0, textLengthMax) }]);
+    this.append([{ at: this.wall(), severity, reason, text: text.slice(0, maxTextLength) }]);
   }
 
   /** Merges events from another source, in any order. All events get new IDs, so viewers fetch them again. */
-  recall(earlier: readonly StoredEvent[]): void {
+  merge(earlier: readonly StoredEvent[]): void {
     if (earlier.length === 0) return;
     const all = [...earlier, ...this.events].sort((a, b) => a.at - b.at);
     this.events = [];
@@ -40,9 +40,9 @@ export class EventLog {
   }
 
   private append(events: readonly StoredEvent[]): void {
-    const numbered = events.map((event, index) => ({ ...event, id: this.newest + 1 + index }));
-    this.newest += events.length;
-    this.events = [...this.events, ...numbered].slice(-eventsMax);
+    const numbered = events.map((event, index) => ({ ...event, id: this.lastId + 1 + index }));
+    this.lastId += events.length;
+    this.events = [...this.events, ...numbered].slice(-maxEvents);
     this.changed();
   }
 }
@@ -54,6 +54,6 @@ export function parseStoredEvents(value: unknown): StoredEvent[] {
     const { at, severity, reason, text } = found;
     const isEvent = typeof at === 'number' && typeof reason === 'string' && typeof text === 'string';
     if (!isEvent || (severity !== 'info' && severity !== 'warning')) return [];
-    return [{ at, severity, reason, text: text.slice(0, textLengthMax) }];
+    return [{ at, severity, reason, text: text.slice(0, maxTextLength) }];
   });
 }

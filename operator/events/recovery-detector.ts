@@ -10,8 +10,8 @@ import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
 import { formatElapsed, type ClusterEventSink } from './event-batcher.js';
 
-const lookMs = 2_000;
-const disturbing = new Set<LogEventName | undefined>([
+const pollMs = 2_000;
+const disruptiveEvents = new Set<LogEventName | undefined>([
   'worker_unreachable',
   'quorum_lost',
   'learner_added',
@@ -20,43 +20,43 @@ const disturbing = new Set<LogEventName | undefined>([
 ]);
 
 export class RecoveryDetector {
-  private disturbedAt: number | null = null;
+  private disruptedAt: number | null = null;
 
   constructor(
     private readonly timers: Timers,
     /** Returns the partition counts, or null if this process does not know them. */
     private readonly counts: () => PartitionCounts | null,
-    private readonly tell: ClusterEventSink,
+    private readonly emit: ClusterEventSink,
   ) {}
 
-  note({ fields }: ControllerLogEvent): void {
-    if (this.disturbedAt !== null || !disturbing.has(fields.event)) return;
+  handle({ fields }: ControllerLogEvent): void {
+    if (this.disruptedAt !== null || !disruptiveEvents.has(fields.event)) return;
     // A primary handover does not reduce replication.
     if (fields.kind === 'move') return;
-    this.disturbedAt = this.timers.now();
-    this.lookLater();
+    this.disruptedAt = this.timers.now();
+    this.schedulePoll();
   }
 
-  private lookLater(): void {
-    this.timers.after(lookMs, () => this.look());
+  private schedulePoll(): void {
+    this.timers.after(pollMs, () => this.poll());
   }
 
-  private look(): void {
+  private poll(): void {
     const counts = this.counts();
-    if (counts === null || this.disturbedAt === null) {
-      this.disturbedAt = null;
+    if (counts === null || this.disruptedAt === null) {
+      this.disruptedAt = null;
       return;
     }
     if (counts.total === 0 || counts.fullyReplicated < counts.total || counts.moving > 0) {
-      this.lookLater();
+      this.schedulePoll();
       return;
     }
-    const tookMs = this.timers.now() - this.disturbedAt;
-    this.disturbedAt = null;
+    const tookMs = this.timers.now() - this.disruptedAt;
+    this.disruptedAt = null;
     const subject = counts.total === 1 ? 'The partition is' : `All ${formatPartitionCount(counts.total)} are`;
     const after = `after ${formatElapsed(tookMs)}`;
     if (counts.lowReplicationFactor === 0)
-      this.tell('Normal', 'FullyReplicated', `${subject} fully replicated ${after}`);
-    else this.tell('Normal', 'Repaired', `${subject} in sync ${after}, with fewer than three replicas`);
+      this.emit('Normal', 'FullyReplicated', `${subject} fully replicated ${after}`);
+    else this.emit('Normal', 'Repaired', `${subject} in sync ${after}, with fewer than three replicas`);
   }
 }

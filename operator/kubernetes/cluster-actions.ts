@@ -33,7 +33,7 @@ import { nodePath, objectPath, volumePath, type Resource } from './api/resource-
 /**
  * The result of an action.
  *
- * - `later`: the cache was stale or the failure is transient; retry.
+ * - `retry`: the cache was stale or the failure is transient; retry.
  * - `refused`: the API server rejected the request permanently.
  * - `unneeded`: a fresh read showed that the action is not required.
  */
@@ -43,7 +43,7 @@ export interface ActionOutcome {
 }
 
 const done: ActionOutcome = { type: 'done', reason: '' };
-const later = (reason: string): ActionOutcome => ({ type: 'later', reason });
+const retry = (reason: string): ActionOutcome => ({ type: 'later', reason });
 
 export interface ClusterActionsOptions {
   transport: ApiTransport;
@@ -72,40 +72,41 @@ export class ClusterActions {
     const path = objectPath('statefulsets', this.options.namespace, desired.name);
     const [current, problem] = await Promise.all([
       this.send({ method: 'GET', path }),
-      this.whyNotFor(observation),
+      this.recheckCluster(observation),
     ]);
-    const not = (outcome: ActionOutcome) => ({ outcome, applied: null });
-    if (problem !== '') return not(later(problem));
+    const notApplied = (outcome: ActionOutcome) => ({ outcome, applied: null });
+    if (problem !== '') return notApplied(retry(problem));
     const absent = isNotFound(current, desired.name);
-    if (!absent && current.type !== 'done') return not(later(describeApiFailure(current)));
-    const there = current.type === 'done' ? (current.body as StatefulSet) : null;
-    const seen = observation.statefulSet;
-    if ((there?.metadata?.uid ?? '') !== (seen?.metadata?.uid ?? ''))
-      return not(later('the StatefulSet is another one'));
-    if ((there?.spec?.replicas ?? 0) !== (seen?.spec?.replicas ?? 0))
-      return not(later('its replicas were changed'));
+    if (!absent && current.type !== 'done') return notApplied(retry(describeApiFailure(current)));
+    const actual = current.type === 'done' ? (current.body as StatefulSet) : null;
+    const observed = observation.statefulSet;
+    if ((actual?.metadata?.uid ?? '') !== (observed?.metadata?.uid ?? ''))
+      return notApplied(retry('the StatefulSet is another one'));
+    if ((actual?.spec?.replicas ?? 0) !== (observed?.spec?.replicas ?? 0))
+      return notApplied(retry('its replicas were changed'));
     if (scale.shrinks) {
-      const holding = await this.whoHoldsBeyond(scale.replicas);
-      if (holding !== '') return not(later(holding));
+      const remaining = await this.recheckDrained(scale.replicas);
+      if (remaining !== '') return notApplied(retry(remaining));
     }
-    const { resourceVersion } = there?.metadata ?? {};
+    const { resourceVersion } = actual?.metadata ?? {};
     const body = resourceVersion === undefined ? desired.body : withVersion(desired.body, resourceVersion);
-    const reply = await this.send(applyRequest(path, body));
+    const response = await this.send(applyRequest(path, body));
     return {
-      outcome: toActionOutcome(reply),
-      applied: reply.type === 'done' ? (reply.body as StatefulSet) : null,
+      outcome: toActionOutcome(response),
+      applied: response.type === 'done' ? (response.body as StatefulSet) : null,
     };
   }
 
-  async restartStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
+  async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
     switch (step.type) {
       case 'mark':
-        return this.writeMark(observation, step.mark);
+        return this.writeRestartTarget(observation, step.mark);
       case 'unmark':
-        return this.writeMark(observation, null);
+        return this.writeRestartTarget(observation, null);
       case 'deletePod': {
-        const problem = (await this.whyNotFor(observation)) || (await this.isMarkedElse(observation));
-        if (problem !== '') return later(problem);
+        const problem =
+          (await this.recheckCluster(observation)) || (await this.recheckRestartTarget(observation));
+        if (problem !== '') return retry(problem);
         const { id, uid, resourceVersion } = step;
         const path = objectPath('pods', this.options.namespace, id);
         const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid, resourceVersion } };
@@ -114,13 +115,13 @@ export class ClusterActions {
     }
   }
 
-  async grow({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
+  async expandVolume({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     const body = { spec: { resources: { requests: { storage: to } } } };
     return toActionOutcome(await this.send(patchRequest(path, body)));
   }
 
-  async keepFromVelero(claim: string): Promise<ActionOutcome> {
+  async excludeFromVelero(claim: string): Promise<ActionOutcome> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     return toActionOutcome(
       await this.send(patchRequest(path, { metadata: { labels: veleroExcludeLabels } })),
@@ -129,20 +130,20 @@ export class ClusterActions {
 
   /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
   async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ActionOutcome> {
-    const problem = (await this.whyNotFor(observation)) || (await this.isNodeThere(lost.node));
-    if (problem !== '') return later(problem);
-    const kept = await this.whyKept(lost);
+    const problem = (await this.recheckCluster(observation)) || (await this.recheckNodeDeleted(lost.node));
+    if (problem !== '') return retry(problem);
+    const kept = await this.recheckVolumeLost(lost);
     if (kept !== null) return kept;
     const { claim, claimUid, worker, podUid } = lost;
-    const gone = await this.removeExactly('persistentvolumeclaims', claim, claimUid);
-    return gone.type === 'done' ? this.removeExactly('pods', worker, podUid) : gone;
+    const gone = await this.deleteByUid('persistentvolumeclaims', claim, claimUid);
+    return gone.type === 'done' ? this.deleteByUid('pods', worker, podUid) : gone;
   }
 
   /**
    * Returns null if the volume was lost with the node; otherwise the outcome to report instead of replacing
    * it. A volume that other nodes can attach is kept: its pod is only waiting for a node with free capacity.
    */
-  private async whyKept({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
+  private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
     const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
     const found = await this.send({ method: 'GET', path });
     if (found.type !== 'done') return toActionOutcome(found);
@@ -157,25 +158,25 @@ export class ClusterActions {
   /**
    * Marks a pod as not ready, unless it changed since it was observed: the kubelet's status takes precedence.
    */
-  async withdraw({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
+  async markNotReady({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
     const path = `${objectPath('pods', this.options.namespace, pod)}/status`;
     return toActionOutcome(
       await this.send(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } })),
     );
   }
 
-  private async removeExactly(resource: Resource, name: string, uid: string): Promise<ActionOutcome> {
+  private async deleteByUid(resource: Resource, name: string, uid: string): Promise<ActionOutcome> {
     const path = objectPath(resource, this.options.namespace, name);
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid } };
     return toActionOutcome(await this.send({ method: 'DELETE', path, body }));
   }
 
-  private async isNodeThere(node: string): Promise<string> {
-    const reply = await this.send({ method: 'GET', path: nodePath(node) });
-    return isNotFound(reply, node) ? '' : `it is not certain that ${node} is gone`;
+  private async recheckNodeDeleted(node: string): Promise<string> {
+    const response = await this.send({ method: 'GET', path: nodePath(node) });
+    return isNotFound(response, node) ? '' : `it is not certain that ${node} is gone`;
   }
 
-  private async writeMark(
+  private async writeRestartTarget(
     { statefulSet }: ObservedState,
     mark: RestartTarget | null,
   ): Promise<ActionOutcome> {
@@ -188,35 +189,35 @@ export class ClusterActions {
   }
 
   /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */
-  private async whyNotFor({ cluster }: ObservedState): Promise<string> {
+  private async recheckCluster({ cluster }: ObservedState): Promise<string> {
     const { namespace, cluster: name } = this.options;
-    const reply = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
-    if (reply.type !== 'done') return describeApiFailure(reply);
-    const now = parseKvorumCluster(reply.body as ApiObject, null);
+    const response = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
+    if (response.type !== 'done') return describeApiFailure(response);
+    const now = parseKvorumCluster(response.body as ApiObject, null);
     if (now.uid !== cluster.uid || now.deleted)
       return 'the KvorumCluster is another one, or is being deleted';
     return now.generation === cluster.generation ? '' : 'the KvorumCluster was changed';
   }
 
   /** Returns a reason to abort if the restart annotation changed since the observation; otherwise ''. */
-  private async isMarkedElse({ statefulSet }: ObservedState): Promise<string> {
+  private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
-    const reply = await this.send({
+    const response = await this.send({
       method: 'GET',
       path: objectPath('statefulsets', this.options.namespace, name),
     });
-    if (reply.type !== 'done') return describeApiFailure(reply);
-    const now = (reply.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
-    const seen = statefulSet?.metadata?.annotations?.[restartAnnotation];
-    return now === seen ? '' : 'the turn has passed to another pod';
+    if (response.type !== 'done') return describeApiFailure(response);
+    const now = (response.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
+    const observed = statefulSet?.metadata?.annotations?.[restartAnnotation];
+    return now === observed ? '' : 'the turn has passed to another pod';
   }
 
-  private async whoHoldsBeyond(replicas: number): Promise<string> {
+  private async recheckDrained(replicas: number): Promise<string> {
     const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
     if (result.status !== 'loaded') return 'the ring cannot be read';
     const names = objectNames(this.options.cluster);
-    const holding = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
-    return holding.length === 0 ? '' : `${names.workers}-${Math.max(...holding)} still holds replicas`;
+    const remaining = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
+    return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still holds replicas`;
   }
 
   private send(request: ApiRequest): Promise<ApiResponse> {
@@ -240,9 +241,11 @@ function withVersion(body: object, resourceVersion: string): object {
 }
 
 /** Maps a reply to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
-export function toActionOutcome(reply: ApiResponse): ActionOutcome {
-  if (reply.type === 'done') return done;
-  const passing =
-    reply.type === 'unanswered' || [404, 408, 409, 429].includes(reply.status) || reply.status >= 500;
-  return { type: passing ? 'later' : 'refused', reason: describeApiFailure(reply) };
+export function toActionOutcome(response: ApiResponse): ActionOutcome {
+  if (response.type === 'done') return done;
+  const isTransient =
+    response.type === 'unanswered' ||
+    [404, 408, 409, 429].includes(response.status) ||
+    response.status >= 500;
+  return { type: isTransient ? 'later' : 'refused', reason: describeApiFailure(response) };
 }

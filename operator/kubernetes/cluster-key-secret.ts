@@ -50,14 +50,15 @@ export class ClusterKeySecret {
     if (timers.now() - this.readAt < rereadMs) return true;
     const name = objectNames(cluster.name).clusterKey;
     const path = objectPath('secrets', cluster.namespace, name);
-    let reply = await transport.request({ method: 'GET', path });
-    if (isNotFound(reply, name)) reply = await this.create(cluster, name);
-    if (reply.type === 'done') this.take(reply.body as Secret, name);
-    else if (isPermanentFailure(reply)) this.tell(`Secret ${name}: ${describeApiFailure(reply)}`);
+    let response = await transport.request({ method: 'GET', path });
+    if (isNotFound(response, name)) response = await this.create(cluster, name);
+    if (response.type === 'done') this.loadKeys(response.body as Secret, name);
+    else if (isPermanentFailure(response))
+      this.reportProblem(`Secret ${name}: ${describeApiFailure(response)}`);
     else {
       // A server error can last, for example while an admission webhook is down. Report it and retry.
-      if (this.keys.all.length === 0 && reply.type === 'refused' && reply.status >= 500)
-        this.tell(`Secret ${name}: ${describeApiFailure(reply)}`);
+      if (this.keys.all.length === 0 && response.type === 'refused' && response.status >= 500)
+        this.reportProblem(`Secret ${name}: ${describeApiFailure(response)}`);
       return this.keys.all.length > 0 || this.problem !== '';
     }
     this.readAt = timers.now();
@@ -86,7 +87,7 @@ export class ClusterKeySecret {
     });
   }
 
-  private take({ data }: Secret, name: string): void {
+  private loadKeys({ data }: Secret, name: string): void {
     const text = Buffer.from(data?.[clusterKeySecretField] ?? '', 'base64').toString('utf8');
     try {
       if (this.keys.replace(text, `Secret ${name}, field ${clusterKeySecretField},`)) {
@@ -98,11 +99,11 @@ export class ClusterKeySecret {
     } catch (error) {
       if (!(error instanceof ClusterKeyError)) throw error;
       // Keep using the previous keys, as the workers do.
-      this.tell(error.message);
+      this.reportProblem(error.message);
     }
   }
 
-  private tell(problem: string): void {
+  private reportProblem(problem: string): void {
     if (problem !== this.problem) this.options.warn('the cluster key cannot be used', { reason: problem });
     this.problem = problem;
   }

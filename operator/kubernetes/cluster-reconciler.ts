@@ -41,7 +41,7 @@ export interface ClusterReconcilerOptions {
   watches: ClusterWatches;
   host: ControllerHost;
   events: EventRecorder;
-  measurements: OperatorStats;
+  stats: OperatorStats;
   warn: (message: string, fields: Record<string, string>) => void;
   info: (message: string, fields: Record<string, string>) => void;
 }
@@ -53,43 +53,43 @@ interface Applied {
 }
 
 const idleMs = 1_000;
-const soonMs = 20;
+const debounceMs = 20;
 const backoffMinMs = 100;
 const backoffMaxMs = 5_000;
 /** Interval at which objects are reapplied, to revert manual changes that no watch reports. */
-const applyAgainMs = 300_000;
-const growAgainMs = 60_000;
+const reapplyMs = 300_000;
+const expansionRetryMs = 60_000;
 
 export class ClusterReconciler {
   private active = false;
-  private passing = false;
-  private again = false;
+  private isReconciling = false;
+  private hasChanges = false;
   private backoffMs = backoffMinMs;
   private cancelTimer: (() => void) | null = null;
   private dueAt = Infinity;
   private readonly applied = new Map<string, Applied>();
   /** The API server's last rejection of a volume expansion, by PVC name. */
-  private readonly refusedGrowth = new Map<string, { to: string; at: number; reason: string }>();
-  private refusedObjects = new Map<string, string>();
+  private readonly rejectedExpansions = new Map<string, { to: string; at: number; reason: string }>();
+  private rejectedObjects = new Map<string, string>();
   private readonly actions: ClusterActions;
-  private readonly claimLabels: PvcLabeler;
-  private readonly home: DeploymentIdResolver;
-  private seen: KvorumCluster | null = null;
+  private readonly pvcLabeler: PvcLabeler;
+  private readonly deploymentId: DeploymentIdResolver;
+  private observed: KvorumCluster | null = null;
   private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     const { transport, namespace, cluster, host } = options;
-    this.home = new DeploymentIdResolver(transport, namespace, options.warn);
+    this.deploymentId = new DeploymentIdResolver(transport, namespace, options.warn);
     this.actions = new ClusterActions({
       transport,
       namespace,
       cluster,
       loadRing: (done) => {
-        if (this.seen === null) done({ status: 'failed', reason: 'there is no KvorumCluster' });
-        else host.loadRing(this.seen, done);
+        if (this.observed === null) done({ status: 'failed', reason: 'there is no KvorumCluster' });
+        else host.loadRing(this.observed, done);
       },
     });
-    this.claimLabels = new PvcLabeler({ ...options, actions: this.actions });
+    this.pvcLabeler = new PvcLabeler({ ...options, actions: this.actions });
   }
 
   start(): void {
@@ -110,8 +110,8 @@ export class ClusterReconciler {
 
   /** Schedules a reconciliation because a watched object has changed. */
   changed(): void {
-    if (this.passing) this.again = true;
-    else this.wake(soonMs);
+    if (this.isReconciling) this.hasChanges = true;
+    else this.wake(debounceMs);
   }
 
   private wake(delayMs: number): void {
@@ -122,40 +122,40 @@ export class ClusterReconciler {
     this.dueAt = at;
     this.cancelTimer = timers.after(delayMs, () => {
       this.dueAt = Infinity;
-      void this.pass();
+      void this.reconcileOnce();
     });
   }
 
-  private async pass(): Promise<void> {
-    if (this.passing || !this.active) return;
-    this.passing = true;
-    this.again = false;
-    const { timers, measurements } = this.options;
+  private async reconcileOnce(): Promise<void> {
+    if (this.isReconciling || !this.active) return;
+    this.isReconciling = true;
+    this.hasChanges = false;
+    const { timers, stats } = this.options;
     const startedAt = timers.now();
     const result = await this.reconcile().then(
       // The alert on failed reconciliations is the only lasting sign of a suspension, since no status is
       // written.
-      (fine): ReconcileResult => (this.wasSuspended ? 'failed' : fine ? 'success' : 'requeue'),
+      (succeeded): ReconcileResult => (this.wasSuspended ? 'failed' : succeeded ? 'success' : 'requeue'),
       (error: unknown): ReconcileResult => {
         this.options.warn('reconciliation failed', { resources: 'kvorumclusters', ...errorFields(error) });
         return 'failed';
       },
     );
-    measurements.reconciled(result, timers.now() - startedAt);
+    stats.recordReconcile(result, timers.now() - startedAt);
     this.backoffMs = result === 'success' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
-    this.passing = false;
+    this.isReconciling = false;
     this.wake(result === 'success' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
   }
 
   private pauseMs(): number {
-    return this.again ? soonMs : idleMs;
+    return this.hasChanges ? debounceMs : idleMs;
   }
 
-  private observe(home: string, sourced: EffectiveCluster): ObservedState {
+  private observe(deploymentId: string, effective: EffectiveCluster): ObservedState {
     const { watches, cluster: name, defaultImage, host, timers, clusterKey } = this.options;
-    const { object, isSuspended, retainedFields } = sourced;
-    const controller = host.facts();
-    const cluster = parseKvorumCluster(object, defaultImage, { home });
+    const { object, isSuspended, retainedFields } = effective;
+    const controller = host.observe();
+    const cluster = parseKvorumCluster(object, defaultImage, { deploymentId });
     const statefulSet = watches.statefulSets.get(objectNames(name).workers) ?? null;
     if (statefulSet === null) cluster.problems.push(...validateForCreation(object));
     return {
@@ -165,11 +165,11 @@ export class ClusterReconciler {
       statefulSet,
       pods: watches.pods.all(),
       claims: watches.claims.all(),
-      claimServers: watches.claimServers.all(),
+      pvcServers: watches.pvcServers.all(),
       zones: watches.zones,
       controller,
       keyProblem: clusterKey.problem,
-      backup: backupHealth(this.options.measurements, timers.wall()),
+      backup: backupHealth(this.options.stats, timers.wall()),
       certificateProblem: this.options.certificate.problem,
       wallMs: timers.wall(),
     };
@@ -178,27 +178,27 @@ export class ClusterReconciler {
   /** Runs one reconciliation. Returns whether all of its steps succeeded. */
   private async reconcile(): Promise<boolean> {
     await this.options.source.refresh();
-    const home = await this.home.read();
-    if (home === null) return false;
+    const deploymentId = await this.deploymentId.read();
+    if (deploymentId === null) return false;
     const { source, watches, host, events, clusterKey, certificate } = this.options;
-    const sourced = watches.synced ? source.current() : null;
+    const effective = watches.synced ? source.current() : null;
     if (!this.isStillActive()) return true;
-    if (sourced === null || isTerminating(sourced.object)) {
+    if (effective === null || isTerminating(effective.object)) {
       // Garbage collection removes the objects of a deleted cluster, and nothing may delay it.
       await host.writeFinalRestorePoint();
       if (this.isStillActive()) host.stop();
       this.wasSuspended = false;
       return true;
     }
-    const observation = this.observe(home, sourced);
+    const observation = this.observe(deploymentId, effective);
     const { cluster } = observation;
     if (!(await clusterKey.read(cluster))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
-    const isTrusted = sourced.isComplete && !cluster.hasInvalidClients;
-    if (isTrusted && !(await certificate.keep(cluster))) return false;
+    const isTrusted = effective.isComplete && !cluster.hasInvalidClients;
+    if (isTrusted && !(await certificate.reconcile(cluster))) return false;
     if (!this.isStillActive()) return true;
-    this.seen = cluster;
-    events.regard(cluster);
+    this.observed = cluster;
+    events.setCluster(cluster);
     this.reportSuspension();
     const plan = planCluster({
       ...observation,
@@ -206,11 +206,11 @@ export class ClusterReconciler {
       certificateProblem: certificate.problem,
     });
     if (cluster.problems.length === 0 && clusterKey.canConnect) host.ensure(cluster, plan.expected);
-    else host.tell(plan.expected);
-    const fine = await this.act(plan, observation);
-    if (!this.isStillActive()) return fine;
-    await this.tellStatus(plan, home);
-    return fine;
+    else host.setExpectedWorkers(plan.expected);
+    const succeeded = await this.applyPlan(plan, observation);
+    if (!this.isStillActive()) return succeeded;
+    await this.updateStatus(plan, deploymentId);
+    return succeeded;
   }
 
   private reportSuspension(): void {
@@ -221,7 +221,7 @@ export class ClusterReconciler {
       const text = 'Reconciliation and status updates are suspended; failover continues';
       const remedy = readProblem === '' ? `. If the CRD is outdated, run: ${crdUpgradeCommand}` : '';
       warn('reconciliation is suspended', { reason });
-      events.tell('Warning', 'Suspended', `${text}${remedy} (${reason})`);
+      events.emit('Warning', 'Suspended', `${text}${remedy} (${reason})`);
     }
     this.wasSuspended = reason !== '';
   }
@@ -230,13 +230,13 @@ export class ClusterReconciler {
     return this.active;
   }
 
-  private async act(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
-    for (const withdrawal of plan.withdrawals) {
+  private async applyPlan(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    for (const mark of plan.notReadyMarks) {
       // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
-      this.isFine(await this.actions.withdraw(withdrawal), 'status of pods');
+      this.checkOutcome(await this.actions.markNotReady(mark), 'status of pods');
     }
     for (const object of plan.supportingObjects) {
-      if (!this.isApplied(object, 0) && !this.isFine(await this.applyObject(object), object.name))
+      if (!this.isApplied(object, 0) && !this.checkOutcome(await this.applyObject(object), object.name))
         return false;
     }
     if (plan.statefulSet !== null && !(await this.applyStatefulSet(plan.statefulSet, plan, observation))) {
@@ -244,9 +244,9 @@ export class ClusterReconciler {
     }
     for (const step of plan.rollout.steps) {
       if (!this.active) return false;
-      const outcome = await this.actions.restartStep(step, observation);
+      const outcome = await this.actions.applyRolloutStep(step, observation);
       if (outcome.type === 'done') reportRolloutStep(this.options.events, step);
-      if (!this.isFine(outcome, step.type)) return false;
+      if (!this.checkOutcome(outcome, step.type)) return false;
     }
     for (const lost of plan.lostVolumes) {
       if (!this.isStillActive()) return false;
@@ -254,29 +254,29 @@ export class ClusterReconciler {
       const { claim, node, worker } = lost;
       if (outcome.type === 'done') {
         const note = `Replacing PVC ${claim} of ${worker}: its node ${node} no longer exists`;
-        this.options.events.tell('Warning', 'VolumeReplaced', note);
+        this.options.events.emit('Warning', 'VolumeReplaced', note);
       }
-      if (!this.isFine(outcome, `volume of ${worker}`)) return false;
+      if (!this.checkOutcome(outcome, `volume of ${worker}`)) return false;
     }
-    await this.claimLabels.add(plan.claimsToLabel);
-    return this.grow(plan, observation);
+    await this.pvcLabeler.add(plan.claimsToLabel);
+    return this.expandVolumes(plan, observation);
   }
 
   private isApplied(object: DesiredObject, generation: number): boolean {
     const known = this.applied.get(`${object.resource}/${object.name}`);
     const now = this.options.timers.now();
-    if (known === undefined || now - known.at >= applyAgainMs) return false;
+    if (known === undefined || now - known.at >= reapplyMs) return false;
     return known.text === JSON.stringify(object.body) && known.generation === generation;
   }
 
-  private remember(object: DesiredObject, generation: number): void {
+  private recordApplied(object: DesiredObject, generation: number): void {
     const key = `${object.resource}/${object.name}`;
     this.applied.set(key, { text: JSON.stringify(object.body), at: this.options.timers.now(), generation });
   }
 
   private async applyObject(object: DesiredObject): Promise<ActionOutcome> {
     const outcome = await this.actions.apply(object);
-    if (outcome.type === 'done') this.remember(object, 0);
+    if (outcome.type === 'done') this.recordApplied(object, 0);
     return outcome;
   }
 
@@ -289,68 +289,69 @@ export class ClusterReconciler {
     if (before !== null && this.isApplied(desired, before.metadata?.generation ?? 0)) return true;
     const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, plan.scale);
     if (applied !== null) {
-      this.remember(desired, applied.metadata?.generation ?? 0);
+      this.recordApplied(desired, applied.metadata?.generation ?? 0);
       reportStatefulSetApplied(this.options.events, before, applied, plan.scale.replicas);
     }
-    return this.isFine(outcome, desired.name);
+    return this.checkOutcome(outcome, desired.name);
   }
 
-  private async grow(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+  private async expandVolumes(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
     const now = this.options.timers.now();
-    let fine = true;
-    for (const growth of plan.growth) {
-      const refused = this.refusedGrowth.get(growth.claim);
-      if (refused?.to === growth.to && now - refused.at < growAgainMs) continue;
-      const outcome = await this.actions.grow(growth);
-      const { claim, from, to } = growth;
+    let succeeded = true;
+    for (const expansion of plan.expansions) {
+      const rejection = this.rejectedExpansions.get(expansion.claim);
+      if (rejection?.to === expansion.to && now - rejection.at < expansionRetryMs) continue;
+      const outcome = await this.actions.expandVolume(expansion);
+      const { claim, from, to } = expansion;
       if (outcome.type === 'done') {
-        this.options.events.tell('Normal', 'VolumeExpanding', `Expanding PVC ${claim} from ${from} to ${to}`);
-      } else if (outcome.type === 'later') fine = false;
+        this.options.events.emit('Normal', 'VolumeExpanding', `Expanding PVC ${claim} from ${from} to ${to}`);
+      } else if (outcome.type === 'later') succeeded = false;
       else {
-        if (refused?.reason !== outcome.reason) {
-          this.options.events.tell('Warning', 'VolumeExpansionFailed', `${claim}: ${outcome.reason}`);
+        if (rejection?.reason !== outcome.reason) {
+          this.options.events.emit('Warning', 'VolumeExpansionFailed', `${claim}: ${outcome.reason}`);
         }
-        this.refusedGrowth.set(claim, { to, at: now, reason: outcome.reason });
+        this.rejectedExpansions.set(claim, { to, at: now, reason: outcome.reason });
       }
     }
-    const asked = new Set([...plan.growth.map(({ claim }) => claim), ...expandingPvcs(observation)]);
-    for (const claim of this.refusedGrowth.keys()) if (!asked.has(claim)) this.refusedGrowth.delete(claim);
-    return fine;
+    const requested = new Set([...plan.expansions.map(({ claim }) => claim), ...expandingPvcs(observation)]);
+    for (const claim of this.rejectedExpansions.keys())
+      if (!requested.has(claim)) this.rejectedExpansions.delete(claim);
+    return succeeded;
   }
 
   /**
    * Returns whether an action succeeded. A rejection is logged once and stays in the status until resolved.
    */
-  private isFine(outcome: ActionOutcome, what: string): boolean {
+  private checkOutcome(outcome: ActionOutcome, subject: string): boolean {
     if (outcome.type !== 'refused') {
-      this.refusedObjects.delete(what);
+      this.rejectedObjects.delete(subject);
       return outcome.type === 'done' || outcome.type === 'unneeded';
     }
-    if (this.refusedObjects.get(what) !== outcome.reason) {
-      this.options.warn('the API server refuses', { what, reason: outcome.reason });
-      this.options.events.tell('Warning', 'APIRequestRejected', `${what}: ${outcome.reason}`);
+    if (this.rejectedObjects.get(subject) !== outcome.reason) {
+      this.options.warn('the API server refuses', { what: subject, reason: outcome.reason });
+      this.options.events.emit('Warning', 'APIRequestRejected', `${subject}: ${outcome.reason}`);
     }
-    this.refusedObjects.set(what, outcome.reason);
+    this.rejectedObjects.set(subject, outcome.reason);
     return false;
   }
 
-  private async tellStatus(plan: ClusterPlan, home: string): Promise<void> {
+  private async updateStatus(plan: ClusterPlan, deploymentId: string): Promise<void> {
     const { source } = this.options;
-    const sourced = source.current();
-    if (sourced === null || sourced.isSuspended || isTerminating(sourced.object)) return;
-    const observation = this.observe(home, sourced);
+    const effective = source.current();
+    if (effective === null || effective.isSuspended || isTerminating(effective.object)) return;
+    const observation = this.observe(deploymentId, effective);
     const refusals = [
       ...(source.recordProblem === '' ? [] : [source.recordProblem]),
-      ...[...this.refusedObjects].map(([what, reason]) => `${what}: ${reason}`),
-      ...[...this.refusedGrowth].map(
+      ...[...this.rejectedObjects].map(([subject, reason]) => `${subject}: ${reason}`),
+      ...[...this.rejectedExpansions].map(
         ([claim, { to, reason }]) => `volume ${claim} cannot grow to ${to}: ${reason}`,
       ),
       ...oversizedVolumeWarnings(observation),
     ];
     const { view, scale, rollout } = plan;
-    const status = planStatus({ observation, view, scale, rollout, refusals });
+    const status = planStatus({ observation, view, scale, rollout, rejections: refusals });
     if (status === null || sameStatus(status, withoutAccess(observation.cluster.status))) return;
-    const outcome = toActionOutcome(await source.writeStatus(sourced.object, status));
+    const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('the status is refused', { reason: outcome.reason });
     else if (outcome.type === 'done')
       this.options.info('status', { phase: status.phase, message: status.message });

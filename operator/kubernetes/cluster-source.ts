@@ -112,13 +112,13 @@ export class ClusterSource {
     const stored = await this.load();
     if (stored === null) return;
     const path = objectPath('kvorumclusters', namespace, cluster);
-    const reply = await transport.request({ method: 'GET', path });
-    if (reply.type !== 'done') return;
+    const response = await transport.request({ method: 'GET', path });
+    if (response.type !== 'done') return;
     if ('problem' in stored) {
-      this.useWithoutRecord(reply.body as ApiObject, stored.problem);
+      this.useWithoutRecord(response.body as ApiObject, stored.problem);
       return;
     }
-    const object = await this.mark(reply.body as ApiObject, stored);
+    const object = await this.ensureMarker(response.body as ApiObject, stored);
     if (object === null) return;
     this.readProblem = '';
     this.readAt = timers.now();
@@ -158,7 +158,7 @@ export class ClusterSource {
   }
 
   /** Records `object` and adds the marker if the CRD accepts it. Returns null after a transient failure. */
-  private async mark(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
+  private async ensureMarker(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
     // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
     if (!(await this.adopt(object, stored))) return null;
     if (hasSchemaMarker(object, this.options.revision)) {
@@ -166,11 +166,11 @@ export class ClusterSource {
       return object;
     }
     if (this.recordProblem !== '' && Object.keys(this.record.retained).length > 0) return object;
-    const reply = await this.writeStatus(object, {});
-    if (isPermanentFailure(reply)) this.markerProblem = describeApiFailure(reply);
-    if (reply.type !== 'done') return object;
+    const response = await this.writeStatus(object, {});
+    if (isPermanentFailure(response)) this.markerProblem = describeApiFailure(response);
+    if (response.type !== 'done') return object;
     this.markerProblem = '';
-    const marked = reply.body as ApiObject;
+    const marked = response.body as ApiObject;
     return (await this.adopt(marked, stored)) ? marked : null;
   }
 
@@ -180,14 +180,14 @@ export class ClusterSource {
     const record = updateSpecRecord(previous, object, this.options.revision);
     if (isDeepStrictEqual(record, stored.record ?? emptySpecRecord)) this.recordProblem = '';
     else {
-      const reply = await this.save(record, object, stored.resourceVersion);
-      if (reply.type === 'done') {
-        stored.resourceVersion = (reply.body as ConfigMap).metadata?.resourceVersion ?? null;
+      const response = await this.save(record, object, stored.resourceVersion);
+      if (response.type === 'done') {
+        stored.resourceVersion = (response.body as ConfigMap).metadata?.resourceVersion ?? null;
         stored.record = record;
         this.recordProblem = '';
-      } else if (reply.type === 'refused' && reply.status !== 409) {
+      } else if (response.type === 'refused' && response.status !== 409) {
         // A quota or a failing admission webhook must not prevent failover.
-        this.recordProblem = `ConfigMap ${this.name} cannot be written: ${describeApiFailure(reply)}`;
+        this.recordProblem = `ConfigMap ${this.name} cannot be written: ${describeApiFailure(response)}`;
       } else return false;
     }
     [this.record, this.latest] = [record, object];
@@ -202,12 +202,12 @@ export class ClusterSource {
   private async load(): Promise<Stored | { problem: string } | null> {
     const { transport, namespace } = this.options;
     const path = objectPath('configmaps', namespace, this.name);
-    const reply = await transport.request({ method: 'GET', path });
-    if (isNotFound(reply, this.name)) return { resourceVersion: null, record: null };
-    if (isPermanentFailure(reply))
-      return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(reply)}` };
-    if (reply.type !== 'done') return null;
-    const { metadata, data } = reply.body as ConfigMap;
+    const response = await transport.request({ method: 'GET', path });
+    if (isNotFound(response, this.name)) return { resourceVersion: null, record: null };
+    if (isPermanentFailure(response))
+      return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(response)}` };
+    if (response.type !== 'done') return null;
+    const { metadata, data } = response.body as ConfigMap;
     return {
       resourceVersion: metadata?.resourceVersion ?? null,
       record: parseSpecRecord(data?.[recordKey] ?? ''),

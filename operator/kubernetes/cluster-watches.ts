@@ -26,7 +26,7 @@ export interface ClusterWatchesOptions {
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
-const zonesEveryMs = 60_000;
+const zonePollMs = 60_000;
 const zoneLabel = 'topology.kubernetes.io/zone';
 
 export class ClusterWatches {
@@ -35,13 +35,13 @@ export class ClusterWatches {
   readonly pods: ListWatch<Pod>;
   readonly claims: ListWatch<VolumeClaim>;
   /** StatefulSets whose pods serve backup volumes. Not included in `synced`. */
-  readonly claimServers: ListWatch<StatefulSet>;
+  readonly pvcServers: ListWatch<StatefulSet>;
   /** KvorumAccess objects. Not included in `synced`. */
   readonly accesses: ListWatch<ApiObject>;
   /** The zone of each node, by node name; null until the nodes have been listed successfully. */
   zones: ReadonlyMap<string, string> | null = null;
-  private zonesAsked = false;
-  private toldOfNodes = false;
+  private areZonesFetched = false;
+  private hasWarnedAboutNodes = false;
   private cancelZones: (() => void) | null = null;
   private stopped = true;
 
@@ -55,17 +55,17 @@ export class ClusterWatches {
     this.pods = this.watch(path('pods', namespace), labelled);
     this.claims = this.watch(path('persistentvolumeclaims', namespace), labelled);
     const servers = { labelSelector: formatLabelSelector(commonLabels(cluster, 'backups')) };
-    this.claimServers = this.watch(path('statefulsets', namespace), servers);
+    this.pvcServers = this.watch(path('statefulsets', namespace), servers);
     this.accesses = this.watch(path('kvorumaccesses', namespace), {});
   }
 
   get synced(): boolean {
     const all = [this.clusters, this.statefulSets, this.pods, this.claims];
-    return this.zonesAsked && all.every((watch) => watch.synced);
+    return this.areZonesFetched && all.every((watch) => watch.synced);
   }
 
   private get all() {
-    return [this.clusters, this.statefulSets, this.pods, this.claims, this.claimServers, this.accesses];
+    return [this.clusters, this.statefulSets, this.pods, this.claims, this.pvcServers, this.accesses];
   }
 
   start(): void {
@@ -92,17 +92,19 @@ export class ClusterWatches {
    */
   private async readZones(): Promise<void> {
     const { transport, timers, changed, warn } = this.options;
-    const reply = await transport.request({ method: 'GET', path: nodesPath, metadataOnly: true });
+    const response = await transport.request({ method: 'GET', path: nodesPath, metadataOnly: true });
     if (this.stopped) return;
-    if (reply.type === 'done') {
-      const nodes = itemsOf(reply.body as ApiList);
+    if (response.type === 'done') {
+      const nodes = itemsOf(response.body as ApiList);
       this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
-    } else if (!this.toldOfNodes) {
-      this.toldOfNodes = true;
-      warn('nodes cannot be read: each counts as a zone of its own', { reason: describeApiFailure(reply) });
+    } else if (!this.hasWarnedAboutNodes) {
+      this.hasWarnedAboutNodes = true;
+      warn('nodes cannot be read: each counts as a zone of its own', {
+        reason: describeApiFailure(response),
+      });
     }
-    this.zonesAsked = true;
+    this.areZonesFetched = true;
     changed();
-    this.cancelZones = timers.after(zonesEveryMs, () => void this.readZones());
+    this.cancelZones = timers.after(zonePollMs, () => void this.readZones());
   }
 }

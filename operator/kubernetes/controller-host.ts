@@ -46,7 +46,7 @@ export interface ControllerHostOptions {
   identity: string;
   /** Defaults for the limits that the KvorumCluster does not specify. */
   limits: Limits;
-  createLinks: (
+  createConnections: (
     controllerId: string,
     cluster: KvorumCluster,
     limits: Limits,
@@ -55,14 +55,14 @@ export interface ControllerHostOptions {
   ) => ClosableWorkerConnections;
   /** Authenticates the links. */
   keys: ClusterKeys;
-  note: (note: ControllerLogEvent) => void;
-  measurements: OperatorStats;
+  onLogEvent: (onLogEvent: ControllerLogEvent) => void;
+  stats: OperatorStats;
 }
 
-interface Running {
+interface RunningController {
   key: string;
   controller: Controller;
-  links: ClosableWorkerConnections;
+  connections: ClosableWorkerConnections;
   startedAt: number;
   expected: string;
   cancelTick: () => void;
@@ -71,7 +71,7 @@ interface Running {
 const settleMs = 5_000;
 
 export class ControllerHost {
-  private running: Running | null = null;
+  private running: RunningController | null = null;
   private count = 0;
   /** The current `spec.acceptDataLoss` of the KvorumCluster. */
   private acceptedLoss = '';
@@ -83,18 +83,18 @@ export class ControllerHost {
    * Starts or replaces the controller as needed, and updates its log archive settings and expected workers.
    */
   ensure(cluster: KvorumCluster, expected: ExpectedWorker[]): void {
-    this.acceptedLoss = cluster.spec.acceptLoss;
+    this.acceptedLoss = cluster.spec.acceptDataLoss;
     const limits = limitsOfCluster(cluster.spec, this.options.limits);
     const { replicationFactor, restore } = cluster.spec;
     const key = JSON.stringify([cluster.uid, limits, replicationFactor, restore]);
     if (this.running !== null && this.running.key !== key) this.stop();
     this.running ??= this.start(cluster, limits, key);
     const { target, log } = cluster.spec.backup;
-    this.running.controller.log.want(target === null ? null : { target, ...log });
-    this.tell(expected);
+    this.running.controller.log.configure(target === null ? null : { target, ...log });
+    this.setExpectedWorkers(expected);
   }
 
-  tell(expected: ExpectedWorker[]): void {
+  setExpectedWorkers(expected: ExpectedWorker[]): void {
     const { running } = this;
     const text = JSON.stringify(expected);
     if (running === null || running.expected === text) return;
@@ -112,7 +112,7 @@ export class ControllerHost {
   /**
    * Returns the policy of each expected worker, except those declared dead, which are not serving clients.
    */
-  heldAccess(): ReportedPolicyVersion[] {
+  reportedPolicies(): ReportedPolicyVersion[] {
     const workers = this.running?.controller.controllerView().workers.all() ?? [];
     return workers
       .filter(({ expected, liveness }) => expected !== null && liveness !== 'dead')
@@ -125,38 +125,40 @@ export class ControllerHost {
     this.running = null;
     running.cancelTick();
     running.controller.stop();
-    running.links.close();
+    running.connections.close();
   }
 
   /**
-   * Resolves once no reconfiguration is in progress, or after `withinMs`. A partition left
+   * Resolves once no reconfiguration is in progress, or after `timeoutMs`. A partition left
    * mid-reconfiguration is unavailable until the next controller completes it.
    */
-  async finish(withinMs: number): Promise<void> {
+  async finish(timeoutMs: number): Promise<void> {
     const { timers, limits } = this.options;
-    const giveUpAt = timers.now() + withinMs;
-    while (this.running?.controller.finish() === false && timers.now() < giveUpAt) {
+    const deadline = timers.now() + timeoutMs;
+    while (this.running?.controller.finish() === false && timers.now() < deadline) {
       await new Promise<void>((resolve) => timers.after(limits.tickIntervalMs, resolve));
     }
   }
 
   /** Resolves when the controller, if one is running, has written a final restore point or timed out. */
   async writeFinalRestorePoint(): Promise<void> {
-    const { timers, note } = this.options;
+    const { timers, onLogEvent } = this.options;
     const log = this.running?.controller.log;
     if (log !== undefined)
-      await writeFinalRestorePoint(log, timers, (message) => note({ message, fields: {} }));
+      await writeFinalRestorePoint(log, timers, (message) => onLogEvent({ message, fields: {} }));
   }
 
-  facts(): ObservedController | null {
+  observe(): ObservedController | null {
     const { running } = this;
     if (running === null) return null;
     const status = running.controller.status();
     const ring = running.controller.ring();
-    const heard = status.workers.length > 0 && status.workers.every(({ state }) => state !== 'starting');
-    const settled = (ring !== null && heard) || this.options.timers.now() - running.startedAt >= settleMs;
+    const haveAllReported =
+      status.workers.length > 0 && status.workers.every(({ state }) => state !== 'starting');
+    const settled =
+      (ring !== null && haveAllReported) || this.options.timers.now() - running.startedAt >= settleMs;
     const { halted, isAbsent } = running.controller.controllerView();
-    return { status, ring, isRingAbsent: isAbsent, settled, stopped: halted };
+    return { status, ring, isRingAbsent: isAbsent, settled, haltReason: halted };
   }
 
   controllerView(): ControllerView | null {
@@ -186,8 +188,8 @@ export class ControllerHost {
     this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).load(done);
   }
 
-  private start(cluster: KvorumCluster, limits: Limits, key: string): Running {
-    const { timers, createLinks, identity, note, measurements } = this.options;
+  private start(cluster: KvorumCluster, limits: Limits, key: string): RunningController {
+    const { timers, createConnections, identity, onLogEvent, stats } = this.options;
     this.count += 1;
     const id = `${identity}-${this.count}`;
     const clusterId = clusterIdOf(cluster);
@@ -196,31 +198,34 @@ export class ControllerHost {
       if (own.controller === null) throw new Error('a stream speaks before there is a controller');
       return own.controller;
     };
-    const links = createLinks(id, cluster, limits, inbox, this.options.keys);
+    const connections = createConnections(id, cluster, limits, inbox, this.options.keys);
     const controller = new Controller({
       id,
       clusterId,
-      home: cluster.home,
+      deploymentId: cluster.deploymentId,
       limits,
       partitionCount: cluster.spec.partitions,
       replicationFactor: cluster.spec.replicationFactor,
       acceptedLoss: () => this.acceptedLoss,
-      restore: cluster.spec.restore?.wanted ?? '',
+      restore: cluster.spec.restore?.spec ?? '',
       release: packageVersion(),
       clock: timers,
       ringStore: this.ringStore(cluster, limits),
-      links,
-      measurements,
-      observe: note,
+      connections,
+      stats,
+      observe: onLogEvent,
       stop: (reason) =>
-        note({ message: 'the controller does nothing more', fields: { event: 'controller_halted', reason } }),
+        onLogEvent({
+          message: 'the controller does nothing more',
+          fields: { event: 'controller_halted', reason },
+        }),
       wake: () => wait(limits.tickIntervalMs),
     });
     own.controller = controller;
-    const running: Running = {
+    const running: RunningController = {
       key,
       controller,
-      links,
+      connections,
       startedAt: timers.now(),
       expected: '',
       cancelTick: () => undefined,

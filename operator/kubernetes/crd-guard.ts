@@ -112,16 +112,16 @@ export class CrdGuard {
   private async reconcile(): Promise<number> {
     const { transport, timers, isManaged } = this.options;
     const sentAt = timers.now();
-    const reply = await transport.request({ method: 'GET', path: crdPath(this.name) });
+    const response = await transport.request({ method: 'GET', path: crdPath(this.name) });
     if (this.isStopped) return pollMs;
-    if (reply.type !== 'done' && !isPermanentFailure(reply)) return retryMs;
+    if (response.type !== 'done' && !isPermanentFailure(response)) return retryMs;
     this.checkedAt = sentAt;
     this.options.checked();
-    if (reply.type === 'done') return this.compare(reply.body as ApiObject);
+    if (response.type === 'done') return this.compare(response.body as ApiObject);
     // Create it only at startup: a CRD that is deleted later is being uninstalled.
-    if (isManaged && this.generation === null && isNotFound(reply, this.name))
+    if (isManaged && this.generation === null && isNotFound(response, this.name))
       return (await this.apply()) ? 0 : retryMs;
-    this.warnOnce('cannot read the CRD, so it is not kept up to date', describeApiFailure(reply));
+    this.warnOnce('cannot read the CRD, so it is not kept up to date', describeApiFailure(response));
     this.generation ??= 0;
     return pollMs;
   }

@@ -99,12 +99,12 @@ export async function applyCrd(
   resourceVersion?: string,
 ): Promise<string | null> {
   const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
-  const reply = await transport.request({
+  const response = await transport.request({
     method: 'PATCH',
     path: crdPath(nameOf(definition)),
     query: { fieldManager: definitionManager, force: 'true' },
     body: { ...definition, metadata },
     contentType: 'application/apply-patch+yaml',
   });
-  return reply.type === 'done' ? null : describeApiFailure(reply);
+  return response.type === 'done' ? null : describeApiFailure(response);
 }

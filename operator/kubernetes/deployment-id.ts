@@ -11,7 +11,7 @@ const forbidden = 403;
 
 export class DeploymentIdResolver {
   /** The deployment ID; '' if the namespace cannot be read, and null until it has been determined. */
-  private home: string | null = null;
+  private deploymentId: string | null = null;
 
   constructor(
     private readonly transport: ApiTransport,
@@ -20,18 +20,21 @@ export class DeploymentIdResolver {
   ) {}
 
   async read(): Promise<string | null> {
-    if (this.home !== null) return this.home;
+    if (this.deploymentId !== null) return this.deploymentId;
     const { transport, namespace } = this;
-    const reply = await transport.request({ method: 'GET', path: namespacePath(namespace) });
-    if (reply.type === 'done') {
-      const uid = uidOf(reply.body as ApiObject);
-      if (uid !== '') this.home = uid;
-    } else if (reply.type === 'refused' && (reply.status === forbidden || isNotFound(reply, namespace))) {
-      this.home = '';
+    const response = await transport.request({ method: 'GET', path: namespacePath(namespace) });
+    if (response.type === 'done') {
+      const uid = uidOf(response.body as ApiObject);
+      if (uid !== '') this.deploymentId = uid;
+    } else if (
+      response.type === 'refused' &&
+      (response.status === forbidden || isNotFound(response, namespace))
+    ) {
+      this.deploymentId = '';
       const advice =
         'a copy of this cluster elsewhere could reach it; the chart of this release grants the right';
-      this.warn('the namespace cannot be read', { reason: describeApiFailure(reply), advice });
+      this.warn('the namespace cannot be read', { reason: describeApiFailure(response), advice });
     }
-    return this.home;
+    return this.deploymentId;
   }
 }

@@ -18,35 +18,35 @@ export interface EventRecorderOptions {
   transport: ApiTransport;
   timers: Timers;
   identity: string;
-  alsoTell: ClusterEventSink;
+  onEvent: ClusterEventSink;
 }
 
-const waitingMax = 64;
+const maxQueued = 64;
 /** The Events API limits a note to 1,024 bytes. */
-const noteLengthMax = 900;
-const instanceLengthMax = 128;
-const listedMax = 500;
+const maxNoteLength = 900;
+const maxInstanceLength = 128;
+const maxListed = 500;
 
 export class EventRecorder {
-  private about: KvorumCluster | null = null;
-  private readonly waiting: object[] = [];
+  private cluster: KvorumCluster | null = null;
+  private readonly queue: object[] = [];
   private sending = false;
   private count = 0;
 
   constructor(private readonly options: EventRecorderOptions) {}
 
-  regard(cluster: KvorumCluster): void {
-    this.about = cluster;
+  setCluster(cluster: KvorumCluster): void {
+    this.cluster = cluster;
   }
 
-  tell(type: EventType, reason: string, note: string): void {
-    this.options.alsoTell(type, reason, note);
-    const { about } = this;
-    if (about === null || this.waiting.length >= waitingMax) return;
+  emit(type: EventType, reason: string, note: string): void {
+    this.options.onEvent(type, reason, note);
+    const { cluster } = this;
+    if (cluster === null || this.queue.length >= maxQueued) return;
     const { timers, identity } = this.options;
     this.count += 1;
-    const { name, namespace, uid } = about;
-    this.waiting.push({
+    const { name, namespace, uid } = cluster;
+    this.queue.push({
       apiVersion: 'events.k8s.io/v1',
       kind: 'Event',
       metadata: {
@@ -57,10 +57,10 @@ export class EventRecorder {
       eventTime: new Date(timers.wall()).toISOString().replace('Z', '000Z'),
       type,
       reason,
-      note: note.slice(0, noteLengthMax),
+      note: note.slice(0, maxNoteLength),
       action: reason,
       reportingController: `${kvorumGroup}/operator`,
-      reportingInstance: identity.slice(0, instanceLengthMax),
+      reportingInstance: identity.slice(0, maxInstanceLength),
       regarding: {
         apiVersion: `${kvorumGroup}/${kvorumVersion}`,
         kind: 'KvorumCluster',
@@ -76,19 +76,19 @@ export class EventRecorder {
    * Returns the events recorded by other operators of this cluster, which Kubernetes retains for an hour by
    * default. Returns an empty list if they cannot be read.
    */
-  async ofOthers(namespace: string, cluster: string): Promise<StoredEvent[]> {
+  async listPreviousEvents(namespace: string, cluster: string): Promise<StoredEvent[]> {
     const { transport, identity } = this.options;
     const path = collectionPath('events', namespace);
     const query = {
       labelSelector: formatLabelSelector(commonLabels(cluster, 'operator')),
-      limit: String(listedMax),
+      limit: String(maxListed),
     };
-    const reply = await transport.request({ method: 'GET', path, query });
-    if (reply.type !== 'done') return [];
-    const events = itemsOf(reply.body as ApiList) as Json<EventsV1Event>[];
+    const response = await transport.request({ method: 'GET', path, query });
+    if (response.type !== 'done') return [];
+    const events = itemsOf(response.body as ApiList) as Json<EventsV1Event>[];
     return events.flatMap(({ eventTime, type, reason, note, reportingInstance }): StoredEvent[] => {
       const at = Date.parse(eventTime ?? '');
-      if (Number.isNaN(at) || reportingInstance === identity.slice(0, instanceLengthMax)) return [];
+      if (Number.isNaN(at) || reportingInstance === identity.slice(0, maxInstanceLength)) return [];
       const severity = type === 'Warning' ? 'warning' : 'info';
       return [{ at, severity, reason: reason ?? '', text: note ?? '' }];
     });
@@ -98,8 +98,8 @@ export class EventRecorder {
     if (this.sending) return;
     this.sending = true;
     try {
-      for (let body = this.waiting.shift(); body !== undefined; body = this.waiting.shift()) {
-        const namespace = this.about?.namespace ?? '';
+      for (let body = this.queue.shift(); body !== undefined; body = this.queue.shift()) {
+        const namespace = this.cluster?.namespace ?? '';
         const path = collectionPath('events', namespace);
         await this.options.transport.request({ method: 'POST', path, query: { fieldManager }, body });
       }

@@ -56,22 +56,22 @@ export interface KubernetesOperatorOptions {
   leaseDurationMs: number;
   leaseRetryMs: number;
   limits: Limits;
-  createLinks: ControllerHostOptions['createLinks'];
+  createConnections: ControllerHostOptions['createConnections'];
   watchProcess: ProcessExitWatcher;
   /** The port on which all operator replicas listen. */
   port: number;
-  measurements?: OperatorStats;
+  stats?: OperatorStats;
   log: OperatorLog;
   /** Receives every event, in addition to the API server. */
-  tell: ClusterEventSink;
+  emit: ClusterEventSink;
   /** Receives the events of previous operators when this one becomes active. */
-  recall?: (events: readonly StoredEvent[]) => void;
+  mergeEvents?: (events: readonly StoredEvent[]) => void;
   /** The CRDs that this operator was built for. */
   definitions: CrdSet;
   /** Whether to apply `definitions` where the installed CRDs are missing or outdated. */
   managesDefinitions: boolean;
   /** Fetches JSON from a URL outside the Kubernetes cluster. Used for the keys of token issuers. */
-  readPublic: (url: string) => Promise<unknown>;
+  fetchPublic: (url: string) => Promise<unknown>;
 }
 
 /** Maximum wait for reconfigurations at shutdown. Most finish in a fraction of this time. */
@@ -91,33 +91,33 @@ export class KubernetesOperator {
   private readonly holder: LeaseHolderMonitor;
   private readonly election: LeaseElection;
   private following = '';
-  private readonly measurements: OperatorStats;
+  private readonly stats: OperatorStats;
 
   constructor(private readonly options: KubernetesOperatorOptions) {
-    const { transport, timers, namespace, cluster, identity, limits, createLinks, log } = options;
-    const measurements = options.measurements ?? new OperatorStats();
-    this.measurements = measurements;
+    const { transport, timers, namespace, cluster, identity, limits, createConnections, log } = options;
+    const stats = options.stats ?? new OperatorStats();
+    this.stats = stats;
     const warn = (message: string, fields: Record<string, string>) => log.warn(message, fields);
     const info = (message: string, fields: Record<string, string>) => log.info(message, fields);
-    this.events = new EventRecorder({ transport, timers, identity, alsoTell: options.tell });
+    this.events = new EventRecorder({ transport, timers, identity, onEvent: options.emit });
     const clusterEvents = new ClusterEvents(
       timers,
       {
         counts: () => this.host.status()?.partitions ?? null,
-        isMissed: (worker) => this.isMissed(worker),
+        shouldReportLoss: (worker) => this.shouldReportLoss(worker),
       },
-      (type, reason, text) => this.events.tell(type, reason, text),
+      (type, reason, text) => this.events.emit(type, reason, text),
     );
-    const note = (told: ControllerLogEvent) => {
-      log.info(told.message, told.fields);
-      clusterEvents.note(told);
+    const onLogEvent = (event: ControllerLogEvent) => {
+      log.info(event.message, event.fields);
+      clusterEvents.handle(event);
       this.reconciler.changed();
     };
     const clusterKey = new ClusterKeySecret({ transport, timers, info, warn });
     this.clusterKey = clusterKey;
     const { keys } = clusterKey;
-    const controllers = { limits, createLinks, keys, note };
-    this.host = new ControllerHost({ transport, timers, identity, measurements, ...controllers });
+    const controllers = { limits, createConnections, keys, onLogEvent };
+    this.host = new ControllerHost({ transport, timers, identity, stats, ...controllers });
     this.watches = new ClusterWatches({
       transport,
       timers,
@@ -130,35 +130,34 @@ export class KubernetesOperator {
     this.source = this.createSource();
     const { source, watches, host, events } = this;
     const { defaultImage } = options;
-    const parts = { source, watches, host, events, warn, info, measurements };
+    const parts = { source, watches, host, events, warn, info, stats };
     this.reconciler = new ClusterReconciler({
       ...{ transport, timers, namespace, cluster, defaultImage, clusterKey },
       certificate: new ServingCertificate({ transport, timers, info, warn }),
       ...parts,
     });
-    const { readPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
-    const place = { transport, timers, namespace };
+    const { fetchPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
+    const api = { transport, timers, namespace };
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new AccessReconciler({
-      ...{ ...place, cluster, source, watches, host },
+      ...{ ...api, cluster, source, watches, host },
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
-      ...{ readPublic, info, warn },
+      ...{ fetchPublic, info, warn },
     });
-    const tell: ClusterEventSink = (type, reason, text) => events.tell(type, reason, text);
-    const kept = { transport, timers, namespace, cluster, warn, tell, schemaVersion };
-    const measured = measurements.backups;
+    const emit: ClusterEventSink = (type, reason, text) => events.emit(type, reason, text);
+    const shared = { transport, timers, namespace, cluster, warn, emit, schemaVersion };
     this.backups = new BackupReconciler({
-      ...{ ...kept, backups: () => host.backups(), measured },
-      tests: new TestRestoreReconciler({ ...kept, measured, cluster: () => this.cluster() }),
+      ...{ ...shared, backups: () => host.backups(), stats: stats.backups },
+      tests: new TestRestoreReconciler({ ...shared, stats: stats.backups, cluster: () => this.cluster() }),
       target: () => this.backupSource()?.target ?? null,
     });
     this.restores = new RestoreReconciler({
-      ...kept,
+      ...shared,
       restores: () => host.keyRestores(),
       source: () => this.backupSource(),
     });
-    this.holder = new LeaseHolderMonitor({ ...place, watchProcess, port, retryMs });
+    this.holder = new LeaseHolderMonitor({ ...api, watchProcess, port, retryMs });
     this.election = this.createElection();
   }
 
@@ -223,7 +222,7 @@ export class KubernetesOperator {
    * Whether the loss of a worker should be reported. It is not before a ring exists, or if a drained worker
    * without replicas exits.
    */
-  private isMissed(worker: string): boolean {
+  private shouldReportLoss(worker: string): boolean {
     const ring = this.host.ring();
     if (ring === null) return false;
     return ring.members[worker]?.state !== 'draining' || replicaHostingWorkers(ring).has(worker);
@@ -242,25 +241,26 @@ export class KubernetesOperator {
         return object === undefined ? null : ownerReference(parseKvorumCluster(object, null));
       },
       identity,
-      hasEnded: (holder) => this.holder.hasEnded(holder),
+      hasExited: (holder) => this.holder.hasExited(holder),
       watchHolder: (holder, ended) => this.holder.watch(holder, ended),
       durationMs: this.options.leaseDurationMs,
       retryMs: this.options.leaseRetryMs,
       acquired: () => {
         this.following = '';
-        this.measurements.leaderChanges += 1;
+        this.stats.leaderChanges += 1;
         log.info('active', { identity });
-        this.options.tell('Normal', 'Active', `${identity} became the active operator`);
+        this.options.emit('Normal', 'Active', `${identity} became the active operator`);
         this.reconciler.start();
         this.access.start();
         this.backups.start();
         this.restores.start();
-        const { recall } = this.options;
-        if (recall !== undefined) void this.events.ofOthers(namespace, cluster).then(recall);
+        const { mergeEvents } = this.options;
+        if (mergeEvents !== undefined)
+          void this.events.listPreviousEvents(namespace, cluster).then(mergeEvents);
       },
       lost: (reason) => {
         log.warn('no longer active', { reason });
-        this.options.tell('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
+        this.options.emit('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
         this.reconciler.stop();
         this.access.stop();
         this.backups.stop();
@@ -276,15 +276,15 @@ export class KubernetesOperator {
   /**
    * Returns the backup target and the cluster ID under which backups are stored, or null without a target.
    */
-  private backupSource(): { target: TargetSpec; store: string } | null {
+  private backupSource(): { target: TargetSpec; sourceCluster: string } | null {
     const cluster = this.cluster();
     const target = cluster?.spec.backup.target ?? null;
-    return cluster === null || target === null ? null : { target, store: clusterIdOf(cluster) };
+    return cluster === null || target === null ? null : { target, sourceCluster: clusterIdOf(cluster) };
   }
 
   private cluster(): KvorumCluster | null {
-    const sourced = this.source.current();
-    return sourced === null ? null : parseKvorumCluster(sourced.object, this.options.defaultImage);
+    const effective = this.source.current();
+    return effective === null ? null : parseKvorumCluster(effective.object, this.options.defaultImage);
   }
 
   private changed(): void {
@@ -312,7 +312,7 @@ export class KubernetesOperator {
       },
       outdated: (message: string) => {
         log.warn('outdated CRD', { reason: message });
-        this.events.tell('Warning', 'OutdatedCRD', message);
+        this.events.emit('Warning', 'OutdatedCRD', message);
       },
       warn: (message: string, fields: Record<string, string>) => log.warn(message, fields),
     };

@@ -7,16 +7,16 @@ import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';
 
 export interface PvcLabelerOptions {
-  actions: Pick<ClusterActions, 'keepFromVelero'>;
+  actions: Pick<ClusterActions, 'excludeFromVelero'>;
   timers: Pick<Timers, 'now'>;
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
-const againMs = 60_000;
+const retryMs = 60_000;
 
 export class PvcLabeler {
   private notBefore = -Infinity;
-  private isTold = false;
+  private hasWarned = false;
 
   constructor(private readonly options: PvcLabelerOptions) {}
 
@@ -24,11 +24,12 @@ export class PvcLabeler {
     const { actions, timers, warn } = this.options;
     if (timers.now() < this.notBefore) return;
     for (const claim of claims) {
-      const { type, reason } = await actions.keepFromVelero(claim);
+      const { type, reason } = await actions.excludeFromVelero(claim);
       if (type === 'done') continue;
-      this.notBefore = timers.now() + againMs;
-      if (type === 'refused' && !this.isTold) warn('volumes are not kept out of Velero', { claim, reason });
-      this.isTold ||= type === 'refused';
+      this.notBefore = timers.now() + retryMs;
+      if (type === 'refused' && !this.hasWarned)
+        warn('volumes are not kept out of Velero', { claim, reason });
+      this.hasWarned ||= type === 'refused';
       return;
     }
   }

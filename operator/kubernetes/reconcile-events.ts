@@ -4,7 +4,7 @@ import type { StatefulSet } from './api/api-objects.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 
 interface Recorder {
-  tell: ClusterEventSink;
+  emit: ClusterEventSink;
 }
 
 /** Reports that the StatefulSet was applied with `to` replicas. `before` is null if it was created. */
@@ -15,11 +15,11 @@ export function reportStatefulSetApplied(
   to: number,
 ): void {
   const from = before?.spec?.replicas ?? 0;
-  if (before === null) events.tell('Normal', 'Created', `Starting ${to} workers`);
-  else if (to > from) events.tell('Normal', 'ScalingUp', `Scaling up from ${from} to ${to} workers`);
-  else if (to < from) events.tell('Normal', 'ScaledDown', `Scaled down from ${from} to ${to} workers`);
+  if (before === null) events.emit('Normal', 'Created', `Starting ${to} workers`);
+  else if (to > from) events.emit('Normal', 'ScalingUp', `Scaling up from ${from} to ${to} workers`);
+  else if (to < from) events.emit('Normal', 'ScaledDown', `Scaled down from ${from} to ${to} workers`);
   else if (before.metadata?.generation !== applied.metadata?.generation) {
-    events.tell(
+    events.emit(
       'Normal',
       'SettingsChanged',
       'The pod template changed; workers will be restarted one at a time',
@@ -31,14 +31,14 @@ export function reportStatefulSetApplied(
 export function reportRolloutStep(events: Recorder, step: RolloutStep): void {
   switch (step.type) {
     case 'mark':
-      return events.tell(
+      return events.emit(
         'Normal',
         'RestartPlanned',
         `${step.id} is handing over its primaries before restarting`,
       );
     case 'unmark':
-      return events.tell('Normal', 'WorkerRestarted', `${step.mark.pod} has restarted and is in sync`);
+      return events.emit('Normal', 'WorkerRestarted', `${step.mark.pod} has restarted and is in sync`);
     case 'deletePod':
-      return events.tell('Normal', 'WorkerRestarting', `Restarting ${step.id}: ${step.reason}`);
+      return events.emit('Normal', 'WorkerRestarting', `Restarting ${step.id}: ${step.reason}`);
   }
 }

@@ -26,13 +26,13 @@ const pauseMs = 2_000;
 export class ReconcileLoop<Kind extends Resource> {
   private readonly watches: ReadonlyMap<Kind, ListWatch<ApiObject>>;
   private isActive = false;
-  private isLooking = false;
+  private isReconciling = false;
   private cancel: () => void = () => undefined;
 
   constructor(
     private readonly options: ReconcileLoopOptions,
     kinds: readonly Kind[],
-    private readonly look: () => Promise<void>,
+    private readonly reconcile: () => Promise<void>,
   ) {
     this.watches = new Map(kinds.map((kind) => [kind, this.watch(kind)]));
   }
@@ -51,7 +51,7 @@ export class ReconcileLoop<Kind extends Resource> {
   start(): void {
     this.isActive = true;
     for (const watch of this.watches.values()) watch.start();
-    this.later();
+    this.schedule();
   }
 
   stop(): void {
@@ -64,29 +64,29 @@ export class ReconcileLoop<Kind extends Resource> {
     }
   }
 
-  private later(): void {
+  private schedule(): void {
     this.cancel();
     this.cancel = this.options.timers.after(pauseMs, () => {
-      void this.round().finally(() => {
-        if (this.isActive) this.later();
+      void this.runOnce().finally(() => {
+        if (this.isActive) this.schedule();
       });
     });
   }
 
-  private async round(): Promise<void> {
+  private async runOnce(): Promise<void> {
     const { schemaVersion = () => 0, warn } = this.options;
     const isReady = [...this.watches]
       .map(([kind, watch]) => watch.isListedUnder((listedAt) => schemaVersion(kind, listedAt)))
       .every(Boolean);
     // A reconciliation that started before `stop` may still be in progress.
-    if (!isReady || this.isLooking) return;
-    this.isLooking = true;
+    if (!isReady || this.isReconciling) return;
+    this.isReconciling = true;
     try {
-      await this.look();
+      await this.reconcile();
     } catch (error) {
       warn('reconciliation failed', { resources: [...this.watches.keys()].join(), ...errorFields(error) });
     } finally {
-      this.isLooking = false;
+      this.isReconciling = false;
     }
   }
 }

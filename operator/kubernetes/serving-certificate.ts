@@ -39,16 +39,16 @@ export interface ServingCertificateOptions {
   warn: (message: string, fields: Record<string, string>) => void;
 }
 
-const lookAgainMs = 10_000;
+const recheckMs = 10_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 
 /** A transient failure. The message is empty for a timeout or conflict, and set for a server error. */
-class TryAgain extends Error {}
+class TransientError extends Error {}
 /** A permanent failure that an administrator must fix. The message describes the problem. */
-class Refused extends Error {}
+class PermanentError extends Error {}
 
 type Data = Record<string, string>;
-interface Kept {
+interface StoredObject {
   data: Data;
   resourceVersion: string;
 }
@@ -56,9 +56,9 @@ interface Kept {
 export class ServingCertificate {
   /** Why there is no usable certificate; '' if there is one or none is needed. */
   problem = '';
-  private lookedAt = -Infinity;
-  private lookedFor = '';
-  private told = '';
+  private checkedAt = -Infinity;
+  private checkedInputs = '';
+  private loggedSerial = '';
 
   constructor(private readonly options: ServingCertificateOptions) {}
 
@@ -66,54 +66,57 @@ export class ServingCertificate {
    * Reconciles the certificate. Returns false if a transient failure left its state unknown; otherwise the
    * certificate is usable or `problem` describes why not.
    */
-  async keep(cluster: KvorumCluster): Promise<boolean> {
+  async reconcile(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
     const isNeeded = clientSecurityModes(cluster).tls !== 'none';
-    const asked = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
-    if (asked === this.lookedFor && timers.now() - this.lookedAt < lookAgainMs) return true;
+    const inputs = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
+    if (inputs === this.checkedInputs && timers.now() - this.checkedAt < recheckMs) return true;
     try {
       // Issue a certificate even while clients use plaintext, so that enabling TLS later need not wait for
       // one.
-      this.tell(await (spec.issuer === null ? this.ownOne(cluster) : this.issued(cluster)));
+      this.logCertificate(
+        await (spec.issuer === null ? this.issueWithBuiltInCa(cluster) : this.issueWithCertManager(cluster)),
+      );
       this.problem = '';
     } catch (error) {
-      if (error instanceof TryAgain) {
-        if (this.lookedFor === asked || !isNeeded) return true;
+      if (error instanceof TransientError) {
+        if (this.checkedInputs === inputs || !isNeeded) return true;
         // A server error can last, and must neither go unreported nor delay failover.
         this.problem = error.message;
         return error.message !== '';
       }
       // Other errors come from input: a malformed Secret, or a name that a certificate cannot contain.
-      const reason = error instanceof Refused ? error.message : `Invalid certificate: ${String(error)}`;
+      const reason =
+        error instanceof PermanentError ? error.message : `Invalid certificate: ${String(error)}`;
       const problem = isNeeded ? reason : '';
       if (problem !== this.problem && isNeeded)
         this.options.warn('clients have no certificate to see', { reason: problem });
       this.problem = problem;
     }
-    this.lookedAt = timers.now();
-    this.lookedFor = asked;
+    this.checkedAt = timers.now();
+    this.checkedInputs = inputs;
     return true;
   }
 
-  private tell(cert: string): void {
+  private logCertificate(cert: string): void {
     const { serialNumber, validTo } = new X509Certificate(cert);
-    if (serialNumber === this.told) return;
-    this.told = serialNumber;
+    if (serialNumber === this.loggedSerial) return;
+    this.loggedSerial = serialNumber;
     this.options.info('certificate for clients', { serialNumber, validTo });
   }
 
-  private async ownOne(cluster: KvorumCluster): Promise<string> {
+  private async issueWithBuiltInCa(cluster: KvorumCluster): Promise<string> {
     const { tls, tlsAuthority } = objectNames(cluster.name);
     const now = this.options.timers.wall();
     const hosts = certificateHosts(cluster);
-    const authority = await this.keyed(cluster, tlsAuthority, {
-      isGood: (found) => isValidCa(found, now),
-      make: () => createCa(`Kvorum ${clusterIdOf(cluster)}`, now),
+    const authority = await this.ensureKeyPair(cluster, tlsAuthority, {
+      isValid: (found) => isValidCa(found, now),
+      create: () => createCa(`Kvorum ${clusterIdOf(cluster)}`, now),
     });
-    const certificate = await this.keyed(cluster, tls, {
-      isGood: (found) => isValidCertificate(found, authority, hosts, now),
-      make: () => issueCertificate(authority, hosts, now),
+    const certificate = await this.ensureKeyPair(cluster, tls, {
+      isValid: (found) => isValidCertificate(found, authority, hosts, now),
+      create: () => issueCertificate(authority, hosts, now),
       ca: authority.cert,
     });
     await this.publish(cluster, authority.cert);
@@ -121,43 +124,44 @@ export class ServingCertificate {
   }
 
   /** Returns the certificate and key in the Secret `name`, replacing them if they are missing or invalid. */
-  private async keyed(
+  private async ensureKeyPair(
     cluster: KvorumCluster,
     name: string,
-    by: { isGood(found: CertificateWithKey): boolean; make(): CertificateWithKey; ca?: string },
+    policy: { isValid(found: CertificateWithKey): boolean; create(): CertificateWithKey; ca?: string },
   ): Promise<CertificateWithKey> {
-    const kept = await this.read('secrets', cluster, name);
-    const text = (field: string) => Buffer.from(kept?.data[field] ?? '', 'base64').toString('utf8');
+    const stored = await this.read('secrets', cluster, name);
+    const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
     const found = { cert: text(fields.cert), key: text(fields.key) };
-    if (by.isGood(found)) return found;
-    const made = by.make();
-    const ca = by.ca === undefined ? {} : { [fields.ca]: by.ca };
-    const texts = { [fields.cert]: made.cert, [fields.key]: made.key, ...ca };
+    if (policy.isValid(found)) return found;
+    const created = policy.create();
+    const ca = policy.ca === undefined ? {} : { [fields.ca]: policy.ca };
+    const texts = { [fields.cert]: created.cert, [fields.key]: created.key, ...ca };
     const data = Object.fromEntries(
       Object.entries(texts).map(([field, value]) => [field, Buffer.from(value).toString('base64')]),
     );
     const body = { apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', data };
-    await this.write('secrets', cluster, name, kept, body);
-    return made;
+    await this.write('secrets', cluster, name, stored, body);
+    return created;
   }
 
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
-  private async issued(cluster: KvorumCluster): Promise<string> {
+  private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
     const { tls } = objectNames(cluster.name);
     const { namespace } = cluster;
-    const reply = await this.options.transport.request({
+    const response = await this.options.transport.request({
       method: 'PATCH',
       path: objectPath('certificates', namespace, tls),
       query: { fieldManager, force: 'true' },
       body: certificateRequest(cluster),
       contentType: 'application/apply-patch+yaml',
     });
-    check(reply, `Certificate ${tls}`);
-    const kept = await this.read('secrets', cluster, tls);
-    const text = (field: string) => Buffer.from(kept?.data[field] ?? '', 'base64').toString('utf8');
+    requireSuccess(response, `Certificate ${tls}`);
+    const stored = await this.read('secrets', cluster, tls);
+    const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
     const cert = text(fields.cert);
-    if (cert === '') throw new Refused(`Waiting for cert-manager to fill Secret ${tls}`);
-    if (!isCertificate(cert)) throw new Refused(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
+    if (cert === '') throw new PermanentError(`Waiting for cert-manager to fill Secret ${tls}`);
+    if (!isCertificate(cert))
+      throw new PermanentError(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
     // A publicly trusted issuer provides no CA certificate.
     if (text(fields.ca) !== '') await this.publish(cluster, text(fields.ca));
     return cert;
@@ -165,17 +169,21 @@ export class ServingCertificate {
 
   private async publish(cluster: KvorumCluster, ca: string): Promise<void> {
     const { ca: name } = objectNames(cluster.name);
-    const kept = await this.read('configmaps', cluster, name);
-    if (kept?.data[fields.ca] === ca) return;
+    const stored = await this.read('configmaps', cluster, name);
+    if (stored?.data[fields.ca] === ca) return;
     const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: ca } };
-    await this.write('configmaps', cluster, name, kept, body);
+    await this.write('configmaps', cluster, name, stored, body);
   }
 
-  private async read(resource: Resource, { namespace }: KvorumCluster, name: string): Promise<Kept | null> {
+  private async read(
+    resource: Resource,
+    { namespace }: KvorumCluster,
+    name: string,
+  ): Promise<StoredObject | null> {
     const path = objectPath(resource, namespace, name);
-    const reply = await this.options.transport.request({ method: 'GET', path });
-    if (isNotFound(reply, name)) return null;
-    const { data = {}, metadata } = check(reply, name) as Secret | ConfigMap;
+    const response = await this.options.transport.request({ method: 'GET', path });
+    if (isNotFound(response, name)) return null;
+    const { data = {}, metadata } = requireSuccess(response, name) as Secret | ConfigMap;
     return { data: data as Data, resourceVersion: metadata?.resourceVersion ?? '' };
   }
 
@@ -183,7 +191,7 @@ export class ServingCertificate {
     resource: Resource,
     cluster: KvorumCluster,
     name: string,
-    before: Kept | null,
+    before: StoredObject | null,
     body: object,
   ): Promise<void> {
     const { namespace } = cluster;
@@ -195,13 +203,13 @@ export class ServingCertificate {
       ...(before === null ? {} : { resourceVersion: before.resourceVersion }),
     };
     const isNew = before === null;
-    const reply = await this.options.transport.request({
+    const response = await this.options.transport.request({
       method: isNew ? 'POST' : 'PUT',
       path: isNew ? collectionPath(resource, namespace) : objectPath(resource, namespace, name),
       query: { fieldManager },
       body: { ...body, metadata },
     });
-    check(reply, name);
+    requireSuccess(response, name);
   }
 }
 
@@ -214,9 +222,9 @@ function isCertificate(pem: string): boolean {
   }
 }
 
-function check(reply: ApiResponse, what: string): unknown {
-  if (reply.type === 'done') return reply.body;
-  const message = `${what}: ${describeApiFailure(reply)}`;
-  if (isPermanentFailure(reply)) throw new Refused(message);
-  throw new TryAgain(reply.type === 'refused' && reply.status >= 500 ? message : '');
+function requireSuccess(response: ApiResponse, what: string): unknown {
+  if (response.type === 'done') return response.body;
+  const message = `${what}: ${describeApiFailure(response)}`;
+  if (isPermanentFailure(response)) throw new PermanentError(message);
+  throw new TransientError(response.type === 'refused' && response.status >= 500 ? message : '');
 }

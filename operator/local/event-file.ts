@@ -10,7 +10,7 @@ import { parseStoredEvents, type StoredEvent } from '../events/event-log.js';
 const pauseMs = 500;
 
 export class EventFile {
-  private newest: readonly StoredEvent[] = [];
+  private latest: readonly StoredEvent[] = [];
   private isWaiting = false;
 
   constructor(private readonly file: string) {}
@@ -24,14 +24,14 @@ export class EventFile {
   }
 
   write(events: readonly StoredEvent[]): void {
-    this.newest = events;
+    this.latest = events;
     if (this.isWaiting) return;
     this.isWaiting = true;
     setTimeout(() => {
-      const text = JSON.stringify(this.newest);
+      const text = JSON.stringify(this.latest);
       const done = () => {
         this.isWaiting = false;
-        if (JSON.stringify(this.newest) !== text) this.write(this.newest);
+        if (JSON.stringify(this.latest) !== text) this.write(this.latest);
       };
       writeFile(this.file, text, { mode: 0o600 }).then(done, () => {
         this.isWaiting = false;

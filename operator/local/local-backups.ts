@@ -14,20 +14,20 @@ export function startLocalBackups(
   controller: Controller,
   values: ControllerSettingValues,
   timers: SystemTimers,
-  measured: OperatorStats,
+  stats: OperatorStats,
   keys: ClusterKeys,
 ) {
   const { backups, log } = controller;
   const authorize = createBackupAuthorizer(keys, () => controller.status().workers.map(({ url }) => url));
   const { backupRecipients: recipients } = values;
-  const place = parseTarget(values.backupTarget);
-  const target = place === null ? null : withEncryptionRecipients(place, recipients);
-  const schedule = { times: values.backupSchedule, keep: parseRetentionCounts(values.backupRetention) };
-  measured.backups.hasTarget = target !== null;
-  const scheduled =
-    target === null ? null : new BackupScheduler({ target, ...schedule }, backups, timers, measured.backups);
+  const location = parseTarget(values.backupTarget);
+  const target = location === null ? null : withEncryptionRecipients(location, recipients);
+  const schedule = { cron: values.backupSchedule, keep: parseRetentionCounts(values.backupRetention) };
+  stats.backups.hasTarget = target !== null;
+  const scheduler =
+    target === null ? null : new BackupScheduler({ target, ...schedule }, backups, timers, stats.backups);
   const { logArchiveIntervalMs: everyMs, logArchiveRetentionMs: keepMs } = values;
-  log.want(target === null ? null : { target, everyMs, keepMs });
-  scheduled?.start();
-  return { authorize, backups, scheduled, target, recipients, log: measured.log };
+  log.configure(target === null ? null : { target, everyMs, keepMs });
+  scheduler?.start();
+  return { authorize, backups, scheduler, target, recipients, log: stats.log };
 }

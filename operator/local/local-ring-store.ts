@@ -67,7 +67,7 @@ export class LocalRingStore implements RingStore {
   }
 
   private async locked<T>(work: () => Promise<T>): Promise<T> {
-    const giveUpAt = performance.now() + this.lockWaitMs;
+    const deadline = performance.now() + this.lockWaitMs;
     for (;;) {
       const lock = ProcessLock.tryAcquire(this.lockFile);
       if (lock !== null) {
@@ -77,7 +77,7 @@ export class LocalRingStore implements RingStore {
           lock.release();
         }
       }
-      if (performance.now() > giveUpAt) throw new Error('another controller holds the lock of the ring file');
+      if (performance.now() > deadline) throw new Error('another controller holds the lock of the ring file');
       await new Promise((resolve) => setTimeout(resolve, lockRetryMs));
     }
   }
@@ -87,7 +87,7 @@ export class LocalRingStore implements RingStore {
     if (stored === null) return { status: 'absent' };
     // The previous writer may have crashed between the rename and the directory fsync. Sync first, so that
     // the controller never acts on a ring that could be lost.
-    await this.syncFolder();
+    await this.syncDirectory();
     return { status: 'loaded', ...stored };
   }
 
@@ -100,16 +100,16 @@ export class LocalRingStore implements RingStore {
     if ((stored?.revision ?? null) !== expected) return { status: 'conflict' };
     const revision = `${record.version}-${randomId()}`;
     const text = formatStored(revision, record, notes);
-    const beside = `${this.file}.new`;
-    const handle = await open(beside, 'w', 0o600);
+    const temporaryFile = `${this.file}.new`;
+    const handle = await open(temporaryFile, 'w', 0o600);
     try {
       await handle.writeFile(text);
       await handle.sync();
     } finally {
       await handle.close();
     }
-    await rename(beside, this.file);
-    await this.syncFolder();
+    await rename(temporaryFile, this.file);
+    await this.syncDirectory();
     this.parsed = { text, stored: { revision, record, notes } };
     return { status: 'swapped', revision };
   }
@@ -132,21 +132,21 @@ export class LocalRingStore implements RingStore {
     }
   }
 
-  private async syncFolder(): Promise<void> {
-    const folder = await open(path.dirname(this.file), 'r');
+  private async syncDirectory(): Promise<void> {
+    const directory = await open(path.dirname(this.file), 'r');
     try {
-      await folder.sync();
+      await directory.sync();
     } finally {
-      await folder.close();
+      await directory.close();
     }
   }
 }
 
 function formatStored(revision: Revision, record: RingRecord, notes: RingMetadata): string {
   const ring = formatRing(record);
-  const beside = JSON.stringify(notes);
+  const metadata = JSON.stringify(notes);
   const head = `"revision": ${JSON.stringify(revision)}, "checksum": ${checksumOf(ring)}`;
-  return `{ ${head}, "notesChecksum": ${checksumOf(beside)}, "notes": ${beside}, "ring":\n${ring}\n}\n`;
+  return `{ ${head}, "notesChecksum": ${checksumOf(metadata)}, "notes": ${metadata}, "ring":\n${ring}\n}\n`;
 }
 
 /**
@@ -176,6 +176,6 @@ function parseStored(text: string): Stored {
   if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum differs');
   // Discard corrupt metadata, which could make a healthy replica ineligible to vote. Without metadata, the
   // controller queries the workers again.
-  const areSound = notesChecksum === checksumOf(JSON.stringify(notes));
-  return { revision, record, notes: areSound ? parseRingMetadata(notes) : null };
+  const isMetadataValid = notesChecksum === checksumOf(JSON.stringify(notes));
+  return { revision, record, notes: isMetadataValid ? parseRingMetadata(notes) : null };
 }

@@ -3,7 +3,7 @@ import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 
 /** A backup is overdue after this multiple of the schedule's interval, which allows time for it to run. */
-const lateShare = 1.1;
+const overdueFactor = 1.1;
 const testGraceMs = 86_400_000;
 
 export class BackupStats {
@@ -12,7 +12,7 @@ export class BackupStats {
   /** Whether the target's backups have been listed. */
   isKnown = false;
   /** Why the target's backups cannot be listed; '' if they can. */
-  lookFailure = '';
+  listError = '';
   /** Number of finished backups since this process started, by result. */
   readonly ended = { success: 0, partial: 0, failed: 0 };
   /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
@@ -20,11 +20,11 @@ export class BackupStats {
   /** Whether the target had a successful backup and now has none. */
   areLost = false;
   private target = '';
-  private lastGoodEndedAtMs = 0;
+  private lastSuccessEndedAtMs = 0;
   /** Recovery point of the latest successful backup; 0 if none is known. */
-  lastGoodMs = 0;
+  lastSuccessAtMs = 0;
   /** Size of the latest successful backup. */
-  lastGoodBytes = 0;
+  lastSuccessBytes = 0;
   /** Interval between scheduled backups; 0 without a schedule. */
   private everyMs = 0;
   private scheduledAtMs = 0;
@@ -35,7 +35,7 @@ export class BackupStats {
   private testSinceMs = 0;
 
   /** Records the schedule's interval (0 for no schedule) and the time at which the schedule took effect. */
-  scheduled(everyMs: number, sinceMs: number): void {
+  setSchedule(everyMs: number, sinceMs: number): void {
     this.everyMs = Number.isFinite(everyMs) ? everyMs : 0;
     this.scheduledAtMs = sinceMs;
   }
@@ -44,7 +44,7 @@ export class BackupStats {
    * Records the test restore schedule. `sinceMs` is the last success or, if later, the schedule's creation
    * time.
    */
-  tested({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
+  setTestSchedule({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
     this.testEveryMs = everyMs;
     this.testSinceMs = sinceMs;
     this.lastTestMs = lastMs;
@@ -64,9 +64,9 @@ export class BackupStats {
     this.target = target;
     this.isKnown = false;
     this.areLost = false;
-    this.lookFailure = '';
+    this.listError = '';
     this.failure = '';
-    this.setLastGood(0, 0);
+    this.setLastSuccess(0, 0);
   }
 
   /**
@@ -74,7 +74,7 @@ export class BackupStats {
    *
    * @param affectsHealth - False for a backup to another location than the configured target.
    */
-  over({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
+  recordBackup({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
     if (phase === 'Completed') this.ended.success += 1;
     else if (phase === 'Partial') this.ended.partial += 1;
     else this.ended.failed += 1;
@@ -83,9 +83,9 @@ export class BackupStats {
     this.failure =
       phase === 'Completed' ? '' : phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
     if (phase !== 'Completed') return;
-    this.lastGoodEndedAtMs = endedAtMs;
+    this.lastSuccessEndedAtMs = endedAtMs;
     this.areLost = false;
-    this.setLastGood(markMs ?? 0, bytes);
+    this.setLastSuccess(markMs ?? 0, bytes);
   }
 
   /**
@@ -93,25 +93,25 @@ export class BackupStats {
    *
    * @param startedAtMs - When the listing started. It may lack a backup that completed later.
    */
-  found(backups: readonly BackupSummary[], startedAtMs = Infinity): void {
+  recordListing(backups: readonly BackupSummary[], startedAtMs = Infinity): void {
     this.isKnown = true;
-    this.lookFailure = '';
-    if (startedAtMs < this.lastGoodEndedAtMs) return;
-    const good = backups.filter(({ outcome }) => outcome === 'good');
-    const [newest] = good.sort((a, b) => (b.markMs ?? 0) - (a.markMs ?? 0));
-    this.areLost = newest === undefined && (this.areLost || this.lastGoodMs > 0);
-    this.setLastGood(newest?.markMs ?? 0, newest?.bytes ?? 0);
+    this.listError = '';
+    if (startedAtMs < this.lastSuccessEndedAtMs) return;
+    const successful = backups.filter(({ outcome }) => outcome === 'good');
+    const [latest] = successful.sort((a, b) => (b.markMs ?? 0) - (a.markMs ?? 0));
+    this.areLost = latest === undefined && (this.areLost || this.lastSuccessAtMs > 0);
+    this.setLastSuccess(latest?.markMs ?? 0, latest?.bytes ?? 0);
   }
 
-  private setLastGood(markMs: number, bytes: number): void {
-    this.lastGoodMs = markMs;
-    this.lastGoodBytes = bytes;
+  private setLastSuccess(markMs: number, bytes: number): void {
+    this.lastSuccessAtMs = markMs;
+    this.lastSuccessBytes = bytes;
   }
 
   /** Returns the time by which the next successful backup is expected, or null without a schedule. */
   dueMs(): number | null {
     if (this.everyMs === 0) return null;
-    return Math.max(this.lastGoodMs, this.scheduledAtMs) + lateShare * this.everyMs;
+    return Math.max(this.lastSuccessAtMs, this.scheduledAtMs) + overdueFactor * this.everyMs;
   }
 
   /** Returns how long the next successful backup is overdue, or 0 if it is not. */

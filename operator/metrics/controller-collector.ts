@@ -16,12 +16,12 @@ export interface ControllerMetricsSource {
   /** Returns the controller's state, or null on a standby operator. */
   controllerView: () => ControllerView | null;
   isLeader: () => boolean;
-  measurements: OperatorStats;
+  stats: OperatorStats;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
 
-interface Seen {
+interface ClusterSample {
   at: number;
   status: ClusterStatus | null;
   repairs: RepairBacklog;
@@ -32,23 +32,23 @@ interface Seen {
 /** How long a sample of the cluster state is cached, so that all series in one scrape are consistent. */
 const freshForMs = 1_000;
 /** Interval at which the repair rate is sampled, independently of scrapes. */
-const paceEveryMs = 5_000;
+const estimateIntervalMs = 5_000;
 const noRepairs: RepairBacklog = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
 
-export function registerControllerMetrics(metrics: Metrics, shown: ControllerMetricsSource): void {
-  let seen: Seen | null = null;
-  const look = () => {
-    if (seen === null || shown.now() - seen.at > freshForMs) seen = see(shown);
-    return seen;
+export function registerControllerMetrics(metrics: Metrics, source: ControllerMetricsSource): void {
+  let cached: ClusterSample | null = null;
+  const sample = () => {
+    if (cached === null || source.now() - cached.at > freshForMs) cached = takeSample(source);
+    return cached;
   };
-  exposeCluster(metrics, look);
-  exposeRepairs(metrics, shown, look);
-  exposeReconfigurations(metrics, shown.measurements);
-  exposeProgram(metrics, shown, look);
-  exposeBackups(metrics, shown.measurements);
+  registerCluster(metrics, sample);
+  registerRepairs(metrics, source, sample);
+  registerReconfigurations(metrics, source.stats);
+  registerController(metrics, source, sample);
+  registerBackups(metrics, source.stats);
 }
 
-function see({ controllerView, now }: ControllerMetricsSource): Seen {
+function takeSample({ controllerView, now }: ControllerMetricsSource): ClusterSample {
   const found = controllerView();
   if (found === null)
     return { at: now(), status: null, repairs: noRepairs, heartbeatAges: [], halted: false };
@@ -62,11 +62,11 @@ function see({ controllerView, now }: ControllerMetricsSource): Seen {
   };
 }
 
-function exposeCluster(metrics: Metrics, look: () => Seen): void {
-  metrics.gauge(clusterMetrics.ringVersion, () => look().status?.ringVersion ?? 0);
-  metrics.gauge(clusterMetrics.epoch, () => look().status?.epochCounter ?? 0);
+function registerCluster(metrics: Metrics, sample: () => ClusterSample): void {
+  metrics.gauge(clusterMetrics.ringVersion, () => sample().status?.ringVersion ?? 0);
+  metrics.gauge(clusterMetrics.epoch, () => sample().status?.epochCounter ?? 0);
   metrics.gauge(clusterMetrics.partitions, () => {
-    const counts = look().status?.partitions;
+    const counts = sample().status?.partitions;
     return [
       [{ state: 'fully_replicated' }, counts?.fullyReplicated ?? 0],
       [{ state: 'under_replicated' }, counts?.underReplicated ?? 0],
@@ -75,19 +75,19 @@ function exposeCluster(metrics: Metrics, look: () => Seen): void {
   });
   metrics.gauge(
     clusterMetrics.lowReplicationFactor,
-    () => look().status?.partitions.lowReplicationFactor ?? 0,
+    () => sample().status?.partitions.lowReplicationFactor ?? 0,
   );
-  metrics.gauge(clusterMetrics.moving, () => look().status?.partitions.moving ?? 0);
+  metrics.gauge(clusterMetrics.moving, () => sample().status?.partitions.moving ?? 0);
   metrics.gauge(clusterMetrics.workers, () => {
     const counts = new Map<string, number>();
-    for (const { state } of look().status?.workers ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
+    for (const { state } of sample().status?.workers ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
     return [...counts].map(([state, count]) => [{ state }, count] as const);
   });
   metrics.gauge(clusterMetrics.heartbeatAge, () =>
-    look().heartbeatAges.map(([worker, seconds]) => [{ worker }, seconds] as const),
+    sample().heartbeatAges.map(([worker, seconds]) => [{ worker }, seconds] as const),
   );
   const each = (of: (worker: WorkerStatus) => number) => () =>
-    look().status?.workers.map((worker) => [{ worker: worker.id }, of(worker)] as const) ?? [];
+    sample().status?.workers.map((worker) => [{ worker: worker.id }, of(worker)] as const) ?? [];
   metrics.gauge(
     clusterMetrics.workerPrimaries,
     each(({ primaries }) => primaries),
@@ -102,31 +102,31 @@ function exposeCluster(metrics: Metrics, look: () => Seen): void {
   );
 }
 
-function exposeRepairs(
+function registerRepairs(
   metrics: Metrics,
-  { measurements, now }: ControllerMetricsSource,
-  look: () => Seen,
+  { stats, now }: ControllerMetricsSource,
+  sample: () => ClusterSample,
 ): void {
-  metrics.gauge(clusterMetrics.corrupt, () => look().repairs.corrupt);
-  metrics.gauge(clusterMetrics.missing, () => look().repairs.missing);
-  metrics.gauge(clusterMetrics.misplaced, () => look().repairs.misplaced);
-  metrics.gauge(clusterMetrics.joining, () => look().repairs.joining);
-  const pace = new ProgressEstimate();
+  metrics.gauge(clusterMetrics.corrupt, () => sample().repairs.corrupt);
+  metrics.gauge(clusterMetrics.missing, () => sample().repairs.missing);
+  metrics.gauge(clusterMetrics.misplaced, () => sample().repairs.misplaced);
+  metrics.gauge(clusterMetrics.joining, () => sample().repairs.joining);
+  const estimate = new ProgressEstimate();
   const secondsLeft = () => {
-    const { missing, misplaced } = look().repairs;
-    const remainingMs = pace.remainingMs(now(), missing + misplaced);
+    const { missing, misplaced } = sample().repairs;
+    const remainingMs = estimate.remainingMs(now(), missing + misplaced);
     if (missing + misplaced === 0) return 0;
     return remainingMs === null ? NaN : remainingMs / 1_000;
   };
-  if (metrics.enabled) setInterval(secondsLeft, paceEveryMs).unref();
+  if (metrics.enabled) setInterval(secondsLeft, estimateIntervalMs).unref();
   metrics.gauge(clusterMetrics.repairLeft, secondsLeft);
   metrics.total(clusterMetrics.placed, () => [
-    [{ kind: 'missing' }, measurements.control.missingPlaced],
-    [{ kind: 'misplaced' }, measurements.control.misplacedPlaced],
+    [{ kind: 'missing' }, stats.control.missingPlaced],
+    [{ kind: 'misplaced' }, stats.control.misplacedPlaced],
   ]);
 }
 
-function exposeReconfigurations(metrics: Metrics, { control }: OperatorStats): void {
+function registerReconfigurations(metrics: Metrics, { control }: OperatorStats): void {
   metrics.histogram(controllerMetrics.failover, () => control.failover);
   metrics.histogram(controllerMetrics.reconfiguration, () =>
     commandKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
@@ -141,13 +141,13 @@ function exposeReconfigurations(metrics: Metrics, { control }: OperatorStats): v
   metrics.total(controllerMetrics.lost, () => control.lost);
 }
 
-function exposeBackups(metrics: Metrics, { backups, log }: OperatorStats): void {
+function registerBackups(metrics: Metrics, { backups, log }: OperatorStats): void {
   metrics.total(backupMetrics.ended, () =>
     Object.entries(backups.ended).map(([result, count]) => [{ result }, count] as const),
   );
   metrics.gauge(backupMetrics.hasFailed, () => (backups.failure !== '' || backups.areLost ? 1 : 0));
-  metrics.gauge(backupMetrics.lastGood, () => backups.lastGoodMs / 1_000);
-  metrics.gauge(backupMetrics.lastGoodBytes, () => backups.lastGoodBytes);
+  metrics.gauge(backupMetrics.lastSuccess, () => backups.lastSuccessAtMs / 1_000);
+  metrics.gauge(backupMetrics.lastSuccessBytes, () => backups.lastSuccessBytes);
   metrics.gauge(backupMetrics.late, () => backups.lateMs(Date.now()) / 1_000);
   metrics.gauge(backupMetrics.lastTest, () => backups.lastTestMs / 1_000);
   metrics.gauge(backupMetrics.testLate, () => backups.testLateMs(Date.now()) / 1_000);
@@ -157,22 +157,24 @@ function exposeBackups(metrics: Metrics, { backups, log }: OperatorStats): void 
   metrics.total(backupMetrics.logGaps, () => log.gaps);
 }
 
-function exposeProgram(metrics: Metrics, shown: ControllerMetricsSource, look: () => Seen): void {
-  const { measurements } = shown;
+function registerController(
+  metrics: Metrics,
+  source: ControllerMetricsSource,
+  sample: () => ClusterSample,
+): void {
+  const { stats } = source;
   const byResult = (counts: Record<string, number>) =>
     Object.entries(counts).map(([result, count]) => [{ result }, count] as const);
-  metrics.total(controllerMetrics.ringWrites, () => byResult(measurements.ringWrites));
-  metrics.histogram(controllerMetrics.ringWrite, () => measurements.ringWrite);
-  metrics.gauge(controllerMetrics.leader, () => (shown.isLeader() ? 1 : 0));
-  metrics.total(controllerMetrics.leaderChanges, () => measurements.leaderChanges);
-  metrics.gauge(controllerMetrics.halted, () => (look().halted ? 1 : 0));
-  metrics.total(controllerMetrics.reconciles, () => byResult(measurements.reconciles));
-  metrics.histogram(controllerMetrics.reconcile, () => measurements.reconcile);
+  metrics.total(controllerMetrics.ringWrites, () => byResult(stats.ringWrites));
+  metrics.histogram(controllerMetrics.ringWrite, () => stats.ringWrite);
+  metrics.gauge(controllerMetrics.leader, () => (source.isLeader() ? 1 : 0));
+  metrics.total(controllerMetrics.leaderChanges, () => stats.leaderChanges);
+  metrics.gauge(controllerMetrics.halted, () => (sample().halted ? 1 : 0));
+  metrics.total(controllerMetrics.reconciles, () => byResult(stats.reconciles));
+  metrics.histogram(controllerMetrics.reconcile, () => stats.reconcile);
   metrics.total(controllerMetrics.apiRequests, () =>
-    [...measurements.apiRequests.values()].map(
-      ({ method, result, count }) => [{ method, result }, count] as const,
-    ),
+    [...stats.apiRequests.values()].map(({ method, result, count }) => [{ method, result }, count] as const),
   );
-  metrics.histogram(controllerMetrics.apiRequest, () => measurements.apiRequest);
-  metrics.total(controllerMetrics.watchEnds, () => measurements.watchEnds);
+  metrics.histogram(controllerMetrics.apiRequest, () => stats.apiRequest);
+  metrics.total(controllerMetrics.watchRestarts, () => stats.watchRestarts);
 }

@@ -96,11 +96,11 @@ export const backupMetrics = {
     'kvorum_backup_last_failed',
     '1 if the last backup to the configured target failed or is partial, or if its backups have disappeared.',
   ),
-  lastGood: gauge(
+  lastSuccess: gauge(
     'kvorum_backup_last_success_timestamp_seconds',
     'Recovery point of the latest successful backup, as Unix time; 0 if none is known.',
   ),
-  lastGoodBytes: gauge('kvorum_backup_last_success_bytes', 'Size of the latest successful backup.'),
+  lastSuccessBytes: gauge('kvorum_backup_last_success_bytes', 'Size of the latest successful backup.'),
   late: gauge(
     'kvorum_backup_overdue_seconds',
     'Time by which the next successful backup is overdue; 0 if it is not, or if there is no schedule.',
@@ -208,7 +208,7 @@ export const controllerMetrics = {
     'Duration of requests to the Kubernetes API server.',
     latencyBuckets,
   ),
-  watchEnds: counter(
+  watchRestarts: counter(
     'kvorum_controller_watch_restarts_total',
     'Kubernetes watches that closed and were restarted. Each watch restarts about every 30 s; a higher ' +
       'rate indicates API server problems.',

@@ -18,17 +18,17 @@ export class LogArchiveStats {
   bytes = 0;
   /** Number of gaps in the archive since this process started. */
   gaps = 0;
-  private wantedSinceMs = 0;
+  private activeSinceMs = 0;
 
   /** Records that this controller archives the log. */
-  wanted(wallMs: number, objectiveMs: number): void {
-    if (this.wantedSinceMs === 0) this.wantedSinceMs = wallMs;
+  recordActive(wallMs: number, objectiveMs: number): void {
+    if (this.activeSinceMs === 0) this.activeSinceMs = wallMs;
     this.objectiveMs = objectiveMs;
   }
 
   /** Records that archiving is disabled, or that another controller has taken over. */
-  ended(): void {
-    this.wantedSinceMs = 0;
+  reset(): void {
+    this.activeSinceMs = 0;
     this.objectiveMs = 0;
     this.markedMs = 0;
     this.fromMs = 0;
@@ -48,8 +48,8 @@ export class LogArchiveStats {
    * longer.
    */
   lagMs(wallMs: number): number {
-    if (this.wantedSinceMs === 0) return 0;
-    const bound = Math.min(this.wantedSinceMs, this.markedMs === 0 ? Infinity : this.markedMs);
+    if (this.activeSinceMs === 0) return 0;
+    const bound = Math.min(this.activeSinceMs, this.markedMs === 0 ? Infinity : this.markedMs);
     return Math.max(0, wallMs - (this.latestPointMs === 0 ? bound : this.latestPointMs));
   }
 

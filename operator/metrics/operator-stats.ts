@@ -23,20 +23,20 @@ export class OperatorStats {
   /** Request counts, by method and result. */
   readonly apiRequests = new Map<string, { method: string; result: string; count: number }>();
   readonly apiRequest = new BucketHistogram(latencyBuckets);
-  watchEnds = 0;
+  watchRestarts = 0;
   leaderChanges = 0;
 
-  ringWritten(result: RingWriteResult, tookMs: number): void {
+  recordRingWrite(result: RingWriteResult, tookMs: number): void {
     this.ringWrites[result === 'swapped' ? 'success' : result] += 1;
     this.ringWrite.record(tookMs / msPerSecond);
   }
 
-  reconciled(result: ReconcileResult, tookMs: number): void {
+  recordReconcile(result: ReconcileResult, tookMs: number): void {
     this.reconciles[result] += 1;
     this.reconcile.record(tookMs / msPerSecond);
   }
 
-  apiAnswered(method: string, result: string, tookMs: number): void {
+  recordApiRequest(method: string, result: string, tookMs: number): void {
     const key = `${method} ${result}`;
     const known = this.apiRequests.get(key) ?? { method, result, count: 0 };
     known.count += 1;

@@ -2,7 +2,7 @@
  * Fetches a small JSON document from an untrusted HTTPS URL, with a timeout, a size limit and no redirects.
  */
 const timeoutMs = 5_000;
-const bytesMax = 256 * 1024;
+const maxBytes = 256 * 1024;
 
 export async function fetchPublicJson(url: string): Promise<unknown> {
   if (!url.startsWith('https://')) throw new Error('it does not begin with https://');
@@ -15,7 +15,7 @@ export async function fetchPublicJson(url: string): Promise<unknown> {
   let length = 0;
   for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
     length += chunk.length;
-    if (length > bytesMax) throw new Error(`${url} answers too much`);
+    if (length > maxBytes) throw new Error(`${url} answers too much`);
     chunks.push(chunk);
   }
   return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;

@@ -19,29 +19,29 @@ const connectTimeoutMs = 1_000;
 export function watchProcessExit(address: Address, ended: () => void): () => void {
   let socket: Socket | null = null;
   let timer: NodeJS.Timeout | null = null;
-  let isOver = false;
+  let isStopped = false;
   let wasOpen = false;
   const stop = () => {
-    isOver = true;
+    isStopped = true;
     if (timer !== null) clearTimeout(timer);
     socket?.destroy();
   };
   const dial = () => {
     let code: string | undefined;
     let openedAt: number | null = null;
-    const tried = connect(address);
-    socket = tried;
-    tried.setTimeout(connectTimeoutMs, () => tried.destroy());
-    tried.on('connect', () => {
+    const attempt = connect(address);
+    socket = attempt;
+    attempt.setTimeout(connectTimeoutMs, () => attempt.destroy());
+    attempt.on('connect', () => {
       wasOpen = true;
       openedAt = performance.now();
-      tried.setTimeout(0);
+      attempt.setTimeout(0);
       // Discard incoming data: unread data would prevent the close from being detected.
-      tried.resume();
+      attempt.resume();
     });
-    tried.on('error', (error: NodeJS.ErrnoException) => (code = error.code));
-    tried.on('close', () => {
-      if (isOver) return;
+    attempt.on('error', (error: NodeJS.ErrnoException) => (code = error.code));
+    attempt.on('close', () => {
+      if (isStopped) return;
       // Reconnect immediately only after a long-lived connection: a proxy may accept and close every
       // connection.
       if (openedAt !== null && performance.now() - openedAt >= retryMs) return dial();

@@ -23,55 +23,55 @@ export interface PolledWorker {
   url: string;
 }
 
-interface Run {
+interface BootActivity {
   slots: Map<number, SlotCounts>;
 }
 
-interface Told {
+interface WorkerSample {
   disk: { used: number; free: number } | null;
   at: number;
   newestSlot: number;
 }
 
 /** Maximum number of concurrent requests. */
-const askingMax = 8;
+const maxConcurrentPolls = 8;
 /** Age after which a worker's report is no longer shown as current. */
 const staleMs = 10_000;
-const runsMax = 4_096;
+const maxBoots = 4_096;
 
 export class ActivityPoller {
   /** Counts by worker and boot. They restart from zero with each boot. */
-  private readonly runs = new Map<string, Run>();
-  private readonly told = new Map<WorkerId, Told>();
-  private asking = false;
+  private readonly boots = new Map<string, BootActivity>();
+  private readonly samples = new Map<WorkerId, WorkerSample>();
+  private isPolling = false;
 
   constructor(
-    private readonly ask: ActivityFetcher,
+    private readonly fetchActivity: ActivityFetcher,
     private readonly clock: Clock,
   ) {}
 
   /** Polls all workers once. Does nothing if a poll is already in progress. */
   async refresh(workers: readonly PolledWorker[]): Promise<void> {
-    if (this.asking) return;
-    this.asking = true;
+    if (this.isPolling) return;
+    this.isPolling = true;
     const queue = workers.filter(({ url }) => url !== '');
-    const askNext = async () => {
+    const pollQueue = async () => {
       for (let worker = queue.shift(); worker !== undefined; worker = queue.shift()) {
-        await this.askOne(worker);
+        await this.pollWorker(worker);
       }
     };
     try {
-      await Promise.all(Array.from({ length: Math.min(askingMax, queue.length) }, askNext));
+      await Promise.all(Array.from({ length: Math.min(maxConcurrentPolls, queue.length) }, pollQueue));
       this.prune();
     } finally {
-      this.asking = false;
+      this.isPolling = false;
     }
   }
 
   /** Returns the latency slots merged across all workers, oldest first. */
   slots(): LatencySlot[] {
     const bySlot = new Map<number, SlotCounts[]>();
-    for (const { slots } of this.runs.values()) {
+    for (const { slots } of this.boots.values()) {
       for (const counts of slots.values()) {
         const known = bySlot.get(counts.slot);
         if (known === undefined) bySlot.set(counts.slot, [counts]);
@@ -85,7 +85,7 @@ export class ActivityPoller {
       .map(([slot, parts]) => mergeLatencySlots(slot, parts));
   }
 
-  disk(worker: WorkerId): Told['disk'] {
+  disk(worker: WorkerId): WorkerSample['disk'] {
     return this.fresh(worker)?.disk ?? null;
   }
 
@@ -95,7 +95,7 @@ export class ActivityPoller {
     const wall = this.clock.wall();
     const newest = timeSlotAt(wall);
     let writes = 0;
-    for (const [key, { slots }] of this.runs) {
+    for (const [key, { slots }] of this.boots) {
       if (!key.startsWith(`${worker} `)) continue;
       for (const slot of [newest - 1, newest]) {
         for (const [, count] of slots.get(slot)?.counts ?? []) writes += count;
@@ -105,25 +105,25 @@ export class ActivityPoller {
     return Math.round(writes / seconds);
   }
 
-  private async askOne({ id, url }: PolledWorker): Promise<void> {
-    const since = Math.max(0, (this.told.get(id)?.newestSlot ?? 0) - 1);
+  private async pollWorker({ id, url }: PolledWorker): Promise<void> {
+    const since = Math.max(0, (this.samples.get(id)?.newestSlot ?? 0) - 1);
     try {
-      const activity = parseActivity(await this.ask(url, since));
+      const activity = parseActivity(await this.fetchActivity(url, since));
       if (activity === null) return;
       const key = `${id} ${activity.run}`;
-      const run = this.runs.get(key) ?? { slots: new Map<number, SlotCounts>() };
-      if (this.runs.size < runsMax) this.runs.set(key, run);
+      const run = this.boots.get(key) ?? { slots: new Map<number, SlotCounts>() };
+      if (this.boots.size < maxBoots) this.boots.set(key, run);
       for (const counts of activity.slots) run.slots.set(counts.slot, counts);
-      const newestSlot = activity.slots.at(-1)?.slot ?? this.told.get(id)?.newestSlot ?? 0;
-      this.told.set(id, { disk: activity.disk, at: this.clock.now(), newestSlot });
+      const newestSlot = activity.slots.at(-1)?.slot ?? this.samples.get(id)?.newestSlot ?? 0;
+      this.samples.set(id, { disk: activity.disk, at: this.clock.now(), newestSlot });
     } catch {
       // The worker is unreachable, so its last report goes stale.
     }
   }
 
-  private fresh(worker: WorkerId): Told | null {
-    const told = this.told.get(worker);
-    return told !== undefined && this.clock.now() - told.at <= staleMs ? told : null;
+  private fresh(worker: WorkerId): WorkerSample | null {
+    const sample = this.samples.get(worker);
+    return sample !== undefined && this.clock.now() - sample.at <= staleMs ? sample : null;
   }
 
   private oldestSlot(): number {
@@ -132,12 +132,12 @@ export class ActivityPoller {
 
   private prune(): void {
     const oldest = this.oldestSlot();
-    for (const [key, { slots }] of this.runs) {
+    for (const [key, { slots }] of this.boots) {
       for (const slot of slots.keys()) if (slot < oldest) slots.delete(slot);
-      if (slots.size === 0) this.runs.delete(key);
+      if (slots.size === 0) this.boots.delete(key);
     }
-    for (const [id, { at }] of this.told) {
-      if (this.clock.now() - at > slotsMax * slotMs) this.told.delete(id);
+    for (const [id, { at }] of this.samples) {
+      if (this.clock.now() - at > slotsMax * slotMs) this.samples.delete(id);
     }
   }
 }
@@ -145,7 +145,7 @@ export class ActivityPoller {
 interface ParsedActivity {
   run: string;
   slots: SlotCounts[];
-  disk: Told['disk'];
+  disk: WorkerSample['disk'];
 }
 
 /** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */

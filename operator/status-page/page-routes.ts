@@ -17,14 +17,14 @@ export const statusPageAssets = {
 export const statusPagePaths = /^\/(page\/.*)?$/;
 const idLengthMax = 100;
 
-/** Returns the router of the status page. `refuse` sends the response when there are too many viewers. */
-export function createStatusPageRouter(viewers: SseClients, refuse: (response: Response) => void): Router {
+/** Returns the router of the status page. `reject` sends the response when there are too many viewers. */
+export function createStatusPageRouter(viewers: SseClients, reject: (response: Response) => void): Router {
   const router = express.Router();
   router.get(streamPath, (request, response) => {
     response.set(uiSecurityHeaders);
     const { after } = request.query;
-    const asked = request.get('Last-Event-ID') ?? (typeof after === 'string' ? after : '');
-    if (!viewers.admit(request, response, asked.slice(0, idLengthMax))) refuse(response);
+    const lastEventId = request.get('Last-Event-ID') ?? (typeof after === 'string' ? after : '');
+    if (!viewers.accept(request, response, lastEventId.slice(0, idLengthMax))) reject(response);
   });
   serveStaticAssets(router, statusPagePaths, statusPageAssets);
   return router;

@@ -52,16 +52,16 @@ interface Change {
 
 const snapshotMs = 250;
 /** Maximum fraction of the process's time that is spent on building snapshots. */
-const shareMax = 1 / 20;
+const maxCpuShare = 1 / 20;
 /** Delay before the next snapshot after an event. */
 const promptMs = 40;
 const agesMs = 1_000;
 /** Maximum interval between messages, so that a viewer can distinguish an idle stream from a broken one. */
-const beatMs = 4_000;
+const keepaliveMs = 4_000;
 const activitiesMs = 2_000;
 const lingerMs = 15_000;
-const changesMax = 256;
-const changesLengthMax = 1024 * 1024;
+const maxChanges = 256;
+const maxChangesLength = 1024 * 1024;
 
 export class SnapshotFeed {
   private readonly watchers = new Set<() => void>();
@@ -75,9 +75,9 @@ export class SnapshotFeed {
   private cancelSleep: (() => void) | null = null;
   private nextAt = 0;
   private tookMs = 0;
-  private saidAt = 0;
+  private sentAt = 0;
   private agesAt = -Infinity;
-  private askedAt = -Infinity;
+  private polledAt = -Infinity;
 
   constructor(private readonly options: FeedOptions) {}
 
@@ -103,12 +103,12 @@ export class SnapshotFeed {
   sendSoon(): void {
     const { timers } = this.options;
     if (this.cancelTick === null || this.nextAt - timers.now() <= promptMs) return;
-    if (this.tookMs > snapshotMs * shareMax) return;
+    if (this.tookMs > snapshotMs * maxCpuShare) return;
     this.schedule(promptMs);
   }
 
   /** ID of the latest snapshot. */
-  get newest(): string {
+  get latestId(): string {
     return this.idOf(this.revision);
   }
 
@@ -137,11 +137,11 @@ export class SnapshotFeed {
   private tick(): void {
     const { timers } = this.options;
     const startedAt = timers.now();
-    const snapshot = this.make(startedAt);
-    this.take(snapshot, startedAt);
-    this.askWorkers(snapshot, startedAt);
+    const snapshot = this.build(startedAt);
+    this.publish(snapshot, startedAt);
+    this.pollWorkers(snapshot, startedAt);
     this.tookMs = timers.now() - startedAt;
-    this.schedule(Math.max(snapshotMs, this.tookMs / shareMax));
+    this.schedule(Math.max(snapshotMs, this.tookMs / maxCpuShare));
     for (const changed of this.watchers) changed();
   }
 
@@ -161,30 +161,31 @@ export class SnapshotFeed {
     this.changes = [];
     this.changesLength = 0;
     this.revision += 1;
-    this.askedAt = -Infinity;
+    this.polledAt = -Infinity;
   }
 
-  private take(next: ClusterSnapshot, now: number): void {
+  private publish(next: ClusterSnapshot, now: number): void {
     const { snapshot } = this;
     this.snapshot = next;
     if (snapshot === null) return;
-    const change = diffSnapshots(snapshot, next) ?? (now - this.saidAt >= beatMs ? { at: next.at } : null);
+    const change =
+      diffSnapshots(snapshot, next) ?? (now - this.sentAt >= keepaliveMs ? { at: next.at } : null);
     if (change === null) return;
-    this.saidAt = now;
+    this.sentAt = now;
     this.stateText = null;
     this.revision += 1;
     const text = JSON.stringify(change);
     this.changes.push({ revision: this.revision, text });
     this.changesLength += text.length;
-    while (this.changes.length > changesMax || this.changesLength > changesLengthMax) {
+    while (this.changes.length > maxChanges || this.changesLength > maxChangesLength) {
       this.changesLength -= this.changes.shift()?.text.length ?? 0;
     }
   }
 
-  private make(now: number): ClusterSnapshot {
+  private build(now: number): ClusterSnapshot {
     const { source, timers, activities } = this.options;
     const controllerView = source.controllerView();
-    const seen = controllerView === null ? this.blind() : buildStatusSnapshot(controllerView);
+    const seen = controllerView === null ? this.placeholder() : buildStatusSnapshot(controllerView);
     const { fullyReplicated, total, moving } = seen.head.counts;
     const left = Math.max(total - fullyReplicated, moving);
     const workers = seen.workers.map((worker) => ({
@@ -201,7 +202,7 @@ export class SnapshotFeed {
         controller: source.controller,
         active: source.active(),
         heartbeatTimeoutMs: source.heartbeatTimeoutMs,
-        remainingMs: roughly(this.estimate.remainingMs(now, left)),
+        remainingMs: roundEstimate(this.estimate.remainingMs(now, left)),
         ...(controllerView === null || source.backup === undefined ? {} : { backup: source.backup() }),
       },
       latency: { slotMs, slotsMax, slots: activities.slots() },
@@ -219,7 +220,7 @@ export class SnapshotFeed {
   }
 
   /** Returns a placeholder snapshot for a process that is not running a controller. */
-  private blind(): ControlSnapshot {
+  private placeholder(): ControlSnapshot {
     const { source } = this.options;
     const active = source.active();
     const leads = active === source.controller;
@@ -242,10 +243,10 @@ export class SnapshotFeed {
     };
   }
 
-  private askWorkers({ workers }: ClusterSnapshot, now: number): void {
-    if (now - this.askedAt < activitiesMs) return;
-    const isFirst = this.askedAt === -Infinity;
-    this.askedAt = now;
+  private pollWorkers({ workers }: ClusterSnapshot, now: number): void {
+    if (now - this.polledAt < activitiesMs) return;
+    const isFirst = this.polledAt === -Infinity;
+    this.polledAt = now;
     void this.options.activities.refresh(workers).then(() => {
       if (isFirst) this.sendSoon();
     });
@@ -253,6 +254,6 @@ export class SnapshotFeed {
 }
 
 /** Rounds an estimate to two significant digits, so that the displayed value does not flicker. */
-function roughly(durationMs: number | null): number | null {
+function roundEstimate(durationMs: number | null): number | null {
   return durationMs === null ? null : Number(durationMs.toPrecision(2));
 }

@@ -11,7 +11,7 @@ import type { SnapshotFeed } from './snapshot-feed.js';
 export interface SseClientsOptions {
   feed: SnapshotFeed;
   timers: Pick<Timers, 'now'>;
-  viewersMax?: number;
+  maxViewers?: number;
   /** How long a viewer may fail to read before it is disconnected, in milliseconds. */
   stuckMs?: number;
 }
@@ -19,7 +19,7 @@ export interface SseClientsOptions {
 interface Viewer {
   response: ServerResponse;
   /** ID of the last snapshot sent to the viewer; '' if none. */
-  has: string;
+  lastId: string;
   stuckSince: number | null;
 }
 
@@ -30,14 +30,14 @@ const retryMs = 1_000;
 
 export class SseClients {
   private readonly viewers = new Set<Viewer>();
-  private readonly viewersMax: number;
+  private readonly maxViewers: number;
   private readonly stuckMs: number;
   private unwatch: (() => void) | null = null;
   /** Number of viewers that were disconnected because they stopped reading. */
   dropped = 0;
 
   constructor(private readonly options: SseClientsOptions) {
-    this.viewersMax = options.viewersMax ?? defaultMaxSseClients;
+    this.maxViewers = options.maxViewers ?? defaultMaxSseClients;
     this.stuckMs = options.stuckMs ?? stuckMsDefault;
   }
 
@@ -50,8 +50,8 @@ export class SseClients {
    *
    * @param after - The ID of the snapshot that the viewer already has, or ''.
    */
-  admit(request: IncomingMessage, response: ServerResponse, after: string): boolean {
-    if (this.viewers.size >= this.viewersMax) return false;
+  accept(request: IncomingMessage, response: ServerResponse, after: string): boolean {
+    if (this.viewers.size >= this.maxViewers) return false;
     response.writeHead(200, {
       'Content-Type': 'text/event-stream; charset=utf-8',
       'Cache-Control': 'no-store',
@@ -61,7 +61,7 @@ export class SseClients {
       response.end();
       return true;
     }
-    const viewer: Viewer = { response, has: after, stuckSince: null };
+    const viewer: Viewer = { response, lastId: after, stuckSince: null };
     this.viewers.add(viewer);
     request.socket.setNoDelay(true);
     request.socket.setKeepAlive(true, this.stuckMs);
@@ -98,16 +98,16 @@ export class SseClients {
       response.destroy();
       return;
     }
-    const changes = feed.changesAfter(viewer.has);
+    const changes = feed.changesAfter(viewer.lastId);
     if (changes === null) {
-      viewer.has = feed.newest;
-      response.write(message('state', viewer.has, feed.state()));
+      viewer.lastId = feed.latestId;
+      response.write(message('state', viewer.lastId, feed.state()));
       return;
     }
     for (const { revision, text } of changes) {
-      viewer.has = feed.idOf(revision);
+      viewer.lastId = feed.idOf(revision);
       // On backpressure, the remaining changes are sent after the `drain` event.
-      if (!response.write(message('change', viewer.has, text))) return;
+      if (!response.write(message('change', viewer.lastId, text))) return;
     }
   }
 }

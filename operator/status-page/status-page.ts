@@ -11,13 +11,13 @@ export interface StatusPageOptions {
   /** Unique per process. */
   streamId: string;
   source: Omit<SnapshotSource, 'events'>;
-  askWorker: ActivityFetcher;
+  fetchActivity: ActivityFetcher;
   timers: Timers;
   /** Called with all events after each change, to persist them. */
-  keep?: (events: readonly StoredEvent[]) => void;
+  persist?: (events: readonly StoredEvent[]) => void;
 }
 
-const askMs = 60_000;
+const idlePollMs = 60_000;
 
 export class StatusPage {
   readonly viewers: SseClients;
@@ -26,15 +26,15 @@ export class StatusPage {
   private readonly activities: ActivityPoller;
 
   constructor(private readonly options: StatusPageOptions) {
-    const { streamId, source, askWorker, timers, keep } = options;
+    const { streamId, source, fetchActivity, timers, persist } = options;
     this.events = new EventLog(
       () => timers.wall(),
       () => {
-        keep?.(this.events.all());
+        persist?.(this.events.all());
         this.feed.sendSoon();
       },
     );
-    this.activities = new ActivityPoller(askWorker, timers);
+    this.activities = new ActivityPoller(fetchActivity, timers);
     this.feed = new SnapshotFeed({
       streamId,
       source: { ...source, events: () => this.events.all() },
@@ -45,23 +45,23 @@ export class StatusPage {
   }
 
   /** Adds an event to the event log. */
-  readonly tell: ClusterEventSink = (type, reason, text) => this.events.add(type, reason, text);
+  readonly emit: ClusterEventSink = (type, reason, text) => this.events.add(type, reason, text);
 
   /** Merges the events of a previous controller into the event log. */
-  recall(events: readonly StoredEvent[]): void {
-    this.events.recall(events);
+  mergeEvents(events: readonly StoredEvent[]): void {
+    this.events.merge(events);
   }
 
   /**
    * Polls the workers' activity once a minute even without viewers. A worker loses its recent activity when
    * it exits, which is when that data is needed most.
    */
-  rememberWorkers(): this {
+  startPolling(): this {
     const { timers, source } = this.options;
-    timers.after(askMs, () => {
+    timers.after(idlePollMs, () => {
       const view = this.feed.isAwake ? null : source.controllerView();
       if (view !== null) void this.activities.refresh(buildClusterStatus(view).workers);
-      this.rememberWorkers();
+      this.startPolling();
     });
     return this;
   }

@@ -76,7 +76,7 @@ export class BackupRestoration extends Restoration {
     if (run === null) return this.later(lookEveryMs, () => this.takeMark());
     const from = scheduler.now;
     run.process.enter(() =>
-      run.controller.takeMark((outcome) => {
+      run.controller.takeCut((outcome) => {
         if (this.burntAt < Infinity || this.mark !== null || !('positions' in outcome)) return;
         this.mark = outcome;
         this.markedBetween = { from, to: scheduler.now };

@@ -64,7 +64,7 @@ export class ControllerRun implements Endpoint {
     this.controller = new Controller({
       id: this.name,
       clusterId,
-      home: world.home,
+      deploymentId: world.home,
       limits: profile.limits,
       partitionCount: profile.partitions,
       replicationFactor: profile.replicationFactor,
@@ -72,14 +72,14 @@ export class ControllerRun implements Endpoint {
       restore: world.restoration.wanted(),
       clock: node.machine,
       ringStore: world.ringStore.port(this.process),
-      links: this.links(),
+      connections: this.links(),
       observe: ({ message, fields }) => {
         world.coverage.count(`controller: ${fields.event ?? message}`);
         if (world.scheduler.tracing) world.note(node.id, `${message} ${JSON.stringify(fields)}`);
       },
       stop: (reason) => world.controllerStopped(node.id, reason),
     });
-    this.controller.log.want(world.archivedLog.wish);
+    this.controller.log.configure(world.archivedLog.wish);
     this.process.flush = () => this.flush();
   }
 

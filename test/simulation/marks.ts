@@ -24,7 +24,7 @@ export class Marks {
   private take(): void {
     const { run } = this.random.pick(this.world.controllers);
     run?.process.enter(() =>
-      run.controller.takeMark((outcome) => {
+      run.controller.takeCut((outcome) => {
         const isTaken = 'positions' in outcome;
         this.world.coverage.count(isTaken ? 'consistent cut taken' : 'consistent cut failed');
         if (isTaken) this.taken.push(outcome);

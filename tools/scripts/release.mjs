@@ -81,9 +81,9 @@ async function build(parts, folder, isDryRun) {
   for (const [name, { file, build: make }] of Object.entries(parts)) {
     if (make === undefined || (file === undefined && !isDryRun)) continue;
     try {
-      const told = await make(file);
+      const output = await make(file);
       const kilobytes = () => Math.ceil(statSync(path.join(folder, file)).size / 1024);
-      console.log(`  ${name}: ${file === undefined ? told : `${file}, ${kilobytes()} KiB`}`);
+      console.log(`  ${name}: ${file === undefined ? output : `${file}, ${kilobytes()} KiB`}`);
     } catch (error) {
       if (!(error instanceof ArtifactSkipped)) throw error;
       leftOut.push(name);
@@ -95,7 +95,7 @@ async function build(parts, folder, isDryRun) {
 
 /** Publishes the artifacts. Safe to rerun: npm packages already published at this version are skipped. */
 async function publish(parts, folder, registry) {
-  let told = '';
+  let output = '';
   for (const [name, { file, publish: command }] of Object.entries(parts)) {
     if (command === undefined) continue;
     const [program, ...words] = command;
@@ -103,10 +103,10 @@ async function publish(parts, folder, registry) {
       console.log(`${name}: is there already`);
       continue;
     }
-    told += await step(`Publishing the ${name}`, program, words);
+    output += await step(`Publishing the ${name}`, program, words);
   }
   const image = JSON.parse(readFileSync(path.join(folder, 'image.json'), 'utf8'))['containerimage.digest'];
-  const [, chart] = /^Digest: (\S+)$/m.exec(told) ?? [];
+  const [, chart] = /^Digest: (\S+)$/m.exec(output) ?? [];
   // Record references by digest rather than by tag, for signing.
   const published = [`${registry}/kvorum@${image}`, `${registry}/charts/kvorum@${chart}`];
   writeFileSync(path.join(folder, 'published.txt'), `${published.join('\n')}\n`);

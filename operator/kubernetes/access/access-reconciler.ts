@@ -43,7 +43,7 @@ import {
 } from './compile-policy.js';
 import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
 
-export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, 'readPublic'> {
+export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, 'fetchPublic'> {
   transport: ApiTransport;
   timers: Timers;
   namespace: string;
@@ -52,7 +52,7 @@ export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, '
   watches: Pick<ClusterWatches, 'accesses'>;
   /** Returns the `schemaVersion` of the KvorumAccess CRD's `CrdGuard`. */
   schemaVersion: (listedAt: number) => number | null;
-  host: Pick<ControllerHost, 'publishAccess' | 'heldAccess'>;
+  host: Pick<ControllerHost, 'publishAccess' | 'reportedPolicies'>;
   info: (message: string, fields: Record<string, string>) => void;
   warn: (message: string, fields: Record<string, string>) => void;
 }
@@ -64,12 +64,12 @@ interface Version {
 }
 
 const idleMs = 1_000;
-const soonMs = 5;
-const againMs = 100;
+const debounceMs = 5;
+const retryMs = 100;
 
 export class AccessReconciler {
   private isActive = false;
-  private isPassing = false;
+  private isReconciling = false;
   private isChanged = false;
   private cancelTimer: (() => void) | null = null;
   private readonly keys: IssuerKeyFetcher;
@@ -78,8 +78,8 @@ export class AccessReconciler {
   private written: Version = { uid: '', version: 0, hash: '' };
 
   constructor(private readonly options: AccessReconcilerOptions) {
-    const { transport, timers, readPublic, warn } = options;
-    this.keys = new IssuerKeyFetcher({ transport, timers, readPublic, warn, changed: () => this.changed() });
+    const { transport, timers, fetchPublic, warn } = options;
+    this.keys = new IssuerKeyFetcher({ transport, timers, fetchPublic, warn, changed: () => this.changed() });
   }
 
   start(): void {
@@ -99,28 +99,28 @@ export class AccessReconciler {
 
   changed(): void {
     this.isChanged = true;
-    if (!this.isPassing) this.wake(soonMs);
+    if (!this.isReconciling) this.wake(debounceMs);
   }
 
   private wake(delayMs: number): void {
     this.cancelTimer?.();
-    if (this.isActive) this.cancelTimer = this.options.timers.after(delayMs, () => void this.pass());
+    if (this.isActive) this.cancelTimer = this.options.timers.after(delayMs, () => void this.reconcileOnce());
   }
 
-  private async pass(): Promise<void> {
-    if (this.isPassing || !this.isActive) return;
-    this.isPassing = true;
+  private async reconcileOnce(): Promise<void> {
+    if (this.isReconciling || !this.isActive) return;
+    this.isReconciling = true;
     this.isChanged = false;
     let isDone = false;
     try {
-      isDone = await this.bringOut();
+      isDone = await this.publishPolicy();
     } catch (error) {
       this.options.warn('reconciliation failed', { resources: 'kvorumaccesses', ...errorFields(error) });
       // Retry at the idle interval.
       isDone = true;
     } finally {
-      this.isPassing = false;
-      this.wake(this.hasChanged() ? soonMs : isDone ? idleMs : againMs);
+      this.isReconciling = false;
+      this.wake(this.hasChanged() ? debounceMs : isDone ? idleMs : retryMs);
     }
   }
 
@@ -131,41 +131,41 @@ export class AccessReconciler {
   /**
    * Compiles and publishes the policy and updates the statuses. Returns false if it should be retried soon.
    */
-  private async bringOut(): Promise<boolean> {
+  private async publishPolicy(): Promise<boolean> {
     const { source, watches, cluster: name, host, schemaVersion } = this.options;
     const cluster = source.current();
     if (cluster === null || isTerminating(cluster.object)) return true;
     const parsed = parseKvorumCluster(cluster.object, null);
-    const entry = { ...clientSecurityModes(parsed), audit: parsed.spec.audit ?? undefined };
-    const { auth: mode } = entry;
+    const modes = { ...clientSecurityModes(parsed), audit: parsed.spec.audit ?? undefined };
+    const { auth: mode } = modes;
     const isListed = watches.accesses.isListedUnder(schemaVersion);
     const objects = isListed ? watches.accesses.all().filter((object) => belongsToCluster(name, object)) : [];
-    const read = parseAccessObjects(objects);
-    let body = compileAccessPolicy({ ...entry, auth: 'disabled' }, read, []);
+    const accessObjects = parseAccessObjects(objects);
+    let body = compileAccessPolicy({ ...modes, auth: 'disabled' }, accessObjects, []);
     let problem = '';
     let known: TokenIssuer[] = [];
     if (mode !== 'disabled') {
       const before = statusOf(cluster);
-      const { issuers, problems, isKnown } = this.keys.look(
-        listOidcClaims(read.grants),
+      const { issuers, problems, isKnown } = this.keys.get(
+        listOidcClaims(accessObjects.grants),
         before.issuers ?? [],
       );
       known = issuers;
       // An incomplete policy locks out authorized clients, so workers keep theirs. The exception is a switch
       // to `enforce`: it must not depend on a list request that keeps failing.
-      const mustClose = mode === 'enforce' && before.mode !== undefined && before.mode !== mode;
-      if (!isKnown || (!isListed && !(mustClose && watches.accesses.problem !== '')))
-        return this.tellWaiting(cluster);
-      body = compileAccessPolicy(entry, read, issuers);
+      const mustEnforce = mode === 'enforce' && before.mode !== undefined && before.mode !== mode;
+      if (!isKnown || (!isListed && !(mustEnforce && watches.accesses.problem !== '')))
+        return this.reportListFailure(cluster);
+      body = compileAccessPolicy(modes, accessObjects, issuers);
       problem = [...problems]
         .map(([issuer, reason]) => `${issuer || 'ServiceAccounts'}: ${reason}`)
         .join('; ');
     }
-    const document = await this.numbered(cluster, mode, Buffer.from(body), known);
+    const document = await this.assignVersion(cluster, mode, Buffer.from(body), known);
     if (document === null || !this.isStillActive()) return false;
     host.publishAccess(document);
-    const isTold = await this.tellCluster(cluster, mode, document, problem, known);
-    return (await this.tellObjects(objects, mode, read, document.version)) && isTold;
+    const isUpdated = await this.updateClusterStatus(cluster, mode, document, problem, known);
+    return (await this.updateObjectStatuses(objects, mode, accessObjects, document.version)) && isUpdated;
   }
 
   private isStillActive(): boolean {
@@ -176,22 +176,22 @@ export class AccessReconciler {
    * Assigns a version to the policy, persisting a new one if needed. Returns null if the write fails because
    * the cached object is stale or the API server does not respond.
    */
-  private async numbered(
+  private async assignVersion(
     cluster: EffectiveCluster,
     mode: AuthMode,
     body: Uint8Array,
     issuers: readonly TokenIssuer[],
   ): Promise<SerializedPolicy | null> {
     const hash = createHash('sha256').update(body).digest('hex');
-    const newest = this.newest(cluster);
-    const held = this.options.host.heldAccess().flatMap(({ access }) => access ?? []);
+    const latestVersion = this.latestVersion(cluster);
+    const reported = this.options.host.reportedPolicies().flatMap(({ access }) => access ?? []);
     const wall = this.options.timers.wall();
-    const possible = held.filter(({ version }) => isEpochInRange(version, newest.version, wall));
-    const highest = Math.max(0, ...possible.map(({ version }) => version));
-    const isOurs = possible.every((one) => one.version < newest.version || one.hash === hash);
-    if (newest.hash === hash && highest <= newest.version && isOurs)
-      return { version: newest.version, hash, body };
-    const version = Math.max(newest.version, highest) + 1;
+    const plausible = reported.filter(({ version }) => isEpochInRange(version, latestVersion.version, wall));
+    const highest = Math.max(0, ...plausible.map(({ version }) => version));
+    const isConsistent = plausible.every((one) => one.version < latestVersion.version || one.hash === hash);
+    if (latestVersion.hash === hash && highest <= latestVersion.version && isConsistent)
+      return { version: latestVersion.version, hash, body };
+    const version = Math.max(latestVersion.version, highest) + 1;
     const known = issuers.length === 0 ? {} : { issuers };
     const access = { mode, version, hash, enforcedBy: '', message: '', ...known };
     if (!(await this.writeAccess(cluster, access))) return null;
@@ -200,7 +200,7 @@ export class AccessReconciler {
     return { version, hash, body };
   }
 
-  private newest(cluster: EffectiveCluster): Version {
+  private latestVersion(cluster: EffectiveCluster): Version {
     const uid = uidOf(cluster.object);
     const { version = 0, hash = '' } = statusOf(cluster);
     return this.written.uid === uid && this.written.version >= version
@@ -212,21 +212,21 @@ export class AccessReconciler {
    * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
    * current policy, and new workers reject all clients.
    */
-  private async tellWaiting(cluster: EffectiveCluster): Promise<boolean> {
+  private async reportListFailure(cluster: EffectiveCluster): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
     if (problem === '' || statusOf(cluster).message === message) return true;
     return this.writeAccess(cluster, { message });
   }
 
-  private async tellCluster(
+  private async updateClusterStatus(
     cluster: EffectiveCluster,
     mode: AuthMode,
     { version, hash }: SerializedPolicy,
     message: string,
     issuers: readonly TokenIssuer[],
   ): Promise<boolean> {
-    const { text } = countEnforcingWorkers(this.options.host.heldAccess(), version);
+    const { text } = countEnforcingWorkers(this.options.host.reportedPolicies(), version);
     const access = { mode, version, hash, enforcedBy: text, message };
     const { issuers: _issuers, ...before } = statusOf(cluster);
     // Propagation is not reported while authentication is disabled.
@@ -235,23 +235,23 @@ export class AccessReconciler {
     return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
   }
 
-  private async tellObjects(
+  private async updateObjectStatuses(
     objects: readonly ApiObject[],
     mode: AuthMode,
-    { refused }: ParsedAccessObjects,
+    { rejected }: ParsedAccessObjects,
     version: number,
   ): Promise<boolean> {
     const { host, timers } = this.options;
     this.versions.keepOnly(objects);
     let isDone = true;
     for (const object of objects) {
-      const enforced = countEnforcingWorkers(host.heldAccess(), this.versions.of(object, version));
-      const fault = refused.get(nameOf(object)) ?? '';
-      const status = buildAccessStatus(object, { mode, fault, enforced, wallMs: timers.wall() });
+      const enforced = countEnforcingWorkers(host.reportedPolicies(), this.versions.of(object, version));
+      const problem = rejected.get(nameOf(object)) ?? '';
+      const status = buildAccessStatus(object, { mode, problem, enforced, wallMs: timers.wall() });
       if (sameStatus(status, (object as { status?: unknown }).status)) continue;
       if (!this.isStillActive()) return false;
-      const reply = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
-      isDone = this.isWritten(reply, 'kvorumaccesses', nameOf(object)) && isDone;
+      const response = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
+      isDone = this.isWritten(response, 'kvorumaccesses', nameOf(object)) && isDone;
     }
     return isDone;
   }
@@ -259,15 +259,15 @@ export class AccessReconciler {
   /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
   private async writeAccess({ object, isSuspended }: EffectiveCluster, access: object): Promise<boolean> {
     if (isSuspended) return true;
-    const reply = await this.options.source.writeStatus(object, { access });
-    return this.isWritten(reply, 'kvorumclusters', nameOf(object));
+    const response = await this.options.source.writeStatus(object, { access });
+    return this.isWritten(response, 'kvorumclusters', nameOf(object));
   }
 
-  private isWritten(reply: ApiResponse, resource: Resource, name: string): boolean {
-    const isOld = reply.type === 'refused' && (reply.status === 409 || reply.status === 404);
-    if (reply.type !== 'done' && !isOld)
-      this.options.warn('a status is not written', { resource, name, reason: describeApiFailure(reply) });
-    return reply.type === 'done';
+  private isWritten(response: ApiResponse, resource: Resource, name: string): boolean {
+    const isStale = response.type === 'refused' && (response.status === 409 || response.status === 404);
+    if (response.type !== 'done' && !isStale)
+      this.options.warn('a status is not written', { resource, name, reason: describeApiFailure(response) });
+    return response.type === 'done';
   }
 }
 

@@ -47,13 +47,13 @@ function isIssuer(value: unknown): boolean {
   return typeof issuer === 'string' && asArray(audiences).every((audience) => typeof audience === 'string');
 }
 
-/** Counts the workers whose access policy is at `version` or later. `isWhole` is true if all of them are. */
+/** Counts the workers whose access policy is at `version` or later. `isComplete` is true if all of them are. */
 export function countEnforcingWorkers(
-  held: readonly ReportedPolicyVersion[],
+  reported: readonly ReportedPolicyVersion[],
   version: number,
-): { text: string; isWhole: boolean } {
-  const count = held.filter(({ access }) => access !== null && access.version >= version).length;
-  return { text: `${count}/${held.length}`, isWhole: count === held.length && count > 0 };
+): { text: string; isComplete: boolean } {
+  const count = reported.filter(({ access }) => access !== null && access.version >= version).length;
+  return { text: `${count}/${reported.length}`, isComplete: count === reported.length && count > 0 };
 }
 
 /** Tracks the first policy version that contains the current generation of each KvorumAccess. */
@@ -74,47 +74,47 @@ export class ObjectVersions {
   }
 
   keepOnly(objects: readonly ApiObject[]): void {
-    const there = new Set(objects.map(uidOf));
-    for (const uid of this.known.keys()) if (!there.has(uid)) this.known.delete(uid);
+    const present = new Set(objects.map(uidOf));
+    for (const uid of this.known.keys()) if (!present.has(uid)) this.known.delete(uid);
   }
 }
 
 export interface AccessStatusInput {
   mode: AuthMode;
   /** Why the object was rejected and grants nothing; '' if it is valid. */
-  fault: string;
-  enforced: { text: string; isWhole: boolean };
+  problem: string;
+  enforced: { text: string; isComplete: boolean };
   wallMs: number;
 }
 
 /** Builds the status of a KvorumAccess, preserving `lastTransitionTime` if its readiness is unchanged. */
-export function buildAccessStatus(object: ApiObject, facts: AccessStatusInput): AccessStatus {
+export function buildAccessStatus(object: ApiObject, input: AccessStatusInput): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
-  const { status, reason, message } = readinessOf(nameOf(object), facts);
+  const { status, reason, message } = readyCondition(nameOf(object), input);
   const { conditions = [] } = parseFields(accessObjectStatus, asObject(object).status).fields;
   const before = conditions.find(({ type }) => type === 'Ready');
-  const now = new Date(facts.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const now = new Date(input.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
   const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;
   return {
     observedGeneration,
-    enforcedBy: facts.fault === '' ? facts.enforced.text : '',
+    enforcedBy: input.problem === '' ? input.enforced.text : '',
     conditions: [{ type: 'Ready', status, reason, message, observedGeneration, lastTransitionTime }],
   };
 }
 
-function readinessOf(name: string, { mode, fault, enforced }: AccessStatusInput) {
-  if (fault !== '')
+function readyCondition(name: string, { mode, problem, enforced }: AccessStatusInput) {
+  if (problem !== '')
     return {
       status: 'False',
       reason: 'InvalidSpec',
-      message: `The object is invalid and grants no permissions: ${fault}`,
+      message: `The object is invalid and grants no permissions: ${problem}`,
     };
   if (mode === 'disabled') {
     const message =
       'Not enforced: spec.clients.auth of the KvorumCluster is disabled, so all requests are allowed';
     return { status: 'True', reason: 'AuthDisabled', message };
   }
-  if (!enforced.isWhole)
+  if (!enforced.isComplete)
     return {
       status: 'False',
       reason: 'Propagating',

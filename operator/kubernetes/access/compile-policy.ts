@@ -14,16 +14,16 @@ import type { OidcClaim } from '../../../platform/access/subject.js';
 import { isTerminating, nameOf, type ApiObject } from '../api/api-objects.js';
 import type { ClientSecurityModes } from '../objects/cluster-spec.js';
 
-const rejectedNamesMax = 3;
+const maxRejectedNames = 3;
 /**
  * Bytes reserved in the policy for the message that lists rejected resources. A name has at most 253 bytes.
  */
-const rejectedBytesMax = 1_024;
+const maxRejectedBytes = 1_024;
 
 export interface ParsedAccessObjects {
   grants: AccessGrant[];
   /** The reason for each rejected object, by name. */
-  refused: Map<string, string>;
+  rejected: Map<string, string>;
 }
 
 /** Whether `object` belongs to `cluster` and is not being deleted. A namespace may have several clusters. */
@@ -34,16 +34,16 @@ export function belongsToCluster(cluster: string, object: ApiObject): boolean {
 
 /** Parses KvorumAccess objects into grants, and collects the errors of invalid ones. */
 export function parseAccessObjects(objects: readonly ApiObject[]): ParsedAccessObjects {
-  const read: ParsedAccessObjects = { grants: [], refused: new Map() };
+  const parsed: ParsedAccessObjects = { grants: [], rejected: new Map() };
   for (const object of objects) {
     try {
-      read.grants.push(parseGrantSpec(nameOf(object), (object as { spec?: unknown }).spec));
+      parsed.grants.push(parseGrantSpec(nameOf(object), (object as { spec?: unknown }).spec));
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
-      read.refused.set(nameOf(object), error.message);
+      parsed.rejected.set(nameOf(object), error.message);
     }
   }
-  return read;
+  return parsed;
 }
 
 /** Returns the OIDC subjects of all grants. */
@@ -53,32 +53,39 @@ export function listOidcClaims(grants: readonly AccessGrant[]): OidcClaim[] {
 
 /**
  * Returns the serialized access policy. Grants are added in name order; those that would exceed the size
- * limit are omitted and recorded in `refused`.
+ * limit are omitted and recorded in `rejected`.
  */
 export function compileAccessPolicy(
   { auth: mode, tls, audit }: ClientSecurityModes & Pick<CompiledPolicy, 'audit'>,
-  { grants, refused }: ParsedAccessObjects,
+  { grants, rejected }: ParsedAccessObjects,
   issuers: readonly TokenIssuer[],
 ): string {
   // Without authentication, grants and issuers are irrelevant. Omitting them avoids needless policy updates.
   if (mode === 'disabled') return serializePolicy({ mode, grants: [], issuers: [], tls });
   const sorted = [...grants].sort((a, b) => (a.name < b.name ? -1 : 1));
   const fixedBytes = Buffer.byteLength(serializePolicy({ mode, audit, grants: [], issuers, tls }));
-  let left = maxPolicyBytes - fixedBytes - rejectedBytesMax;
-  const taken = sorted.filter((grant) => {
+  let remainingBytes = maxPolicyBytes - fixedBytes - maxRejectedBytes;
+  const included = sorted.filter((grant) => {
     const bytes = Buffer.byteLength(serializePolicy({ mode, grants: [grant], issuers: [] }));
-    left -= bytes;
-    if (left >= 0) return true;
-    left += bytes;
-    refused.set(grant.name, 'the access policy of the cluster would exceed its size limit of 1 MiB');
+    remainingBytes -= bytes;
+    if (remainingBytes >= 0) return true;
+    remainingBytes += bytes;
+    rejected.set(grant.name, 'the access policy of the cluster would exceed its size limit of 1 MiB');
     return false;
   });
-  return serializePolicy({ mode, audit, grants: taken, issuers, tls, rejected: rejectedText(refused) });
+  return serializePolicy({
+    mode,
+    audit,
+    grants: included,
+    issuers,
+    tls,
+    rejected: describeRejected(rejected),
+  });
 }
 
-function rejectedText(refused: ParsedAccessObjects['refused']): string | undefined {
-  if (refused.size === 0) return undefined;
-  const names = [...refused.keys()].sort().slice(0, rejectedNamesMax).join(', ');
-  const others = refused.size > rejectedNamesMax ? ` and ${refused.size - rejectedNamesMax} more` : '';
+function describeRejected(rejected: ParsedAccessObjects['rejected']): string | undefined {
+  if (rejected.size === 0) return undefined;
+  const names = [...rejected.keys()].sort().slice(0, maxRejectedNames).join(', ');
+  const others = rejected.size > maxRejectedNames ? ` and ${rejected.size - maxRejectedNames} more` : '';
   return `KvorumAccess ${names}${others}: rejected by the operator; 'kubectl get kvorumaccess' shows why`;
 }

@@ -15,7 +15,7 @@ export interface IssuerKeyFetcherOptions {
   transport: ApiTransport;
   timers: Timers;
   /** Fetches JSON from a URL outside the Kubernetes cluster. */
-  readPublic: (url: string) => Promise<unknown>;
+  fetchPublic: (url: string) => Promise<unknown>;
   changed: () => void;
   warn: (message: string, fields: Record<string, string>) => void;
 }
@@ -28,7 +28,7 @@ export interface IssuerKeySets {
   isKnown: boolean;
 }
 
-interface Source {
+interface CacheEntry {
   readAt: number;
   isReading: boolean;
   found: { issuer: string; keys: PublicKey[] } | null;
@@ -36,20 +36,20 @@ interface Source {
 }
 
 const rereadMs = 300_000;
-const againMs = 10_000;
+const retryMs = 10_000;
 const discovery = '/.well-known/openid-configuration';
 const keyPath = '/openid/v1/jwks';
 /** The API server serves its key set with a dedicated media type. */
 const anyJson = 'application/json, */*';
 
-class IssuerFault extends Error {}
+class IssuerError extends Error {}
 
 export class IssuerKeyFetcher {
-  private readonly sources = new Map<string, Source>();
+  private readonly sources = new Map<string, CacheEntry>();
 
   constructor(private readonly options: IssuerKeyFetcherOptions) {}
 
-  /** Discards all fetched keys, so that {@link look} starts from the published ones and fetches again. */
+  /** Discards all fetched keys, so that {@link get} starts from the published ones and fetches again. */
   reset(): void {
     this.sources.clear();
   }
@@ -60,7 +60,7 @@ export class IssuerKeyFetcher {
    * @param before - The issuers that a previous operator published. Their keys are used until they are
    *   fetched again, so that an issuer outage during operator startup does not lock out clients.
    */
-  look(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): IssuerKeySets {
+  get(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): IssuerKeySets {
     const names = new Set(['', ...claims.map(({ issuer }) => issuer)]);
     for (const name of this.sources.keys()) if (!names.has(name)) this.sources.delete(name);
     const issuers: TokenIssuer[] = [];
@@ -70,21 +70,21 @@ export class IssuerKeyFetcher {
       if (problem !== '') problems.set(name, problem);
       if (found === null || issuers.some(({ issuer }) => issuer === found.issuer)) continue;
       const isKubernetes = name === '';
-      const asked = claims.filter(({ issuer }) => issuer === name).map(({ audience }) => audience);
-      const audiences = isKubernetes ? [defaultAudience] : [...new Set(asked)];
+      const requested = claims.filter(({ issuer }) => issuer === name).map(({ audience }) => audience);
+      const audiences = isKubernetes ? [defaultAudience] : [...new Set(requested)];
       issuers.push({ issuer: found.issuer, audiences, isKubernetes, keys: found.keys });
     }
     const { found, problem } = this.source('', before);
     return { issuers, problems, isKnown: found !== null || problem !== '' };
   }
 
-  private source(name: string, before: readonly TokenIssuer[]): Source {
+  private source(name: string, before: readonly TokenIssuer[]): CacheEntry {
     const source = this.sources.get(name) ?? {
       ...{ readAt: -Infinity, isReading: false, problem: '' },
-      found: foundBefore(name, before),
+      found: findPublishedKeys(name, before),
     };
     this.sources.set(name, source);
-    const pauseMs = source.found === null || source.problem !== '' ? againMs : rereadMs;
+    const pauseMs = source.found === null || source.problem !== '' ? retryMs : rereadMs;
     if (!source.isReading && this.options.timers.now() - source.readAt >= pauseMs)
       void this.read(name, source);
     return source;
@@ -94,51 +94,52 @@ export class IssuerKeyFetcher {
    * Fetches the keys of an issuer. The previous keys stay in use if no key set can be fetched. A key set
    * without usable keys replaces them, because that is how an issuer revokes its last key.
    */
-  private async read(name: string, source: Source): Promise<void> {
+  private async read(name: string, source: CacheEntry): Promise<void> {
     source.isReading = true;
     const before = JSON.stringify(source);
     try {
-      source.found = name === '' ? await this.ofApiServer() : await this.ofIssuer(name);
-      if (source.found?.keys.length === 0) throw new IssuerFault('the issuer publishes no public keys');
+      source.found = name === '' ? await this.fetchApiServerKeys() : await this.fetchIssuerKeys(name);
+      if (source.found?.keys.length === 0) throw new IssuerError('the issuer publishes no public keys');
       source.problem = '';
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      const who = name === '' ? 'the API server' : name;
-      if (source.problem !== reason) this.options.warn('tokens cannot be checked', { issuer: who, reason });
+      const issuer = name === '' ? 'the API server' : name;
+      if (source.problem !== reason) this.options.warn('tokens cannot be checked', { issuer, reason });
       source.problem = reason;
     }
-    const isOther = JSON.stringify(source) !== before;
+    const hasChanged = JSON.stringify(source) !== before;
     source.readAt = this.options.timers.now();
     source.isReading = false;
-    if (isOther) this.options.changed();
+    if (hasChanged) this.options.changed();
   }
 
-  private async ofApiServer(): Promise<Source['found']> {
-    const { issuer } = (await this.ask(discovery)) as { issuer?: unknown };
-    if (typeof issuer !== 'string') throw new IssuerFault(`${discovery}: the issuer is not a string`);
-    return { issuer, keys: keysIn(await this.ask(keyPath)) };
+  private async fetchApiServerKeys(): Promise<CacheEntry['found']> {
+    const { issuer } = (await this.getFromApiServer(discovery)) as { issuer?: unknown };
+    if (typeof issuer !== 'string') throw new IssuerError(`${discovery}: the issuer is not a string`);
+    return { issuer, keys: parseKeySet(await this.getFromApiServer(keyPath)) };
   }
 
-  private async ask(path: string): Promise<object> {
-    const reply = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
-    if (reply.type === 'done' && typeof reply.body === 'object' && reply.body !== null) return reply.body;
-    throw new IssuerFault(`${path}: ${reply.type === 'done' ? 'no JSON' : describeApiFailure(reply)}`);
+  private async getFromApiServer(path: string): Promise<object> {
+    const response = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
+    if (response.type === 'done' && typeof response.body === 'object' && response.body !== null)
+      return response.body;
+    throw new IssuerError(`${path}: ${response.type === 'done' ? 'no JSON' : describeApiFailure(response)}`);
   }
 
-  private async ofIssuer(name: string): Promise<Source['found']> {
-    const { readPublic } = this.options;
-    const found = (await readPublic(`${name.replace(/\/$/, '')}${discovery}`)) as Record<
+  private async fetchIssuerKeys(name: string): Promise<CacheEntry['found']> {
+    const { fetchPublic } = this.options;
+    const found = (await fetchPublic(`${name.replace(/\/$/, '')}${discovery}`)) as Record<
       string,
       unknown
     > | null;
     const address = found?.jwks_uri;
     if (found?.issuer !== name || typeof address !== 'string' || !address.startsWith('https://'))
-      throw new IssuerFault('the response is not the OpenID configuration of this issuer');
-    return { issuer: name, keys: keysIn(await readPublic(address)) };
+      throw new IssuerError('the response is not the OpenID configuration of this issuer');
+    return { issuer: name, keys: parseKeySet(await fetchPublic(address)) };
   }
 }
 
-function foundBefore(name: string, before: readonly TokenIssuer[]): Source['found'] {
+function findPublishedKeys(name: string, before: readonly TokenIssuer[]): CacheEntry['found'] {
   const known = before.find(({ issuer, isKubernetes }) =>
     name === '' ? isKubernetes : !isKubernetes && issuer === name,
   );
@@ -146,7 +147,7 @@ function foundBefore(name: string, before: readonly TokenIssuer[]): Source['foun
   return known === undefined || keys.length === 0 ? null : { issuer: known.issuer, keys };
 }
 
-function keysIn(keySet: unknown): PublicKey[] {
+function parseKeySet(keySet: unknown): PublicKey[] {
   if (isFields(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
-  throw new IssuerFault('its response is not a JSON Web Key Set');
+  throw new IssuerError('its response is not a JSON Web Key Set');
 }

@@ -57,15 +57,15 @@ export interface ApiTransport {
 }
 
 /** Returns a one-line description of a failed request. */
-export function describeApiFailure(reply: ApiResponse): string {
-  if (reply.type === 'unanswered') return reply.reason;
-  const { message, reason } = parseStatusDetails(reply.body);
-  return `${reply.status} ${message === '' ? reason : message}`.trim();
+export function describeApiFailure(response: ApiResponse): string {
+  if (response.type === 'unanswered') return response.reason;
+  const { message, reason } = parseStatusDetails(response.body);
+  return `${response.status} ${message === '' ? reason : message}`.trim();
 }
 
 /** Returns whether the API server rejected the request and would reject a retry, too. */
-export function isPermanentFailure(reply: ApiResponse): boolean {
-  return reply.type === 'refused' && reply.status < 500 && ![408, 409, 429].includes(reply.status);
+export function isPermanentFailure(response: ApiResponse): boolean {
+  return response.type === 'refused' && response.status < 500 && ![408, 409, 429].includes(response.status);
 }
 
 export interface StatusDetails {
@@ -87,8 +87,8 @@ export function parseStatusDetails(body: unknown): StatusDetails {
 /**
  * Whether the API server itself reports that the object does not exist. A 404 from a proxy does not count.
  */
-export function isNotFound(reply: ApiResponse, name: string): boolean {
-  if (reply.type !== 'refused' || reply.status !== 404) return false;
-  const status = parseStatusDetails(reply.body);
+export function isNotFound(response: ApiResponse, name: string): boolean {
+  if (response.type !== 'refused' || response.status !== 404) return false;
+  const status = parseStatusDetails(response.body);
   return status.reason === 'NotFound' && status.name === name;
 }

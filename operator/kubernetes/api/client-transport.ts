@@ -41,42 +41,47 @@ export class ClientTransport implements ApiTransport {
       context.setSignal(AbortSignal.timeout(timeoutMs));
       await this.config.applySecurityAuthentication(context);
       const response = await this.http.send(context).toPromise();
-      return toApiResponse(response.httpStatusCode, parsed(await response.body.text()));
+      return toApiResponse(response.httpStatusCode, parseBody(await response.body.text()));
     } catch (error) {
-      return { type: 'unanswered', reason: textOf(error) };
+      return { type: 'unanswered', reason: describeError(error) };
     }
   }
 
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void {
-    let isOver = false;
+    let isClosed = false;
     // Run handlers outside the library's callback, which swallows exceptions.
-    const tell = (run: () => void) => {
+    const defer = (run: () => void) => {
       queueMicrotask(() => {
-        if (!isOver) run();
+        if (!isClosed) run();
       });
     };
-    const take = (type: string, object: unknown) => {
+    const onEvent = (type: string, object: unknown) => {
       if (typeof object !== 'object' || object === null) return;
-      tell(() => handler.event({ type: type as WatchEvent['type'], object }));
+      defer(() => handler.event({ type: type as WatchEvent['type'], object }));
     };
-    const end = (error: unknown) => {
-      tell(() => {
-        isOver = true;
+    const onEnd = (error: unknown) => {
+      defer(() => {
+        isClosed = true;
         if (error === null) handler.ended(200, 'ended');
-        else handler.ended((error as { statusCode?: number }).statusCode ?? 0, textOf(error));
+        else handler.ended((error as { statusCode?: number }).statusCode ?? 0, describeError(error));
       });
     };
-    const call = new Watch(this.config).watch(path, { ...query, timeoutSeconds: watchSeconds }, take, end);
-    call.catch(end);
+    const call = new Watch(this.config).watch(
+      path,
+      { ...query, timeoutSeconds: watchSeconds },
+      onEvent,
+      onEnd,
+    );
+    call.catch(onEnd);
     return () => {
-      isOver = true;
+      isClosed = true;
       void call.then((connection) => connection.abort()).catch(() => undefined);
     };
   }
 }
 
 /** Parses a response body as JSON, falling back to the raw text (for example, a proxy's error page). */
-function parsed(text: string): unknown {
+function parseBody(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -85,9 +90,9 @@ function parsed(text: string): unknown {
 }
 
 /** Formats an error with its chain of causes, because 'fetch failed' is uninformative without them. */
-function textOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code } = error as NodeJS.ErrnoException;
   const own = error.message === '' ? (code ?? error.name) : error.message;
-  return error.cause === undefined ? own : `${own}: ${textOf(error.cause)}`;
+  return error.cause === undefined ? own : `${own}: ${describeError(error.cause)}`;
 }

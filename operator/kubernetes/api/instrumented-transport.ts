@@ -7,30 +7,30 @@ export class InstrumentedTransport implements ApiTransport {
   constructor(
     private readonly inner: ApiTransport,
     private readonly timers: Pick<Timers, 'now'>,
-    private readonly measured: OperatorStats,
+    private readonly stats: OperatorStats,
   ) {}
 
   async request(request: ApiRequest): Promise<ApiResponse> {
     const startedAt = this.timers.now();
-    const reply = await this.inner.request(request);
-    this.measured.apiAnswered(request.method, resultOf(reply), this.timers.now() - startedAt);
-    return reply;
+    const response = await this.inner.request(request);
+    this.stats.recordApiRequest(request.method, resultOf(response), this.timers.now() - startedAt);
+    return response;
   }
 
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void {
     return this.inner.watch(path, query, {
       event: (event) => handler.event(event),
       ended: (status, reason) => {
-        this.measured.watchEnds += 1;
+        this.stats.watchRestarts += 1;
         handler.ended(status, reason);
       },
     });
   }
 }
 
-function resultOf(reply: ApiResponse): string {
-  if (reply.type !== 'refused') return reply.type === 'done' ? 'success' : 'no_response';
-  if (reply.status === 404) return 'not_found';
-  if (reply.status === 409) return 'conflict';
-  return reply.status >= 500 ? 'failed' : 'rejected';
+function resultOf(response: ApiResponse): string {
+  if (response.type !== 'refused') return response.type === 'done' ? 'success' : 'no_response';
+  if (response.status === 404) return 'not_found';
+  if (response.status === 409) return 'conflict';
+  return response.status >= 500 ? 'failed' : 'rejected';
 }

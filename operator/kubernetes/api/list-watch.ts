@@ -114,16 +114,16 @@ export class ListWatch<T extends ApiObject> {
     this.lists += 1;
     this.isListing = true;
     const [number, { requested }] = [this.lists, this.schema];
-    const reply = await transport.request({ method: 'GET', path, query });
+    const response = await transport.request({ method: 'GET', path, query });
     if (this.stopped || number !== this.lists) return;
-    if (reply.type !== 'done') {
-      if (this.problem === '') this.options.failed(describeApiFailure(reply));
-      this.problem = describeApiFailure(reply);
-      this.later(() => void this.list());
+    if (response.type !== 'done') {
+      if (this.problem === '') this.options.failed(describeApiFailure(response));
+      this.problem = describeApiFailure(response);
+      this.scheduleRetry(() => void this.list());
       return;
     }
     this.problem = '';
-    const list = reply.body as ApiList;
+    const list = response.body as ApiList;
     this.objects = new Map(itemsOf(list).map((item) => [nameOf(item), item as T]));
     this.version = list.metadata?.resourceVersion ?? '';
     this.listed = true;
@@ -137,26 +137,26 @@ export class ListWatch<T extends ApiObject> {
   private watch(): void {
     const { path, query = {}, transport } = this.options;
     let gone = false;
-    let heard = false;
-    const asked = { ...query, resourceVersion: this.version, allowWatchBookmarks: 'true' };
-    this.endWatch = transport.watch(path, asked, {
+    let hasEvents = false;
+    const watchQuery = { ...query, resourceVersion: this.version, allowWatchBookmarks: 'true' };
+    this.endWatch = transport.watch(path, watchQuery, {
       event: (event) => {
-        heard = true;
+        hasEvents = true;
         if (event.type === 'ERROR') gone = true;
-        else if (!gone) this.take(event);
+        else if (!gone) this.applyEvent(event);
       },
       ended: (status) => {
         this.endWatch = null;
         if (this.stopped) return;
-        if (heard && !gone) this.backoffMs = backoffMinMs;
-        const old = this.options.timers.now() - this.listedAt >= resyncMs;
-        const again = gone || old || (status !== 200 && status !== 0);
-        this.later(again ? () => void this.list() : () => this.watch());
+        if (hasEvents && !gone) this.backoffMs = backoffMinMs;
+        const isResyncDue = this.options.timers.now() - this.listedAt >= resyncMs;
+        const mustRelist = gone || isResyncDue || (status !== 200 && status !== 0);
+        this.scheduleRetry(mustRelist ? () => void this.list() : () => this.watch());
       },
     });
   }
 
-  private take({ type, object }: WatchEvent): void {
+  private applyEvent({ type, object }: WatchEvent): void {
     const version = object.metadata?.resourceVersion ?? '';
     if (version !== '') this.version = version;
     if (type === 'BOOKMARK') return;
@@ -166,7 +166,7 @@ export class ListWatch<T extends ApiObject> {
     this.options.changed();
   }
 
-  private later(run: () => void): void {
+  private scheduleRetry(run: () => void): void {
     const delayMs = this.backoffMs;
     this.backoffMs = Math.min(2 * this.backoffMs, backoffMaxMs);
     this.cancelTimer = this.options.timers.after(delayMs, () => {

@@ -24,12 +24,12 @@ export interface KvorumBackup {
   uid: string;
   cluster: string;
   createdAtMs: number;
-  deadlineMs: number;
+  timeoutMs: number;
   keepUntilMs: number;
   /** Name of the schedule that created the object; '' for a manual backup. */
   schedule: string;
   /** Whether Velero restored this object, which means that the backup already ran. */
-  isBroughtBack: boolean;
+  isFromVelero: boolean;
   status: BackupStatus;
 }
 
@@ -38,16 +38,16 @@ export interface KvorumBackupSchedule {
   uid: string;
   cluster: string;
   createdAtMs: number;
-  times: string;
+  cron: string;
   timeZone: string | null;
-  deadline: string;
+  timeout: string;
   suspended: boolean;
   /** The retention policy; null if unset, in which case none of this schedule's backups are deleted. */
-  keep: RetentionCounts | null;
+  retention: RetentionCounts | null;
   /** Interval between test restores, in milliseconds; null disables them. */
-  testEveryMs: number | null;
+  testIntervalMs: number | null;
   /** Name of the Secret with the decryption key for test restores; '' if backups are not encrypted. */
-  testIdentity: string;
+  decryptionSecret: string;
   status: z.infer<typeof scheduleStatus>;
 }
 
@@ -65,11 +65,11 @@ export function parseBackup(object: ApiObject): KvorumBackup {
   } = parseFields(partialBackupSpec, spec).fields;
   return {
     ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: timeOf(object.metadata?.creationTimestamp),
-    deadlineMs: durationOf(timeout),
-    keepUntilMs: timeOf(retainUntil),
+    createdAtMs: parseTime(object.metadata?.creationTimestamp),
+    timeoutMs: parseTimeout(timeout),
+    keepUntilMs: parseTime(retainUntil),
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
-    isBroughtBack: isRestoredByVelero(object),
+    isFromVelero: isRestoredByVelero(object),
     status: parseFields(backupStatus, status).fields as BackupStatus,
   };
 }
@@ -84,29 +84,29 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     timeout = defaultBackupTimeout,
     testRestore,
   } = fields;
-  const keep = { ...emptyRetentionCounts, ...fields.retention };
+  const retention = { ...emptyRetentionCounts, ...fields.retention };
   // Applying only the valid part of a policy would delete backups that the rest retains.
-  const hasPolicy = !isInvalid('retention') && Object.values(keep).some((count) => count > 0);
+  const hasPolicy = !isInvalid('retention') && Object.values(retention).some((count) => count > 0);
   return {
     ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: timeOf(object.metadata?.creationTimestamp),
-    times: schedule,
+    createdAtMs: parseTime(object.metadata?.creationTimestamp),
+    cron: schedule,
     timeZone,
-    deadline: timeout,
+    timeout,
     suspended: fields.suspend === true,
-    keep: hasPolicy ? keep : null,
-    testEveryMs: testRestore === undefined ? null : parseDurationMs(testRestore.interval),
-    testIdentity: testRestore?.decryptionKey?.secretName ?? '',
+    retention: hasPolicy ? retention : null,
+    testIntervalMs: testRestore === undefined ? null : parseDurationMs(testRestore.interval),
+    decryptionSecret: testRestore?.decryptionKey?.secretName ?? '',
     status: parseFields(scheduleStatus, status).fields,
   };
 }
 
-function timeOf(text: string | undefined): number {
+function parseTime(text: string | undefined): number {
   const time = Date.parse(text ?? '');
   return Number.isNaN(time) ? 0 : time;
 }
 
-function durationOf(text: string): number {
+function parseTimeout(text: string): number {
   try {
     return parseDurationMs(text, { min: 1, max: Number.MAX_SAFE_INTEGER });
   } catch (error) {

@@ -41,108 +41,109 @@ export interface BackupReconcilerOptions extends ReconcileLoopOptions {
   backups: () => BackupRunner | null;
   /** Returns the backup target of the KvorumCluster, or null if it has none. */
   target: () => TargetSpec | null;
-  measured: BackupStats;
-  tell: ClusterEventSink;
+  stats: BackupStats;
+  emit: ClusterEventSink;
   /** Reconciler for test restores; null disables them. */
-  tests: Pick<TestRestoreReconciler, 'pass'> | null;
+  tests: Pick<TestRestoreReconciler, 'reconcileOnce'> | null;
 }
 
 const retryMs = 60_000;
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
-const forgotten = 'The backup was interrupted by an operator restart or failover.';
+const interrupted = 'The backup was interrupted by an operator restart or failover.';
 
 export class BackupReconciler {
-  private readonly rounds: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
+  private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
   /** The target and the latest successful backup at the last listing; '' if that listing failed. */
-  private surveyed = '';
+  private listedState = '';
   /** The controller whose listing is in progress. A replaced controller never responds. */
-  private surveying: BackupRunner | null = null;
+  private listingRunner: BackupRunner | null = null;
   private retryAt = -Infinity;
   /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
-  private readonly told = new Set<string>();
+  private readonly notified = new Set<string>();
 
   constructor(private readonly options: BackupReconcilerOptions) {
     const kinds = ['kvorumbackups', 'kvorumbackupschedules'] as const;
-    this.rounds = new ReconcileLoop(options, kinds, () => this.pass());
+    this.loop = new ReconcileLoop(options, kinds, () => this.reconcileOnce());
   }
 
   start(): void {
-    this.surveyed = '';
-    this.rounds.start();
+    this.listedState = '';
+    this.loop.start();
   }
 
   stop(): void {
-    this.rounds.stop();
+    this.loop.stop();
   }
 
-  private async pass(): Promise<void> {
+  private async reconcileOnce(): Promise<void> {
     const { backups, cluster } = this.options;
-    const running = backups();
-    if (running === null) return;
-    const found = this.rounds.all('kvorumbackups').map(parseBackup);
+    const runner = backups();
+    if (runner === null) return;
+    const found = this.loop.all('kvorumbackups').map(parseBackup);
     const own = found.filter((backup) => backup.cluster === cluster);
-    for (const uid of this.told) if (!own.some((backup) => backup.uid === uid)) this.told.delete(uid);
-    for (const backup of own) await this.follow(backup, running);
+    for (const uid of this.notified) if (!own.some((backup) => backup.uid === uid)) this.notified.delete(uid);
+    for (const backup of own) await this.updateProgress(backup, runner);
     const pending = nextPendingBackup(own);
-    if (pending !== null && running.current === null) await this.begin(pending, running);
-    const all = this.rounds.all('kvorumbackupschedules').map(parseSchedule);
+    if (pending !== null && runner.current === null) await this.startBackup(pending, runner);
+    const all = this.loop.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
-    for (const schedule of schedules) await this.keep(schedule);
-    const { measured, target, timers } = this.options;
+    for (const schedule of schedules) await this.reconcileSchedule(schedule);
+    const { stats, target, timers } = this.options;
     const shortest = mostFrequentSchedule(schedules, timers.wall());
-    measured.scheduled(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
-    measured.hasTarget = target() !== null;
-    this.tidy(schedules, own, running);
-    await this.options.tests?.pass(schedules, own);
+    stats.setSchedule(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
+    stats.hasTarget = target() !== null;
+    this.applyRetention(schedules, own, runner);
+    await this.options.tests?.reconcileOnce(schedules, own);
   }
 
-  private async follow(backup: KvorumBackup, running: BackupRunner): Promise<void> {
+  private async updateProgress(backup: KvorumBackup, runner: BackupRunner): Promise<void> {
     const { id = '', phase = 'Pending' } = backup.status;
     if (isBackupFinished(backup) || phase === 'Pending') return;
-    const { timers, tell } = this.options;
-    const progress = running.progress(id);
+    const { timers, emit } = this.options;
+    const progress = runner.progress(id);
     const wall = timers.wall();
     const status =
       progress === null
-        ? failedBackupStatus(backup, forgotten, wall)
+        ? failedBackupStatus(backup, interrupted, wall)
         : buildBackupStatus(progress, backup.status, wall);
-    if (!(await this.write(backup, status)) || status.phase === phase || this.told.has(backup.uid)) return;
-    if (status.phase !== 'Verifying') this.told.add(backup.uid);
+    if (!(await this.writeStatus(backup, status)) || status.phase === phase || this.notified.has(backup.uid))
+      return;
+    if (status.phase !== 'Verifying') this.notified.add(backup.uid);
     const message = status.message ?? '';
     if (status.phase === 'Completed')
-      tell('Normal', 'BackupCompleted', `Completed backup ${backup.name} (${status.size ?? ''})`);
+      emit('Normal', 'BackupCompleted', `Completed backup ${backup.name} (${status.size ?? ''})`);
     else if (status.phase === 'Partial' || status.phase === 'Failed')
-      tell('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
+      emit('Warning', `Backup${status.phase}`, `${backup.name}: ${message}`);
   }
 
-  private async begin(backup: KvorumBackup, running: BackupRunner): Promise<void> {
-    const { target, timers, tell } = this.options;
+  private async startBackup(backup: KvorumBackup, runner: BackupRunner): Promise<void> {
+    const { target, timers, emit } = this.options;
     const spec = target();
     const wall = timers.wall();
-    if (spec === null || backup.isBroughtBack) {
-      await this.write(
+    if (spec === null || backup.isFromVelero) {
+      await this.writeStatus(
         backup,
-        failedBackupStatus(backup, backup.isBroughtBack ? restoredByVeleroMessage : noTarget, wall),
+        failedBackupStatus(backup, backup.isFromVelero ? restoredByVeleroMessage : noTarget, wall),
       );
       return;
     }
-    const { deadlineMs: withinMs, keepUntilMs } = backup;
-    const begun = running.begin({ target: spec, withinMs, keepUntilMs });
-    if ('refused' in begun) {
-      await this.write(backup, { phase: 'Pending', message: begun.refused });
+    const { timeoutMs, keepUntilMs } = backup;
+    const started = runner.start({ target: spec, timeoutMs, keepUntilMs });
+    if ('refused' in started) {
+      await this.writeStatus(backup, { phase: 'Pending', message: started.refused });
       return;
     }
-    tell('Normal', 'BackupStarted', `Started backup ${backup.name}`);
-    const progress = running.progress(begun.id);
+    emit('Normal', 'BackupStarted', `Started backup ${backup.name}`);
+    const progress = runner.progress(started.id);
     // If this write fails, the object stays pending and is started again, which at worst creates an extra
     // backup.
-    if (progress !== null) await this.write(backup, buildBackupStatus(progress, {}, wall));
+    if (progress !== null) await this.writeStatus(backup, buildBackupStatus(progress, {}, wall));
   }
 
-  private async keep(schedule: KvorumBackupSchedule): Promise<void> {
+  private async reconcileSchedule(schedule: KvorumBackupSchedule): Promise<void> {
     const { timers, namespace, cluster, transport } = this.options;
     const wall = timers.wall();
-    const { name, times, timeZone, deadline } = schedule;
+    const { name, cron, timeZone, timeout } = schedule;
     try {
       const due = nextDueTime(schedule, wall);
       if (due !== null) {
@@ -151,13 +152,13 @@ export class BackupReconciler {
           labels: { [scheduleLabel]: name, ...veleroExcludeLabels },
         };
         const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
-        const body = { ...head, metadata, spec: { cluster, timeout: deadline } };
+        const body = { ...head, metadata, spec: { cluster, timeout } };
         const path = collectionPath('kvorumbackups', namespace);
-        const made = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
+        const created = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
         // A 409 means that the object already exists, which counts as success.
-        if (made.type === 'unanswered' || (made.type === 'refused' && made.status !== 409)) return;
+        if (created.type === 'unanswered' || (created.type === 'refused' && created.status !== 409)) return;
       }
-      const nextMs = nextScheduledTime(times, timeZone, wall);
+      const nextMs = nextScheduledTime(cron, timeZone, wall);
       await this.writeSchedule(schedule, { ...(due === null ? {} : { lastMs: due }), nextMs, message: '' });
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
@@ -187,19 +188,19 @@ export class BackupReconciler {
    * Lists the target's backups and applies the retention policies of all schedules together: after each
    * successful backup, when the target changes, and when this operator becomes the active one.
    */
-  private tidy(schedules: KvorumBackupSchedule[], own: KvorumBackup[], running: BackupRunner): void {
+  private applyRetention(schedules: KvorumBackupSchedule[], own: KvorumBackup[], runner: BackupRunner): void {
     const { timers, warn } = this.options;
     const target = this.options.target();
-    const good = own.filter(({ status }) => status.phase === 'Completed');
-    good.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
-    const state = JSON.stringify([target, good[0]?.uid]);
-    if (target === null || this.surveyed === state) return;
-    if (this.surveying === running || timers.now() < this.retryAt) return;
-    this.surveying = running;
-    const policy = good.length === 0 ? null : retentionPolicy(schedules, own, timers.wall());
-    running.survey(target, policy, ({ expired, reason }) => {
-      this.surveying = null;
-      this.surveyed = reason === '' ? state : '';
+    const successful = own.filter(({ status }) => status.phase === 'Completed');
+    successful.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
+    const state = JSON.stringify([target, successful[0]?.uid]);
+    if (target === null || this.listedState === state) return;
+    if (this.listingRunner === runner || timers.now() < this.retryAt) return;
+    this.listingRunner = runner;
+    const policy = successful.length === 0 ? null : retentionPolicy(schedules, own, timers.wall());
+    runner.list(target, policy, ({ expired, reason }) => {
+      this.listingRunner = null;
+      this.listedState = reason === '' ? state : '';
       if (reason !== '') {
         this.retryAt = timers.now() + retryMs;
         warn('cannot list the backups', { reason });
@@ -214,8 +215,8 @@ export class BackupReconciler {
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
-  private async write(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
-    if (JSON.stringify(sorted(status)) === JSON.stringify(sorted(backup.status))) return true;
+  private async writeStatus(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
+    if (JSON.stringify(sortedEntries(status)) === JSON.stringify(sortedEntries(backup.status))) return true;
     return this.patch('kvorumbackups', backup.name, status);
   }
 
@@ -224,13 +225,13 @@ export class BackupReconciler {
     name: string,
     status: object,
   ): Promise<boolean> {
-    const reply = await patchStatus(this.options, resource, name, { status });
-    return reply.type === 'done';
+    const response = await patchStatus(this.options, resource, name, { status });
+    return response.type === 'done';
   }
 }
 
 /** Returns the entries sorted by name, for comparison. Omits null values, as the API server does. */
-function sorted(status: object): [string, unknown][] {
-  const told = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
-  return told.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
+function sortedEntries(status: object): [string, unknown][] {
+  const notified = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
+  return notified.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
 }

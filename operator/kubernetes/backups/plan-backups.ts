@@ -17,9 +17,9 @@ import {
 } from './backup-objects.js';
 
 /** Scheduled times that were missed by more than this are skipped instead of being run late. */
-const missedMsMax = 3_600_000;
+const maxLatenessMs = 3_600_000;
 /** Maximum number of failed KvorumBackup objects to retain per schedule. The latest are kept. */
-const failedMax = 5;
+const maxFailedBackups = 5;
 
 /** Returns the oldest backup that has not been started, or null if there is none. */
 export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBackup | null {
@@ -29,12 +29,12 @@ export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBacku
 
 /** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
 export function nextDueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
-  const { times, timeZone, suspended, createdAtMs, status } = schedule;
-  const told = Date.parse(status.lastScheduleTime ?? '');
+  const { cron, timeZone, suspended, createdAtMs, status } = schedule;
+  const recordedMs = Date.parse(status.lastScheduleTime ?? '');
   // Ignore a future `lastScheduleTime`: it came from a clock that was ahead, and would block backups until then.
-  const made = told <= wallMs ? told : Math.min(createdAtMs, wallMs);
-  const last = Math.max(made, wallMs - missedMsMax);
-  const next = nextScheduledTime(times, timeZone, last);
+  const lastRunMs = recordedMs <= wallMs ? recordedMs : Math.min(createdAtMs, wallMs);
+  const last = Math.max(lastRunMs, wallMs - maxLatenessMs);
+  const next = nextScheduledTime(cron, timeZone, last);
   return suspended || next === null || next > wallMs ? null : next;
 }
 
@@ -51,11 +51,13 @@ export function scheduledBackupName({ name }: KvorumBackupSchedule, timeMs: numb
  * backup whose schedule has no `retention` or was deleted. Other backups fall under the union of all policies.
  */
 export function retentionPolicy(
-  schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'keep'>[],
+  schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'retention'>[],
   backups: readonly Pick<KvorumBackup, 'schedule' | 'keepUntilMs' | 'status'>[],
   wallMs: number,
 ): RetentionPolicy | null {
-  const policies = new Map(schedules.flatMap(({ name, keep }) => (keep === null ? [] : [[name, keep]])));
+  const policies = new Map(
+    schedules.flatMap(({ name, retention }) => (retention === null ? [] : [[name, retention]])),
+  );
   if (policies.size === 0) return null;
   const idsOf = (members: typeof backups) =>
     members.flatMap(({ status: { id } }) => (typeof id === 'string' && isBackupId(id) ? [id] : []));
@@ -63,8 +65,8 @@ export function retentionPolicy(
     keepUntilMs === 0 ? !policies.has(schedule) : keepUntilMs > wallMs,
   );
   const groups: BackupGroup[] = [{ ids: idsOf(pinned), keep: null }];
-  for (const [name, keep] of policies)
-    groups.push({ ids: idsOf(backups.filter(({ schedule }) => schedule === name)), keep });
+  for (const [name, retention] of policies)
+    groups.push({ ids: idsOf(backups.filter(({ schedule }) => schedule === name)), keep: retention });
   return { ...mergeRetentionPolicies([...policies.values()]), groups };
 }
 
@@ -74,9 +76,9 @@ export function mostFrequentSchedule(
   wallMs: number,
 ): { everyMs: number; createdAtMs: number } | null {
   const active = schedules
-    .filter(({ suspended, times, timeZone }) => !suspended && validateCronExpression(times, timeZone) === '')
-    .map(({ times, timeZone, createdAtMs }) => ({
-      everyMs: scheduleIntervalMs(times, timeZone, wallMs),
+    .filter(({ suspended, cron, timeZone }) => !suspended && validateCronExpression(cron, timeZone) === '')
+    .map(({ cron, timeZone, createdAtMs }) => ({
+      everyMs: scheduleIntervalMs(cron, timeZone, wallMs),
       createdAtMs,
     }));
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
@@ -93,12 +95,12 @@ export function obsoleteBackupObjects(
   failed.sort((a, b) => b.createdAtMs - a.createdAtMs);
   const schedules = [...new Set(failed.map(({ schedule }) => schedule))];
   const oldFailures = schedules.flatMap((name) =>
-    failed.filter(({ schedule }) => schedule === name).slice(failedMax),
+    failed.filter(({ schedule }) => schedule === name).slice(maxFailedBackups),
   );
   return [...gone, ...oldFailures];
 }
 
-const timeText = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));
+const formatTime = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));
 
 /** Builds the status of a KvorumBackup, preserving the transition times of unchanged conditions. */
 export function buildBackupStatus(
@@ -107,15 +109,15 @@ export function buildBackupStatus(
   wallMs: number,
 ): StatusUpdate<BackupStatus> {
   const { id, phase, reason, markMs, begunAtMs, endedAtMs, partitions, archived, bytes } = progress;
-  const condition = (type: string, isSo: boolean): Required<Condition> => {
+  const condition = (type: string, isTrue: boolean): Required<Condition> => {
     const known = before.conditions?.find((one) => one.type === type);
-    const status = endedAtMs === 0 ? 'Unknown' : isSo ? 'True' : 'False';
-    const since = known?.status === status ? known.lastTransitionTime : (timeText(wallMs) ?? '');
+    const status = endedAtMs === 0 ? 'Unknown' : isTrue ? 'True' : 'False';
+    const since = known?.status === status ? known.lastTransitionTime : (formatTime(wallMs) ?? '');
     return { type, status, reason: phase, message: reason, observedGeneration: 1, lastTransitionTime: since };
   };
   return {
-    ...{ id, phase, message: reason, recoveryPoint: markMs === null ? null : timeText(markMs) },
-    ...{ startedAt: timeText(begunAtMs), completedAt: timeText(endedAtMs) },
+    ...{ id, phase, message: reason, recoveryPoint: markMs === null ? null : formatTime(markMs) },
+    ...{ startedAt: formatTime(begunAtMs), completedAt: formatTime(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
     // `Complete`: all partitions are included at one consistent cut. `VerifiedBackup`: it was read back from the
@@ -136,8 +138,8 @@ export function failedBackupStatus(
       status: 'False',
       reason: 'Failed',
       message,
-      lastTransitionTime: timeText(wallMs) ?? '',
+      lastTransitionTime: formatTime(wallMs) ?? '',
     };
   });
-  return { ...backup.status, phase: 'Failed', message, completedAt: timeText(wallMs), conditions };
+  return { ...backup.status, phase: 'Failed', message, completedAt: formatTime(wallMs), conditions };
 }

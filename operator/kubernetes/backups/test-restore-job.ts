@@ -30,10 +30,10 @@ export const backupAnnotation = 'kvorum.dev/backup';
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
 /** How long a finished Job stays available for inspection if no operator deletes it. */
-const keptSeconds = 86_400;
+const ttlSeconds = 86_400;
 /** Number of retries for a test that could not be run. */
-const triesMore = 2;
-const replicasUsual = 3;
+const backoffLimit = 2;
+const defaultReplicas = 3;
 
 export interface TestedBackup {
   /** Name of the Job. */
@@ -42,25 +42,25 @@ export interface TestedBackup {
   backup: string;
   target: TargetSpec;
   /** Name of the Secret with the decryption key; '' if the backup is not encrypted. */
-  identity: string;
+  decryptionSecret: string;
 }
 
 export function testRestoreJob(
   cluster: KvorumCluster,
-  { name, backup, target, identity }: TestedBackup,
+  { name, backup, target, decryptionSecret }: TestedBackup,
 ): Job {
   const { spec } = cluster;
   const parts = [
     backupCredentialMounts(spec.backup.secret),
-    decryptionKeyMounts(identity),
-    claimAccessParts(cluster, target),
+    decryptionKeyMounts(decryptionSecret),
+    pvcAccessMounts(cluster, target),
   ];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
   const variables = withDeprecatedVariables({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
   for (const part of parts) Object.assign(variables, part.variables);
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
-  const chosen = ['--from', formatTarget(target)];
+  const sourceArgs = ['--from', formatTarget(target)];
   const { requests } = spec.resources;
   const labels = { ...commonLabels(cluster.name, 'test-restore'), ...veleroExcludeLabels };
   return {
@@ -68,9 +68,9 @@ export function testRestoreJob(
     kind: 'Job',
     metadata: { name, labels, annotations: { [backupAnnotation]: backup } },
     spec: {
-      backoffLimit: triesMore,
+      backoffLimit,
       activeDeadlineSeconds: deadlineSeconds,
-      ttlSecondsAfterFinished: keptSeconds,
+      ttlSecondsAfterFinished: ttlSeconds,
       template: {
         metadata: { labels },
         spec: {
@@ -86,7 +86,7 @@ export function testRestoreJob(
               imagePullPolicy: spec.imagePullPolicy,
               // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
               command: ['node', 'dist/launcher/test-restore.js'],
-              args: [...chosen, '--scratch', scratch, '--report', '/dev/termination-log'],
+              args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
               env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),
               resources: requests === undefined ? {} : { requests },
               securityContext: containerSecurityContext,
@@ -105,7 +105,7 @@ export function testRestoreJob(
 }
 
 /** Returns the cluster key if the target is a backup volume, whose server requires it. */
-function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): PodMounts {
+function pvcAccessMounts({ name }: KvorumCluster, target: TargetSpec): PodMounts {
   if (!('claim' in target)) return { volumes: [], mounts: [], variables: {} };
   return clusterKeyMounts(name);
 }
@@ -115,8 +115,8 @@ function claimAccessParts({ name }: KvorumCluster, target: TargetSpec): PodMount
  */
 function scratchVolume({ spec }: KvorumCluster) {
   const { workers, replicationFactor, storage } = spec;
-  const copies = Math.min(workers, replicationFactor ?? replicasUsual);
-  const bytes = Math.ceil(((parseQuantity(storage.size) ?? 0) * workers) / copies);
+  const replicas = Math.min(workers, replicationFactor ?? defaultReplicas);
+  const bytes = Math.ceil(((parseQuantity(storage.size) ?? 0) * workers) / replicas);
   const request = {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: String(bytes) } },
@@ -134,8 +134,8 @@ export function isJobFinished({ status }: Job): boolean {
 
 /** Returns the report of the latest pod that wrote a valid one, or null if there is none. */
 export function findTestRestoreReport(pods: readonly Pod[]): TestRestoreReport | null {
-  const newest = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
-  for (const { status } of newest) {
+  const latestFirst = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
+  for (const { status } of latestFirst) {
     const message = status?.containerStatuses?.[0]?.state?.terminated?.message;
     try {
       const { backup, keys, seconds, reason } = asObject(JSON.parse(message ?? ''));

@@ -26,7 +26,7 @@ export interface LeaseElectionOptions {
   owner: () => OwnerReference | null;
   identity: string;
   /** Resolves to true if there is evidence that the holder's process has exited. */
-  hasEnded: (holder: string) => Promise<boolean>;
+  hasExited: (holder: string) => Promise<boolean>;
   /** Calls `ended` at most once, when the holder's process exits. Returns a function that stops watching. */
   watchHolder: (holder: string, ended: () => void) => () => void;
   durationMs: number;
@@ -37,7 +37,7 @@ export interface LeaseElectionOptions {
   following: (holder: string) => void;
 }
 
-interface Seen {
+interface ObservedLease {
   resourceVersion: string;
   /** Time at which this resource version was first observed. */
   at: number;
@@ -47,12 +47,12 @@ export class LeaseElection {
   private active = false;
   private stopped = true;
   private renewedAt = 0;
-  private seen: Seen = { resourceVersion: '', at: 0 };
+  private seen: ObservedLease = { resourceVersion: '', at: 0 };
   private held: Lease | null = null;
   private holder = '';
   private cancelTimers: (() => void)[] = [];
-  private looking = false;
-  private lookAtOnce = false;
+  private isPolling = false;
+  private pollImmediately = false;
   /** The holder whose exit was observed, which allows taking over its Lease immediately; '' if none. */
   private ended = '';
   private endWatch: () => void = () => undefined;
@@ -66,8 +66,8 @@ export class LeaseElection {
   start(): void {
     if (!this.stopped) return;
     this.stopped = false;
-    void this.round();
-    this.watchOwnLease();
+    void this.poll();
+    this.checkRenewalDeadline();
   }
 
   /** Stops and releases the Lease, so that another operator need not wait for it to expire. */
@@ -80,25 +80,25 @@ export class LeaseElection {
     await this.put({ ...this.held, spec: { ...this.held.spec, holderIdentity: '' } });
   }
 
-  private async round(): Promise<void> {
-    this.looking = true;
-    this.lookAtOnce = false;
+  private async poll(): Promise<void> {
+    this.isPolling = true;
+    this.pollImmediately = false;
     try {
       await (this.active ? this.renew() : this.tryToAcquire());
     } finally {
-      this.looking = false;
+      this.isPolling = false;
       if (!this.stopped)
-        this.cancelTimers[0] = this.options.timers.after(this.pauseMs(), () => void this.round());
+        this.cancelTimers[0] = this.options.timers.after(this.pauseMs(), () => void this.poll());
     }
   }
 
-  private holderEnded(holder: string): void {
+  private handleHolderExit(holder: string): void {
     if (this.stopped || this.active || holder !== this.holder) return;
     this.ended = holder;
-    this.lookAtOnce = true;
-    if (this.looking) return;
+    this.pollImmediately = true;
+    if (this.isPolling) return;
     this.cancelTimers[0]?.();
-    void this.round();
+    void this.poll();
   }
 
   /** Records the current holder and watches for its exit. '' means that there is no holder. */
@@ -108,28 +108,28 @@ export class LeaseElection {
     this.ended = '';
     this.holder = holder;
     if (holder === '' || holder === this.options.identity) return;
-    this.endWatch = this.options.watchHolder(holder, () => this.holderEnded(holder));
+    this.endWatch = this.options.watchHolder(holder, () => this.handleHolderExit(holder));
   }
 
   private pauseMs(): number {
-    return this.lookAtOnce ? 0 : this.jittered();
+    return this.pollImmediately ? 0 : this.jitteredRetryMs();
   }
 
   /**
    * Returns the retry interval, shortened by up to 9% based on the identity so that replicas do not collide.
    */
-  private jittered(): number {
+  private jitteredRetryMs(): number {
     const spread = Buffer.from(this.options.identity).reduce((sum, byte) => sum + byte, 0) % 10;
     return (this.options.retryMs * (100 - spread)) / 100;
   }
 
-  private watchOwnLease(): void {
+  private checkRenewalDeadline(): void {
     const { timers, retryMs, durationMs } = this.options;
     const overdueMs = durationMs - retryMs;
     if (this.active && timers.now() - this.renewedAt >= overdueMs) {
       this.resign(`the Lease could not be renewed for ${Math.round(overdueMs / 1_000)} s`);
     }
-    if (!this.stopped) this.cancelTimers[1] = timers.after(retryMs / 4, () => this.watchOwnLease());
+    if (!this.stopped) this.cancelTimers[1] = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
   }
 
   private resign(reason: string): void {
@@ -141,37 +141,41 @@ export class LeaseElection {
 
   private async tryToAcquire(): Promise<void> {
     const { transport, timers, durationMs, identity } = this.options;
-    const reply = await transport.request({ method: 'GET', path: this.path(), timeoutMs: this.timeoutMs() });
+    const response = await transport.request({
+      method: 'GET',
+      path: this.path(),
+      timeoutMs: this.timeoutMs(),
+    });
     if (this.stopped) return;
-    if (isNotFound(reply, this.options.name)) return this.take({ metadata: {} }, 0);
-    if (reply.type !== 'done') return;
-    const lease = reply.body as Lease;
+    if (isNotFound(response, this.options.name)) return this.acquire({ metadata: {} }, 0);
+    if (response.type !== 'done') return;
+    const lease = response.body as Lease;
     const resourceVersion = lease.metadata?.resourceVersion ?? '';
     if (resourceVersion !== this.seen.resourceVersion) this.seen = { resourceVersion, at: timers.now() };
     const holder = lease.spec?.holderIdentity ?? '';
-    const lasts = Math.max(durationMs, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
+    const leaseMs = Math.max(durationMs, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
     const unchangedMs = timers.now() - this.seen.at;
-    let free = holder === '' || holder === identity || holder === this.ended || unchangedMs >= lasts;
+    let free = holder === '' || holder === identity || holder === this.ended || unchangedMs >= leaseMs;
     if (!free && unchangedMs >= this.options.retryMs / 2) free = await this.mayReplace(holder);
-    if (free) return this.take(lease, (lease.spec?.leaseTransitions ?? 0) + (holder === identity ? 0 : 1));
+    if (free) return this.acquire(lease, (lease.spec?.leaseTransitions ?? 0) + (holder === identity ? 0 : 1));
     if (holder === this.holder) return;
     this.follow(holder);
     this.options.following(holder);
   }
 
   private async mayReplace(holder: string): Promise<boolean> {
-    return (await this.options.hasEnded(holder)) && !this.stopped;
+    return (await this.options.hasExited(holder)) && !this.stopped;
   }
 
-  private async take(lease: Lease, transitions: number): Promise<void> {
-    const askedAt = this.options.timers.now();
+  private async acquire(lease: Lease, transitions: number): Promise<void> {
+    const sentAt = this.options.timers.now();
     const acquireTime = this.microTime();
-    const reply = await this.put({ ...lease, spec: { acquireTime, leaseTransitions: transitions } });
+    const response = await this.put({ ...lease, spec: { acquireTime, leaseTransitions: transitions } });
     // Another operator won the race. Reset, so that the next poll starts watching the new holder.
-    if (reply.type === 'refused') this.follow('');
-    if (reply.type !== 'done' || this.stopped) return;
-    this.held = reply.body as Lease;
-    this.renewedAt = askedAt;
+    if (response.type === 'refused') this.follow('');
+    if (response.type !== 'done' || this.stopped) return;
+    this.held = response.body as Lease;
+    this.renewedAt = sentAt;
     this.active = true;
     this.follow(this.options.identity);
     this.options.acquired();
@@ -179,14 +183,14 @@ export class LeaseElection {
 
   private async renew(): Promise<void> {
     if (this.held === null) return;
-    const askedAt = this.options.timers.now();
-    const reply = await this.put(this.held);
+    const sentAt = this.options.timers.now();
+    const response = await this.put(this.held);
     if (this.stopped || !this.active) return;
-    if (reply.type === 'done') {
-      this.held = reply.body as Lease;
-      this.renewedAt = askedAt;
-    } else if (reply.type === 'refused' && (reply.status === 409 || reply.status === 404)) {
-      await this.lookAgain(describeApiFailure(reply));
+    if (response.type === 'done') {
+      this.held = response.body as Lease;
+      this.renewedAt = sentAt;
+    } else if (response.type === 'refused' && (response.status === 409 || response.status === 404)) {
+      await this.reread(describeApiFailure(response));
     }
   }
 
@@ -194,12 +198,16 @@ export class LeaseElection {
    * Rereads the Lease after a failed renewal. It was modified either by another holder or by one of this
    * operator's own renewals whose response was lost.
    */
-  private async lookAgain(problem: string): Promise<void> {
+  private async reread(problem: string): Promise<void> {
     const { transport, identity } = this.options;
-    const reply = await transport.request({ method: 'GET', path: this.path(), timeoutMs: this.timeoutMs() });
+    const response = await transport.request({
+      method: 'GET',
+      path: this.path(),
+      timeoutMs: this.timeoutMs(),
+    });
     if (this.stopped || !this.active) return;
-    if (reply.type !== 'done' && !isNotFound(reply, this.options.name)) return;
-    const lease = reply.type === 'done' ? (reply.body as Lease) : null;
+    if (response.type !== 'done' && !isNotFound(response, this.options.name)) return;
+    const lease = response.type === 'done' ? (response.body as Lease) : null;
     if (lease?.spec?.holderIdentity === identity) this.held = lease;
     else this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'nobody'}: ${problem}`);
   }

@@ -29,10 +29,10 @@ export class LeaseHolderMonitor {
    * Returns whether the holder's pod shows that it has exited. After a crash, the kubelet reports within
    * about a second that no container is running. After a forced deletion, the pod no longer exists.
    */
-  async hasEnded(holder: string): Promise<boolean> {
-    const reply = await this.pod(holder);
-    if (isNotFound(reply, holder)) return this.seen === holder;
-    return reply.type === 'done' && hasPodTerminated(reply.body as Pod);
+  async hasExited(holder: string): Promise<boolean> {
+    const response = await this.pod(holder);
+    if (isNotFound(response, holder)) return this.seen === holder;
+    return response.type === 'done' && hasPodTerminated(response.body as Pod);
   }
 
   /**
@@ -41,18 +41,18 @@ export class LeaseHolderMonitor {
    */
   watch(holder: string, ended: () => void): () => void {
     const { timers, retryMs, watchProcess, port } = this.options;
-    let isOver = false;
+    let isCancelled = false;
     let end: () => void = () => undefined;
     const begin = async (): Promise<void> => {
-      const reply = await this.pod(holder);
-      if (isOver) return;
-      const host = reply.type === 'done' ? ((reply.body as Pod).status?.podIP ?? '') : '';
+      const response = await this.pod(holder);
+      if (isCancelled) return;
+      const host = response.type === 'done' ? ((response.body as Pod).status?.podIP ?? '') : '';
       if (host === '') end = timers.after(retryMs, () => void begin());
       else end = watchProcess({ host, port }, ended);
     };
     void begin();
     return () => {
-      isOver = true;
+      isCancelled = true;
       end();
     };
   }
@@ -60,8 +60,8 @@ export class LeaseHolderMonitor {
   private async pod(name: string): Promise<ApiResponse> {
     const { transport, namespace, retryMs } = this.options;
     const path = objectPath('pods', namespace, name);
-    const reply = await transport.request({ method: 'GET', path, timeoutMs: retryMs });
-    if (reply.type === 'done') this.seen = name;
-    return reply;
+    const response = await transport.request({ method: 'GET', path, timeoutMs: retryMs });
+    if (response.type === 'done') this.seen = name;
+    return response;
   }
 }

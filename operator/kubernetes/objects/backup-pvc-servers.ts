@@ -18,7 +18,7 @@ export interface BackupPvcServer {
 }
 
 const userId = 1000;
-const folder = '/backups';
+const directory = '/backups';
 const volume = 'backups';
 
 /** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
@@ -34,12 +34,12 @@ export function mountedBackupPvc(set: StatefulSet): string | null {
  */
 export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
   const served = [...wanted].map(([name, claimName]): BackupPvcServer => ({ name, claimName, replicas: 1 }));
-  const left = found.flatMap((set): BackupPvcServer[] => {
+  const obsolete = found.flatMap((set): BackupPvcServer[] => {
     const [name, claimName] = [nameOf(set), mountedBackupPvc(set)];
     if (wanted.has(name) || claimName === null || (set.spec?.replicas ?? 0) === 0) return [];
     return [{ name, claimName, replicas: 0 }];
   });
-  return [...served, ...left];
+  return [...served, ...obsolete];
 }
 
 export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPvcServer): DesiredObject[] {
@@ -50,7 +50,7 @@ export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPv
     ownerReferences: [ownerReference(cluster)],
   };
   const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
-  const template = { metadata: { labels }, spec: podOf(cluster, served) };
+  const template = { metadata: { labels }, spec: serverPod(cluster, served) };
   return [
     {
       resource: 'services',
@@ -68,10 +68,10 @@ export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPv
   ];
 }
 
-function podOf({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): Json<V1PodSpec> {
+function serverPod({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): Json<V1PodSpec> {
   const { pod, image, imagePullPolicy, imagePullSecrets } = spec;
   const key = clusterKeyMounts(name);
-  const variables = { ...key.variables, KVORUM_FOLDER: folder, KVORUM_LOG_FORMAT: 'json' };
+  const variables = { ...key.variables, KVORUM_FOLDER: directory, KVORUM_LOG_FORMAT: 'json' };
   return {
     automountServiceAccountToken: false,
     enableServiceLinks: false,
@@ -96,7 +96,7 @@ function podOf({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): J
           readOnlyRootFilesystem: true,
           capabilities: { drop: ['ALL'] },
         },
-        volumeMounts: [{ name: volume, mountPath: folder }, ...key.mounts],
+        volumeMounts: [{ name: volume, mountPath: directory }, ...key.mounts],
       },
     ],
     volumes: [{ name: volume, persistentVolumeClaim: { claimName } }, ...key.volumes],

@@ -7,9 +7,9 @@ import type { BackupLocation } from '../schemas/cluster-backup.js';
 import { volumePort } from './object-names.js';
 
 const volume = 'backup-credentials';
-const folder = '/etc/kvorum/backup';
+const directory = '/etc/kvorum/backup';
 const identityVolume = 'backup-identity';
-const identityFolder = '/etc/kvorum/backup-identity';
+const identityDirectory = '/etc/kvorum/backup-identity';
 
 /** The volumes, mounts and environment variables to add to a pod. */
 export interface PodMounts {
@@ -43,8 +43,8 @@ export function backupCredentialMounts(secret: string): PodMounts {
   return {
     // Optional, so that workers start without the Secret. Backups then report the missing credentials.
     volumes: [{ name: volume, secret: { secretName: secret, optional: true } }],
-    mounts: [{ name: volume, mountPath: folder, readOnly: true }],
-    variables: { KVORUM_BACKUP_CREDENTIALS: folder },
+    mounts: [{ name: volume, mountPath: directory, readOnly: true }],
+    variables: { KVORUM_BACKUP_CREDENTIALS: directory },
   };
 }
 
@@ -60,7 +60,7 @@ export function decryptionKeyMounts(secret: string, optional = false): PodMounts
   return {
     // Readable only by the pod's group, to which the process belongs.
     volumes: [{ name: identityVolume, secret: source }],
-    mounts: [{ name: identityVolume, mountPath: identityFolder, readOnly: true }],
-    variables: { [decryptionKeyVariable]: identityFolder },
+    mounts: [{ name: identityVolume, mountPath: identityDirectory, readOnly: true }],
+    variables: { [decryptionKeyVariable]: identityDirectory },
   };
 }

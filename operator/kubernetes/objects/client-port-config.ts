@@ -8,7 +8,7 @@ import type { KvorumCluster } from './cluster-spec.js';
 import { objectNames } from './object-names.js';
 
 const volume = 'tls';
-const folder = '/etc/kvorum/tls';
+const directory = '/etc/kvorum/tls';
 
 export interface ClientPortConfig {
   volumes: Json<V1Volume>[];
@@ -21,13 +21,13 @@ export function buildClientPortConfig(cluster: KvorumCluster): ClientPortConfig 
   const secret = { secretName: objectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
   return {
     volumes: [{ name: volume, secret }],
-    mounts: [{ name: volume, mountPath: folder, readOnly: true }],
+    mounts: [{ name: volume, mountPath: directory, readOnly: true }],
     variables: {
       // The access policy overrides this without a restart, and workers reject clients until it arrives.
       KVORUM_TLS: 'none',
-      KVORUM_TLS_CERT: `${folder}/tls.crt`,
-      KVORUM_TLS_KEY: `${folder}/tls.key`,
-      ...(cluster.spec.localDoor ? { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' } : {}),
+      KVORUM_TLS_CERT: `${directory}/tls.crt`,
+      KVORUM_TLS_KEY: `${directory}/tls.key`,
+      ...(cluster.spec.allowUnauthenticatedLoopback ? { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' } : {}),
     },
   };
 }

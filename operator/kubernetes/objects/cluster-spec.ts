@@ -33,7 +33,7 @@ export interface KvorumCluster {
   name: string;
   uid: string;
   /** Deployment ID of the ring store (see `core/protocol/model/boot-id.ts`); '' if it is unknown. */
-  home: string;
+  deploymentId: string;
   generation: number;
   /** Whether the object is being deleted, in which case it must no longer be reconciled. */
   deleted: boolean;
@@ -52,7 +52,7 @@ export interface KvorumCluster {
 export function parseKvorumCluster(
   object: ApiObject,
   defaultImage: string | null,
-  { home = '' } = {},
+  { deploymentId = '' } = {},
 ): KvorumCluster {
   const { spec: given, status } = withCurrentNames('kvorumclusters', object);
   const parsed = parseFields(clusterSpec, given);
@@ -61,11 +61,11 @@ export function parseKvorumCluster(
     namespace: object.metadata?.namespace ?? '',
     name: nameOf(object),
     uid: uidOf(object),
-    home,
+    deploymentId,
     generation: object.metadata?.generation ?? 0,
     deleted: object.metadata?.deletionTimestamp !== undefined,
     spec,
-    problems: [...parsed.problems, ...problemsOf(spec)],
+    problems: [...parsed.problems, ...validateSpec(spec)],
     hasInvalidClients: parsed.isInvalid('clients'),
     status: parseFields(clusterStatus, status).fields,
   };
@@ -90,12 +90,12 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     maxConcurrentTransfers: rebalance.maxConcurrentTransfers ?? defaultLimits.maxConcurrentTransfers,
     maxTransferRate: rebalance.maxBytesPerSecond,
     paused: fields.paused,
-    acceptLoss: fields.acceptDataLoss ?? '',
+    acceptDataLoss: fields.acceptDataLoss ?? '',
     allowedHosts: fields.allowedHosts ?? [],
     allowedOrigins: fields.allowedOrigins ?? [],
     ...resolveClients(parsed),
     backup: resolveBackup(parsed, name),
-    reads: fields.readMode ?? 'lease',
+    readMode: fields.readMode ?? 'lease',
     /** The backup from which a new cluster is restored; null to start empty. */
     restore: toRestoreSource(fields, name),
     pod: {
@@ -129,7 +129,8 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
             group: nonEmpty(issuer.group) ?? 'cert-manager.io',
           },
     certificateNames: clients.extraSANs ?? [],
-    localDoor: allowUnauthenticatedLoopback ?? !isInvalid('clients.allowUnauthenticatedLoopback'),
+    allowUnauthenticatedLoopback:
+      allowUnauthenticatedLoopback ?? !isInvalid('clients.allowUnauthenticatedLoopback'),
   };
 }
 
@@ -177,7 +178,7 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
 }
 
 /** Returns the problems that involve several fields, or that the schema cannot express. */
-function problemsOf(spec: ClusterSpec): string[] {
+function validateSpec(spec: ClusterSpec): string[] {
   const problems = validateLimits(limitsOfCluster(spec, defaultLimits));
   const { workers, replicationFactor, image, storage } = spec;
   if (replicationFactor !== null && workers < replicationFactor)
@@ -196,9 +197,9 @@ function problemsOf(spec: ClusterSpec): string[] {
  */
 export function validateAgainstRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;
-  const copies = desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
-  if (chosen !== null || workers >= copies) return cluster;
-  const problem = `workers (${workers}) must be at least ${copies}, which is the current replication factor`;
+  const replicas = desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
+  if (chosen !== null || workers >= replicas) return cluster;
+  const problem = `workers (${workers}) must be at least ${replicas}, which is the current replication factor`;
   return { ...cluster, problems: [...cluster.problems, problem] };
 }
 

@@ -14,7 +14,7 @@ export interface DesiredObject {
   body: Json<V1Service | V1PodDisruptionBudget | V1StatefulSet>;
 }
 
-function head(
+function objectHeader(
   cluster: KvorumCluster,
   apiVersion: string,
   kind: string,
@@ -33,7 +33,7 @@ function head(
 /**
  * Maps to the same port as HTTP: workers distinguish TLS from plaintext by the first bytes of a connection.
  */
-const secure = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' };
+const httpsPort = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' };
 
 /** Returns the workers' headless Service and the Service for clients. */
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
@@ -44,7 +44,7 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
       resource: 'services',
       name: names.workers,
       body: {
-        ...head(cluster, 'v1', 'Service', names.workers),
+        ...objectHeader(cluster, 'v1', 'Service', names.workers),
         spec: {
           clusterIP: 'None',
           // Workers must resolve each other before any of them is ready.
@@ -62,13 +62,13 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
       resource: 'services',
       name: names.service,
       body: {
-        ...head(cluster, 'v1', 'Service', names.service),
+        ...objectHeader(cluster, 'v1', 'Service', names.service),
         spec: {
           type: 'ClusterIP',
           selector,
           ports: [
             { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
-            ...(clientSecurityModes(cluster).tls === 'none' ? [] : [secure]),
+            ...(clientSecurityModes(cluster).tls === 'none' ? [] : [httpsPort]),
           ],
         },
       },
@@ -86,7 +86,7 @@ export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailabl
     resource: 'poddisruptionbudgets',
     name,
     body: {
-      ...head(cluster, 'policy/v1', 'PodDisruptionBudget', name),
+      ...objectHeader(cluster, 'policy/v1', 'PodDisruptionBudget', name),
       // An unready pod provides no redundancy, so it may always be evicted.
       spec: {
         maxUnavailable,
@@ -111,17 +111,17 @@ export interface StatefulSetInput {
   restore: RestoreSource | null;
 }
 
-export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetInput): DesiredObject {
+export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
   const names = objectNames(cluster.name);
-  const { volumeSize, volumeClass } = facts;
-  const claimLabels = facts.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
+  const { volumeSize, volumeClass } = input;
+  const claimLabels = input.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
   return {
     resource: 'statefulsets',
     name: names.workers,
     body: {
-      ...head(cluster, 'apps/v1', 'StatefulSet', names.workers, veleroExcludeLabels),
+      ...objectHeader(cluster, 'apps/v1', 'StatefulSet', names.workers, veleroExcludeLabels),
       spec: {
-        replicas: facts.replicas,
+        replicas: input.replicas,
         serviceName: names.workers,
         podManagementPolicy: 'Parallel',
         // The operator, not the StatefulSet controller, decides when a pod is safe to restart.
@@ -129,7 +129,7 @@ export function desiredStatefulSet(cluster: KvorumCluster, facts: StatefulSetInp
         persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
         revisionHistoryLimit: 5,
         selector: { matchLabels: workerSelector(cluster.name) },
-        template: desiredPod(cluster, facts.restore),
+        template: desiredPod(cluster, input.restore),
         volumeClaimTemplates: [
           {
             apiVersion: 'v1',

@@ -33,7 +33,7 @@ const dataDir = '/data';
 const userId = 1000;
 /** Time for a worker to hand over its primaries, drain client requests and close its files. */
 const gracePeriodSeconds = 40;
-const lingerSeconds = 5;
+const shutdownDelaySeconds = 5;
 /** How long a pod stays bound to an unreachable node. The Kubernetes default is 300 seconds. */
 const nodeLossSeconds = 30;
 /** Security context of the pods that the operator creates. It meets the restricted Pod Security Standard. */
@@ -68,7 +68,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
   const key = clusterKeyMounts(name);
   const secret = (restore?.secretName ?? '') === '' ? spec.backup.secret : (restore?.secretName ?? '');
   const backup = backupCredentialMounts(secret);
-  const identity = identityOf(cluster, restore);
+  const identity = workerDecryptionMounts(cluster, restore);
   const parts = [key, buildClientPortConfig(cluster), backup, identity];
   const variables = { ...backup.variables, ...identity.variables };
   const mounts = parts.flatMap((part) => part.mounts);
@@ -99,7 +99,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
  * Mounts the backup decryption key. For key restores the Secret is optional, so that it can be created while
  * the pods run and deleted afterwards.
  */
-function identityOf({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
+function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
   const secret = restore?.identitySecret ?? '';
   if (secret !== '') return decryptionKeyMounts(secret);
   const isEncrypted = (spec.backup.target?.recipients ?? []).length > 0;
@@ -179,11 +179,16 @@ function container(
 
 /** Returns the worker's environment. `variables` are the additional ones for writing and reading backups. */
 function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
-  const { heartbeatIntervalMs, heartbeatTimeoutMs, maxConcurrentTransfers, maxTransferRate, reads } =
-    cluster.spec;
+  const {
+    heartbeatIntervalMs,
+    heartbeatTimeoutMs,
+    maxConcurrentTransfers,
+    maxTransferRate,
+    readMode: reads,
+  } = cluster.spec;
   const { allowedHosts, allowedOrigins } = cluster.spec;
   const values: Record<string, string> = {
-    ...(cluster.home === '' ? {} : { KVORUM_DEPLOYMENT_ID: cluster.home }),
+    ...(cluster.deploymentId === '' ? {} : { KVORUM_DEPLOYMENT_ID: cluster.deploymentId }),
     KVORUM_CLUSTER_ID: clusterIdOf(cluster),
     KVORUM_DATA_DIR: dataDir,
     KVORUM_HOST: '::',
@@ -193,7 +198,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     ...clusterKeyMounts(cluster.name).variables,
     // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
     KVORUM_WAIT_FOR_ACCESS_POLICY: 'true',
-    KVORUM_SHUTDOWN_DELAY: `${lingerSeconds}s`,
+    KVORUM_SHUTDOWN_DELAY: `${shutdownDelaySeconds}s`,
     KVORUM_LOG_FORMAT: 'json',
     KVORUM_HEARTBEAT_INTERVAL: `${heartbeatIntervalMs}ms`,
     KVORUM_HEARTBEAT_TIMEOUT: `${heartbeatTimeoutMs}ms`,

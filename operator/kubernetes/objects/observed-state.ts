@@ -30,7 +30,7 @@ export interface ObservedController {
   /** Whether the controller has had enough time to receive a heartbeat from every running worker. */
   settled: boolean;
   /** Why the controller has halted and needs an administrator; '' if it is running. */
-  stopped: string;
+  haltReason: string;
 }
 
 export interface ObservedState {
@@ -43,7 +43,7 @@ export interface ObservedState {
   pods: readonly Pod[];
   claims: readonly VolumeClaim[];
   /** StatefulSets whose pods serve backup volumes. */
-  claimServers: readonly StatefulSet[];
+  pvcServers: readonly StatefulSet[];
   /** Zone label of each node; null if nodes cannot be read. */
   zones: ReadonlyMap<string, string> | null;
   /** Null if this operator is not running a controller. */
@@ -83,13 +83,13 @@ export interface ObservedWorker {
   /** Whether the pod exists, is ready and is not terminating. */
   podReady: boolean;
   /** Whether the operator, and not the kubelet, marked the pod as not ready. */
-  withdrawn: boolean;
+  markedNotReady: boolean;
   terminating: boolean;
   /** Whether the pod was created from an older template; null if that cannot be determined yet. */
   outdated: boolean | null;
   worker: WorkerStatus | null;
   /** Whether the ring lists the worker as a voter, learner or primary of any partition. */
-  holds: boolean;
+  hasReplicas: boolean;
 }
 
 export interface ObservedCluster {
@@ -129,11 +129,11 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       pod,
       uid: pod === null ? '' : uidOf(pod),
       podReady: pod !== null && !terminating && isPodReady(pod),
-      withdrawn: pod !== null && readyCondition(pod)?.reason === markedNotReadyReason,
+      markedNotReady: pod !== null && readyCondition(pod)?.reason === markedNotReadyReason,
       terminating,
       outdated: pod === null || !revisionKnown ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
-      holds: holders.has(ordinal),
+      hasReplicas: holders.has(ordinal),
     };
   });
   const counts = controller?.status.partitions;

@@ -3,7 +3,7 @@ import type { ContainerStatus, Pod } from '../api/api-objects.js';
 import type { ObservedWorker } from './observed-state.js';
 
 /** Container waiting reasons that are part of a normal startup. */
-const passing = new Set(['ContainerCreating', 'PodInitializing']);
+const startupReasons = new Set(['ContainerCreating', 'PodInitializing']);
 /** How long a pod may be unready before it is considered broken. */
 const graceMs = 120_000;
 
@@ -11,7 +11,7 @@ const graceMs = 120_000;
 export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: number): string {
   if (pod === null || podReady) return '';
   for (const status of pod.status?.containerStatuses ?? []) {
-    const reason = containerTrouble(status);
+    const reason = containerFailure(status);
     if (reason !== '') return reason;
   }
   const scheduled = pod.status?.conditions?.find(({ type }) => type === 'PodScheduled');
@@ -32,13 +32,13 @@ export function hasPodTerminated({ status }: Pod): boolean {
   );
 }
 
-function containerTrouble({ state, lastState, restartCount }: ContainerStatus): string {
+function containerFailure({ state, lastState, restartCount }: ContainerStatus): string {
   const { reason = '', message = '' } = state?.waiting ?? {};
   const ended = state?.terminated ?? lastState?.terminated;
   const code = ended?.exitCode === undefined ? '' : `, exit code ${ended.exitCode}`;
-  if (reason !== '' && !passing.has(reason)) {
-    const words = message === '' ? '' : `: ${firstLine(message)}`;
-    return `${reason}${words}${code}`;
+  if (reason !== '' && !startupReasons.has(reason)) {
+    const detail = message === '' ? '' : `: ${firstLine(message)}`;
+    return `${reason}${detail}${code}`;
   }
   if ((restartCount ?? 0) >= 3 && state?.running === undefined)
     return `its container exited ${restartCount ?? 0} times${code}`;

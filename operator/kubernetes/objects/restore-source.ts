@@ -13,7 +13,7 @@ import { isFields } from './untrusted-fields.js';
 
 export interface RestoreSource {
   /** A `RestoreSpec` as JSON. */
-  wanted: string;
+  spec: string;
   /** Name of the PVC that contains the backups; '' if they are in S3. */
   claimName: string;
   /** Name of the Secret with the credentials; '' to use the credentials of `spec.backup`. */
@@ -35,7 +35,7 @@ export function toRestoreSource(
   if (target === null) return null;
   const time = targetTime === undefined ? {} : { at: Date.parse(targetTime) };
   return {
-    wanted: formatRestoreSpec({ target, store: sourceCluster, backup: backupID, ...time }),
+    spec: formatRestoreSpec({ target, store: sourceCluster, backup: backupID, ...time }),
     claimName,
     secretName: credentials?.secretName ?? '',
     identitySecret: decryptionKey?.secretName ?? '',

@@ -18,9 +18,9 @@ export function expectedWorkers(
   observation: ObservedState,
   view: ObservedCluster,
   count: number,
-  wishes: ReadonlyMap<WorkerId, DesiredWorkerState>,
+  desiredStates: ReadonlyMap<WorkerId, DesiredWorkerState>,
 ): ExpectedWorker[] {
-  const zoneOf = zonesOf(observation);
+  const zoneOf = createZoneResolver(observation);
   const isSecure = clientSecurityModes(observation.cluster).tls === 'required';
   const members = observation.controller?.ring?.members ?? {};
   return Array.from({ length: count }, (_, ordinal): ExpectedWorker => {
@@ -38,7 +38,7 @@ export function expectedWorkers(
       isSecure,
       zone: zoneOf(pod) ?? known?.zone ?? '',
       ready: worker?.podReady ?? false,
-      wish: wishes.get(id) ?? 'stay',
+      wish: desiredStates.get(id) ?? 'stay',
     };
   });
 }
@@ -48,15 +48,19 @@ export function expectedWorkers(
  * is the node's zone if there are at least as many zones as replicas. Otherwise it is the node, because two
  * replicas on one node would be worse than two in one zone.
  */
-function zonesOf({ zones, cluster, controller }: ObservedState): (pod: Pod | null) => string | null {
+function createZoneResolver({
+  zones,
+  cluster,
+  controller,
+}: ObservedState): (pod: Pod | null) => string | null {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));
   const { replicationFactor: chosen, workers } = cluster.spec;
-  const copies = desiredReplicationFactor({
+  const replicas = desiredReplicationFactor({
     chosen,
     workers,
     before: controller?.ring?.replicationFactor ?? 0,
   });
-  const byZone = distinct.size >= Math.max(2, copies);
+  const byZone = distinct.size >= Math.max(2, replicas);
   return (pod) => {
     const node = pod?.spec?.nodeName ?? '';
     if (node === '') return null;

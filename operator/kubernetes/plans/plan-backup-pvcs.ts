@@ -7,7 +7,7 @@ import type { DesiredObject } from '../objects/desired-objects.js';
 import { objectNames } from '../objects/object-names.js';
 import type { ObservedState } from '../objects/observed-state.js';
 
-export function planBackupPvcServers({ cluster, controller, claimServers }: ObservedState): DesiredObject[] {
+export function planBackupPvcServers({ cluster, controller, pvcServers }: ObservedState): DesiredObject[] {
   const { backup, restore } = cluster.spec;
   const names = objectNames(cluster.name);
   const wanted = new Map<string, string>();
@@ -18,7 +18,7 @@ export function planBackupPvcServers({ cluster, controller, claimServers }: Obse
   // If both use the same PVC, one pod serves it.
   const isShared = [...wanted.values()].includes(claimName);
   if (claimName !== '' && !isShared && !isRestored) wanted.set(names.restored, claimName);
-  const served = requiredPvcServers(wanted, claimServers);
+  const served = requiredPvcServers(wanted, pvcServers);
   // Leave the restore source's server unchanged while it is unknown whether a ring exists.
   const known = served.filter(({ name }) => name !== names.restored || !isUnknown);
   return known.flatMap((claim) => desiredPvcServerObjects(cluster, claim));

@@ -32,11 +32,11 @@ export interface ClusterPlan {
   view: ObservedCluster;
   scale: ScalePlan;
   rollout: RolloutPlan;
-  growth: VolumeExpansion[];
+  expansions: VolumeExpansion[];
   /** Names of the PVCs that lack the Velero exclusion label. */
   claimsToLabel: string[];
   lostVolumes: LostVolume[];
-  withdrawals: NotReadyMark[];
+  notReadyMarks: NotReadyMark[];
   expected: ExpectedWorker[];
   supportingObjects: DesiredObject[];
   /** The StatefulSet to apply; null to leave it unchanged. */
@@ -55,28 +55,29 @@ export function planCluster(observation: ObservedState): ClusterPlan {
   // Until the controller has settled, a missing heartbeat does not mean that a worker is down.
   if (frozen || controller?.settled !== true) rollout.steps = [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
-  const wishes = new Map<WorkerId, DesiredWorkerState>();
+  const desiredStates = new Map<WorkerId, DesiredWorkerState>();
   if (!frozen) {
-    if (rollout.restarting !== null && rollout.wishRestart) wishes.set(rollout.restarting, 'restart');
+    if (rollout.restarting !== null && rollout.shouldHandOver)
+      desiredStates.set(rollout.restarting, 'restart');
     for (let ordinal = scale.wanted; ordinal < count; ordinal += 1) {
-      wishes.set(workerName(view.names, ordinal), 'remove');
+      desiredStates.set(workerName(view.names, ordinal), 'remove');
     }
   }
   return {
     view,
     scale,
     rollout,
-    growth: frozen ? [] : planVolumeExpansion(observation),
+    expansions: frozen ? [] : planVolumeExpansion(observation),
     claimsToLabel: frozen ? [] : unlabeledPvcs(observation),
     lostVolumes: frozen ? [] : planLostVolumes(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
-    withdrawals: planNotReadyPods(observation, view),
-    expected: expectedWorkers(observation, view, count, wishes),
+    notReadyMarks: planNotReadyPods(observation, view),
+    expected: expectedWorkers(observation, view, count, desiredStates),
     supportingObjects: [
       ...(frozen ? [] : [...desiredServices(cluster), ...planBackupPvcServers(observation)]),
-      ...budgetOf(observation, frozen),
+      ...planDisruptionBudget(observation, frozen),
     ],
-    statefulSet: frozen ? null : statefulSetOf(observation, scale),
+    statefulSet: frozen ? null : planStatefulSet(observation, scale),
   };
 }
 
@@ -85,7 +86,10 @@ export function planCluster(observation: ObservedState): ClusterPlan {
  * under-replicated, which makes node drains wait. It is updated even while other changes are frozen;
  * otherwise evictions would stay blocked after recovery.
  */
-function budgetOf({ cluster, controller, statefulSet }: ObservedState, frozen: boolean): DesiredObject[] {
+function planDisruptionBudget(
+  { cluster, controller, statefulSet }: ObservedState,
+  frozen: boolean,
+): DesiredObject[] {
   if (statefulSet === null) return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
   const counts = reportedPartitionCounts(controller);
   // Leave the budget unchanged while the replication state is unknown.
@@ -101,7 +105,7 @@ function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));
 }
 
-function statefulSetOf(observation: ObservedState, scale: ScalePlan): DesiredObject {
+function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredObject {
   const { cluster, statefulSet } = observation;
   const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
   const { size, className } = cluster.spec.storage;

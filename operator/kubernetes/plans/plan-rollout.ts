@@ -31,11 +31,11 @@ export interface RolloutPlan {
   /** The worker that is being restarted, if any. */
   restarting: WorkerId | null;
   /** Whether that worker should hand over its primaries. */
-  wishRestart: boolean;
+  shouldHandOver: boolean;
   steps: RolloutStep[];
   outdated: WorkerId[];
   /** The condition that the rollout is waiting for, as a message fragment; '' if there is nothing to do. */
-  awaited: string;
+  waitingFor: string;
   /** Whether a new pod is broken, which stalls the rollout until an administrator intervenes. */
   stuck: boolean;
 }
@@ -49,15 +49,15 @@ export function planRollout(
   const outdated = members.filter((worker) => worker.outdated === true).map(({ id }) => id);
   const plan: RolloutPlan = {
     restarting: null,
-    wishRestart: false,
+    shouldHandOver: false,
     steps: [],
     outdated,
-    awaited: '',
+    waitingFor: '',
     stuck: false,
   };
   const mark = parseRestartAnnotation(observation.statefulSet);
-  plan.steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletion);
-  if (mark !== null) followMark(mark, view, members, plan);
+  plan.steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletePodStep);
+  if (mark !== null) continueRestart(mark, view, members, plan);
   else if (outdated.length > 0) chooseNext(view, members, leaving, plan);
   const broken = members.find(
     (worker) => worker.outdated === false && podFailureReason(worker, observation.wallMs) !== '',
@@ -65,12 +65,12 @@ export function planRollout(
   if (broken !== undefined && (outdated.length > 0 || mark !== null)) {
     plan.stuck = plan.steps.length === 0;
     const reason = podFailureReason(broken, observation.wallMs);
-    plan.awaited = `${broken.id} is failing after the update: ${reason}`;
+    plan.waitingFor = `${broken.id} is failing after the update: ${reason}`;
   }
   return plan;
 }
 
-function followMark(
+function continueRestart(
   mark: RestartTarget,
   view: ObservedCluster,
   members: readonly ObservedWorker[],
@@ -82,24 +82,24 @@ function followMark(
     return;
   }
   plan.restarting = worker.id;
-  if (worker.uid === mark.uid) return finishOld(mark, worker, view, members, plan);
+  if (worker.uid === mark.uid) return planPodDeletion(mark, worker, view, members, plan);
   if (worker.pod === null || worker.terminating) {
-    plan.awaited = `the pod ${worker.id} to be recreated`;
+    plan.waitingFor = `the pod ${worker.id} to be recreated`;
     return;
   }
   if (worker.outdated === true && !worker.podReady) {
-    plan.awaited = `${worker.id} to be restarted again`;
+    plan.waitingFor = `${worker.id} to be restarted again`;
     if (isDown(worker)) return;
     plan.steps.push({ type: 'mark', mark: { pod: worker.id, uid: worker.uid }, id: worker.id });
     return;
   }
-  const missing = whatIsMissing(view, members);
-  if (missing === '') plan.steps.push({ type: 'unmark', mark });
-  else plan.awaited = missing;
+  const blocker = findHealthBlocker(view, members);
+  if (blocker === '') plan.steps.push({ type: 'unmark', mark });
+  else plan.waitingFor = blocker;
 }
 
 /** Plans the next step while the pod selected for the restart still exists. */
-function finishOld(
+function planPodDeletion(
   mark: RestartTarget,
   worker: ObservedWorker,
   view: ObservedCluster,
@@ -107,8 +107,8 @@ function finishOld(
   plan: RolloutPlan,
 ): void {
   if (worker.terminating) {
-    plan.wishRestart = true;
-    plan.awaited = `${worker.id} to terminate`;
+    plan.shouldHandOver = true;
+    plan.waitingFor = `${worker.id} to terminate`;
     return;
   }
   if (worker.outdated === false) {
@@ -116,14 +116,14 @@ function finishOld(
     plan.restarting = null;
     return;
   }
-  plan.wishRestart = true;
+  plan.shouldHandOver = true;
   if (worker.outdated === null) {
-    plan.awaited = 'the StatefulSet to observe its updated template';
+    plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;
   }
-  const missing = isDown(worker) ? '' : whatKeeps(worker, view, members);
-  plan.awaited = missing === '' ? `${worker.id} to be restarted` : missing;
-  if (missing === '' && !isDown(worker)) plan.steps.push(deletion(worker));
+  const blocker = isDown(worker) ? '' : findDeletionBlocker(worker, view, members);
+  plan.waitingFor = blocker === '' ? `${worker.id} to be restarted` : blocker;
+  if (blocker === '' && !isDown(worker)) plan.steps.push(deletePodStep(worker));
 }
 
 function chooseNext(
@@ -135,24 +135,25 @@ function chooseNext(
   const candidates = members.filter(
     (worker) => worker.outdated === true && !worker.terminating && !leaving.includes(worker.id),
   );
-  const poor = candidates.find(
-    (worker) => !worker.podReady && !isDown(worker) && whatIsMissing(view, without(worker, members)) === '',
+  const unready = candidates.find(
+    (worker) =>
+      !worker.podReady && !isDown(worker) && findHealthBlocker(view, without(worker, members)) === '',
   );
-  const missing = poor === undefined ? whatIsMissing(view, members) : '';
-  if (missing !== '' || leaving.length > 0) {
-    plan.awaited = missing === '' ? `${leaving.join(', ')} to be drained` : missing;
+  const blocker = unready === undefined ? findHealthBlocker(view, members) : '';
+  if (blocker !== '' || leaving.length > 0) {
+    plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : blocker;
     return;
   }
   // Restart the worker with the fewest primaries first, so that the others can hand theirs to an updated
   // worker.
-  const [next] = poor === undefined ? [...candidates].sort(inOrder) : [poor];
+  const [next] = unready === undefined ? [...candidates].sort(compareRestartOrder) : [unready];
   if (next === undefined) return;
   plan.restarting = next.id;
-  plan.awaited = `${next.id} to hand over its primaries`;
+  plan.waitingFor = `${next.id} to hand over its primaries`;
   plan.steps.push({ type: 'mark', mark: { pod: next.id, uid: next.uid }, id: next.id });
 }
 
-function inOrder(a: ObservedWorker, b: ObservedWorker): number {
+function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {
   return (a.worker?.primaries ?? 0) - (b.worker?.primaries ?? 0) || b.ordinal - a.ordinal;
 }
 
@@ -160,7 +161,7 @@ function without(worker: ObservedWorker, members: readonly ObservedWorker[]): Ob
   return members.filter(({ id }) => id !== worker.id);
 }
 
-function deletion(worker: ObservedWorker): RolloutStep {
+function deletePodStep(worker: ObservedWorker): RolloutStep {
   const resourceVersion = worker.pod?.metadata?.resourceVersion ?? '';
   const reason = isDown(worker) ? 'the pod is down and outdated' : 'the pod is outdated';
   return { type: 'deletePod', id: worker.id, uid: worker.uid, resourceVersion, reason };
@@ -169,19 +170,19 @@ function deletion(worker: ObservedWorker): RolloutStep {
 /**
  * Whether the worker is down, so that deleting its pod is safe. The controller and the kubelet must agree.
  */
-function isDown({ podReady, withdrawn, terminating, worker }: ObservedWorker): boolean {
+function isDown({ podReady, markedNotReady: withdrawn, terminating, worker }: ObservedWorker): boolean {
   if (podReady || withdrawn || terminating) return false;
   return worker === null || worker.state === 'unreachable' || worker.state === 'starting';
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
-function whatKeeps(
+function findDeletionBlocker(
   worker: ObservedWorker,
   view: ObservedCluster,
   members: readonly ObservedWorker[],
 ): string {
-  const missing = whatIsMissing(view, without(worker, members));
-  if (missing !== '') return missing;
+  const blocker = findHealthBlocker(view, without(worker, members));
+  if (blocker !== '') return blocker;
   const primaries = worker.worker?.primaries ?? 0;
   return primaries === 0 ? '' : `${worker.id} to hand over ${primaries} primaries`;
 }
@@ -189,7 +190,7 @@ function whatKeeps(
 /**
  * Returns the first unmet health condition of `workers`, ignoring outdated pods, or '' if all are healthy.
  */
-function whatIsMissing(view: ObservedCluster, workers: readonly ObservedWorker[]): string {
+function findHealthBlocker(view: ObservedCluster, workers: readonly ObservedWorker[]): string {
   for (const { id, pod, podReady, terminating } of workers) {
     if (pod === null) return `the pod ${id} to be created`;
     if (terminating) return `${id} to terminate`;

@@ -37,8 +37,8 @@ export function planScale(
   // PVC.
   else needed = Math.max(needed, currentReplicas, statefulSet === null ? volumeCount(observation, view) : 0);
   // Include drained workers for as long as they exist, so that they are not assigned new replicas.
-  const there = Math.max(needed, currentReplicas);
-  const leaving = Array.from({ length: there - wanted }, (_, index) => workerName(names, wanted + index));
+  const existing = Math.max(needed, currentReplicas);
+  const leaving = Array.from({ length: existing - wanted }, (_, index) => workerName(names, wanted + index));
   return { wanted, replicas: needed, shrinks: needed < currentReplicas, leaving };
 }
 

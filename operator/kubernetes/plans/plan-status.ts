@@ -11,7 +11,7 @@ import { formatLabelSelector, workerSelector } from '../objects/object-names.js'
 import { asObject, limitDepth } from '../objects/untrusted-fields.js';
 
 /** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
-type ToldCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
+type ReportedCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
 
 export interface KvorumClusterStatus {
   observedGeneration: number;
@@ -24,26 +24,26 @@ export interface KvorumClusterStatus {
   selector: string;
   image: string;
   ringVersion: number;
-  partitions: ToldCounts;
+  partitions: ReportedCounts;
   conditions: Required<Condition>[];
 }
 
 /** Returns the new status, or null to keep the existing one while the controller has not settled. */
-export function planStatus(facts: StatusSummaryInput): KvorumClusterStatus | null {
-  const { observation, view, scale } = facts;
+export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | null {
+  const { observation, view, scale } = input;
   const { cluster, controller } = observation;
-  const unsure =
+  const isUnsettled =
     controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
-  if (unsure && cluster.status.phase !== undefined) return null;
-  const text = summarizeStatus(facts);
+  if (isUnsettled && cluster.status.phase !== undefined) return null;
+  const summary = summarizeStatus(input);
   const readyWorkers = view.workers.filter(
     ({ podReady, ordinal }) => podReady && ordinal < scale.wanted,
   ).length;
-  const partitions = partitionsOf(facts);
+  const partitions = partitionsOf(input);
   return {
     observedGeneration: cluster.generation,
-    phase: text.phase,
-    message: text.message,
+    phase: summary.phase,
+    message: summary.message,
     ready: `${readyWorkers}/${scale.wanted}`,
     replicated: `${partitions.fullyReplicated}/${partitions.total}`,
     replicas: view.workers.filter(({ pod, terminating }) => pod !== null && !terminating).length,
@@ -52,24 +52,24 @@ export function planStatus(facts: StatusSummaryInput): KvorumClusterStatus | nul
     image: cluster.spec.image,
     ringVersion: controller?.status.ringVersion ?? 0,
     partitions,
-    conditions: conditionsOf(cluster, text, observation.wallMs),
+    conditions: conditionsOf(cluster, summary, observation.wallMs),
   };
 }
 
-function partitionsOf({ observation }: StatusSummaryInput): ToldCounts {
+function partitionsOf({ observation }: StatusSummaryInput): ReportedCounts {
   const { cluster, controller } = observation;
   const {
     settling: _settling,
-    lowReplicationFactor: _fewCopies,
+    lowReplicationFactor: _lowReplicationFactor,
     ...counts
   } = reportedPartitionCounts(controller) ?? emptyPartitionCounts;
   return { ...counts, total: counts.total === 0 ? cluster.spec.partitions : counts.total };
 }
 
-function conditionsOf(cluster: KvorumCluster, text: StatusSummary, wallMs: number): Required<Condition>[] {
+function conditionsOf(cluster: KvorumCluster, summary: StatusSummary, wallMs: number): Required<Condition>[] {
   const before = cluster.status.conditions ?? [];
   const now = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
-  return text.conditions.map(({ type, status, reason, message }) => {
+  return summary.conditions.map(({ type, status, reason, message }) => {
     const known = before.find((condition) => condition.type === type);
     const since = known?.status === status ? known.lastTransitionTime : undefined;
     const { generation: observedGeneration } = cluster;

@@ -48,9 +48,9 @@ function requestOf(claim: VolumeClaim): string {
 export function expandingPvcs({ claims }: ObservedState): string[] {
   return claims
     .filter((claim) => {
-      const asked = parseQuantity(requestOf(claim));
-      const there = parseQuantity(claim.status?.capacity?.storage ?? '');
-      return asked !== null && there !== null && there < asked;
+      const requested = parseQuantity(requestOf(claim));
+      const capacity = parseQuantity(claim.status?.capacity?.storage ?? '');
+      return requested !== null && capacity !== null && capacity < requested;
     })
     .map(nameOf);
 }

@@ -24,7 +24,7 @@ export interface StatusSummaryInput {
   /**
    * Messages about changes that could not be applied, such as rejected objects and failed volume expansions.
    */
-  refusals: readonly string[];
+  rejections: readonly string[];
 }
 
 export interface StatusCondition {
@@ -53,111 +53,121 @@ interface PhaseText {
   /** Single-word reason, for use in a condition. */
   reason: string;
   message: string;
-  progresses: boolean;
+  isProgressing: boolean;
 }
 
-export function summarizeStatus(facts: StatusSummaryInput): StatusSummary {
-  const phaseText = phaseTextOf(facts);
-  const trouble = troubleOf(facts);
-  const { rollout, observation } = facts;
+export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
+  const phaseText = determinePhase(input);
+  const degradation = findDegradation(input);
+  const { rollout, observation } = input;
   const condition = (
     type: StatusCondition['type'],
-    holds: boolean,
+    isTrue: boolean,
     reason: string,
     message: string,
-  ): StatusCondition => ({ type, status: holds ? 'True' : 'False', reason, message });
+  ): StatusCondition => ({ type, status: isTrue ? 'True' : 'False', reason, message });
   const upgrading = rollout.outdated.length > 0 || rollout.restarting !== null;
   return {
     phase: phaseText.phase,
     message: phaseText.message,
     conditions: [
       // Helm and other generic tools wait for this condition.
-      readiness(facts, phaseText, upgrading),
-      availability(facts),
-      observation.cluster.spec.paused && !phaseText.progresses
+      readyCondition(input, phaseText, upgrading),
+      availableCondition(input),
+      observation.cluster.spec.paused && !phaseText.isProgressing
         ? condition('Progressing', false, 'Paused', 'Reconciliation is paused by spec.paused')
-        : condition('Progressing', phaseText.progresses, phaseText.reason, phaseText.message),
+        : condition('Progressing', phaseText.isProgressing, phaseText.reason, phaseText.message),
       condition(
         'Degraded',
-        trouble !== null,
-        trouble?.reason ?? 'Healthy',
-        trouble?.message ?? 'No problems detected',
+        degradation !== null,
+        degradation?.reason ?? 'Healthy',
+        degradation?.message ?? 'No problems detected',
       ),
-      replication(facts),
+      replicationCondition(input),
       condition(
         'UpgradeInProgress',
         upgrading,
         upgrading ? (rollout.stuck ? 'UpgradeStalled' : 'RollingOut') : 'UpToDate',
-        upgrading ? upgradeSentence(facts) : 'All workers are up to date',
+        upgrading ? describeUpgrade(input) : 'All workers are up to date',
       ),
-      security(observation),
-      backups(observation),
+      securedCondition(observation),
+      backupCondition(observation),
     ],
   };
 }
 
-function phaseTextOf(facts: StatusSummaryInput): PhaseText {
-  const { observation, view, scale, rollout } = facts;
+function determinePhase(input: StatusSummaryInput): PhaseText {
+  const { observation, view, scale, rollout } = input;
   const { cluster, controller } = observation;
   const counts = reportedPartitionCounts(controller);
   const [problem] = cluster.problems;
   if (problem !== undefined)
-    return { phase: 'InvalidSpec', reason: 'InvalidSpec', message: problem, progresses: false };
+    return { phase: 'InvalidSpec', reason: 'InvalidSpec', message: problem, isProgressing: false };
   if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
-    return { phase: 'Blocked', reason: 'NoClusterKey', message: noKeyText(observation), progresses: false };
-  if (controller === null) return going('Starting', 'Starting', 'the controller to start');
-  if (controller.stopped !== '') {
+    return {
+      phase: 'Blocked',
+      reason: 'NoClusterKey',
+      message: describeMissingKey(observation),
+      isProgressing: false,
+    };
+  if (controller === null) return waitingPhase('Starting', 'Starting', 'the controller to start');
+  if (controller.haltReason !== '') {
     const reason = 'ControllerHalted';
-    return { phase: reason, reason, message: controller.stopped, progresses: false };
+    return { phase: reason, reason, message: controller.haltReason, isProgressing: false };
   }
   const failure = restoreFailure(observation);
-  if (failure !== null) return { phase: 'RestoreFailed', ...failure, progresses: false };
-  if (controller.ring === null || counts === undefined || counts.total === 0) return creating(facts);
+  if (failure !== null) return { phase: 'RestoreFailed', ...failure, isProgressing: false };
+  if (controller.ring === null || counts === undefined || counts.total === 0) return creatingPhase(input);
   if (counts.withoutQuorum > 0) {
     const first = controller.ring.partitions.every(({ epoch }) => epoch === 0);
-    if (first) return creating(facts);
-    return going('Unavailable', 'PartitionsWithoutQuorum', controller.status.waitingFor);
+    if (first) return creatingPhase(input);
+    return waitingPhase('Unavailable', 'PartitionsWithoutQuorum', controller.status.waitingFor);
   }
   if (rollout.stuck) {
     return {
       phase: 'UpgradeStalled',
       reason: 'UpgradeStalled',
-      message: rollout.awaited,
-      progresses: false,
+      message: rollout.waitingFor,
+      isProgressing: false,
     };
   }
   if (rollout.outdated.length > 0 || rollout.restarting !== null) {
-    return { phase: 'Upgrading', reason: 'Upgrading', message: upgradeSentence(facts), progresses: true };
+    return { phase: 'Upgrading', reason: 'Upgrading', message: describeUpgrade(input), isProgressing: true };
   }
-  if (scale.leaving.length > 0 || scale.shrinks) return draining(facts);
-  const awaited = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
-  if (view.workers.length < scale.wanted || awaited.some((worker) => isComing(worker, observation.wallMs))) {
-    const missing = missingWorkers(facts);
-    return going('ScalingUp', 'ScalingUp', `${missing} to become ready`);
+  if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
+  const waitingFor = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
+  if (
+    view.workers.length < scale.wanted ||
+    waitingFor.some((worker) => isJoining(worker, observation.wallMs))
+  ) {
+    const missing = missingWorkers(input);
+    return waitingPhase('ScalingUp', 'ScalingUp', `${missing} to become ready`);
   }
-  if (counts.underReplicated > 0) return going('Repairing', 'Repairing', controller.status.waitingFor);
-  if (counts.moving > 0) return going('Balancing', 'Balancing', `${counts.moving} partitions to move`);
-  if (awaited.length > 0) {
-    const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(facts)}`;
-    return { phase: 'Degraded', reason: 'WorkersMissing', message, progresses: false };
+  if (counts.underReplicated > 0) return waitingPhase('Repairing', 'Repairing', controller.status.waitingFor);
+  if (counts.moving > 0) return waitingPhase('Balancing', 'Balancing', `${counts.moving} partitions to move`);
+  if (waitingFor.length > 0) {
+    const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(input)}`;
+    return { phase: 'Degraded', reason: 'WorkersMissing', message, isProgressing: false };
   }
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
   const copies =
-    counts.lowReplicationFactor > 0 ? `, but ${fewCopiesText(controller.ring)}` : ' and fully replicated';
+    counts.lowReplicationFactor > 0
+      ? `, but ${describeLowReplication(controller.ring)}`
+      : ' and fully replicated';
   return {
     phase,
     reason: 'Reconciled',
     message: `All ${counts.total} partitions are available${copies}`,
-    progresses: false,
+    isProgressing: false,
   };
 }
 
-function noKeyText({ keyProblem }: ObservedState): string {
+function describeMissingKey({ keyProblem }: ObservedState): string {
   return `No workers are started or restarted until the cluster key is available: ${keyProblem}`;
 }
 
 /** Describes a low replication factor: the spec is met, but losing a worker may lose data or block writes. */
-function fewCopiesText({ replicationFactor }: RingRecord): string {
+function describeLowReplication({ replicationFactor }: RingRecord): string {
   return `each partition has only ${replicationFactor === 1 ? '1 replica' : `${replicationFactor} replicas`}`;
 }
 
@@ -165,16 +175,16 @@ function fewCopiesText({ replicationFactor }: RingRecord): string {
  * Whether the worker is still joining and has no replicas. A worker that existed before is reported as `lost`
  * until its new pod sends a heartbeat, so a new pod that is not broken counts as joining.
  */
-function isComing(view: ObservedWorker, wallMs: number): boolean {
-  const { holds, worker, pod, terminating } = view;
-  if (holds) return false;
+function isJoining(view: ObservedWorker, wallMs: number): boolean {
+  const { hasReplicas, worker, pod, terminating } = view;
+  if (hasReplicas) return false;
   return (
     worker?.state !== 'unreachable' || (pod !== null && !terminating && podFailureReason(view, wallMs) === '')
   );
 }
 
-function going(phase: string, reason: string, awaited: string | null): PhaseText {
-  return { phase, reason, message: `Waiting for ${awaited ?? 'the controller'}`, progresses: true };
+function waitingPhase(phase: string, reason: string, waitingFor: string | null): PhaseText {
+  return { phase, reason, message: `Waiting for ${waitingFor ?? 'the controller'}`, isProgressing: true };
 }
 
 /** Describes a permanent failure of `spec.restore`, if there is one. */
@@ -183,13 +193,17 @@ function restoreFailure({ controller }: ObservedState): { reason: string; messag
   return failure?.permanent === true ? { reason: 'RestoreFailed', message: failure.message } : null;
 }
 
-function creating(facts: StatusSummaryInput): PhaseText {
-  const broken = brokenWorkers(facts)[0];
-  const awaited = facts.observation.controller?.status.waitingFor ?? 'workers';
-  return going('Creating', 'Creating', broken === undefined ? awaited : `${awaited} (${broken})`);
+function creatingPhase(input: StatusSummaryInput): PhaseText {
+  const broken = brokenWorkers(input)[0];
+  const waitingFor = input.observation.controller?.status.waitingFor ?? 'workers';
+  return waitingPhase(
+    'Creating',
+    'Creating',
+    broken === undefined ? waitingFor : `${waitingFor} (${broken})`,
+  );
 }
 
-function draining({ scale, view, observation }: StatusSummaryInput): PhaseText {
+function drainingPhase({ scale, view, observation }: StatusSummaryInput): PhaseText {
   const held = view.workers.filter(({ id }) => scale.leaving.includes(id));
   const replicas = held.reduce(
     (sum, { worker }) => sum + (worker?.replicas ?? 0) + (worker?.learners ?? 0),
@@ -200,14 +214,14 @@ function draining({ scale, view, observation }: StatusSummaryInput): PhaseText {
       phase: 'Paused',
       reason: 'Paused',
       message: 'Scaling down is paused by spec.paused',
-      progresses: false,
+      isProgressing: false,
     };
   }
   const message =
     scale.leaving.length === 0
       ? `Scaling down to ${scale.replicas} workers`
       : `Waiting for ${replicas} replicas on ${scale.leaving.join(', ')} to move to other workers`;
-  return { phase: 'Draining', reason: 'Draining', message, progresses: true };
+  return { phase: 'Draining', reason: 'Draining', message, isProgressing: true };
 }
 
 function missingWorkers({ view, scale }: StatusSummaryInput): string {
@@ -218,28 +232,33 @@ function missingWorkers({ view, scale }: StatusSummaryInput): string {
   return missing.join(', ');
 }
 
-function upgradeSentence({ rollout, view, observation }: StatusSummaryInput): string {
+function describeUpgrade({ rollout, view, observation }: StatusSummaryInput): string {
   const total = view.workers.length;
   const done = total - rollout.outdated.length;
   const head = `${done} of ${total} workers are up to date`;
   if (observation.cluster.spec.paused) return `${head}; spec.paused is set`;
-  return rollout.awaited === '' ? head : `${head}; waiting for ${rollout.awaited}`;
+  return rollout.waitingFor === '' ? head : `${head}; waiting for ${rollout.waitingFor}`;
 }
 
 /**
  * Returns the `Ready` condition, which is true when the cluster fully matches its spec. Helm and other tools
  * that do not know the Kvorum-specific conditions wait for it.
  */
-function readiness(facts: StatusSummaryInput, phaseText: PhaseText, upgrading: boolean): StatusCondition {
-  const { view, scale } = facts;
-  const settled = availability(facts).status === 'True' && replication(facts).status === 'True';
+function readyCondition(
+  input: StatusSummaryInput,
+  phaseText: PhaseText,
+  upgrading: boolean,
+): StatusCondition {
+  const { view, scale } = input;
+  const settled =
+    availableCondition(input).status === 'True' && replicationCondition(input).status === 'True';
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
-  const holds = settled && !upgrading && present === scale.wanted && scale.leaving.length === 0;
+  const isTrue = settled && !upgrading && present === scale.wanted && scale.leaving.length === 0;
   const { reason, message } = phaseText;
-  return { type: 'Ready', status: holds ? 'True' : 'False', reason: holds ? 'Ready' : reason, message };
+  return { type: 'Ready', status: isTrue ? 'True' : 'False', reason: isTrue ? 'Ready' : reason, message };
 }
 
-function availability({ observation }: StatusSummaryInput): StatusCondition {
+function availableCondition({ observation }: StatusSummaryInput): StatusCondition {
   const { controller } = observation;
   const counts: PartitionCounts | undefined = reportedPartitionCounts(controller);
   const type = 'Available';
@@ -247,13 +266,13 @@ function availability({ observation }: StatusSummaryInput): StatusCondition {
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
   if (controller.ring === null || counts === undefined || counts.total === 0) {
     const message =
-      controller.stopped === ''
+      controller.haltReason === ''
         ? `Waiting for ${controller.status.waitingFor ?? 'workers'}`
-        : controller.stopped;
+        : controller.haltReason;
     return {
       type,
       status: 'False',
-      reason: controller.stopped === '' ? 'NoRing' : 'ControllerHalted',
+      reason: controller.haltReason === '' ? 'NoRing' : 'ControllerHalted',
       message,
     };
   }
@@ -271,7 +290,7 @@ function availability({ observation }: StatusSummaryInput): StatusCondition {
   };
 }
 
-function replication({ observation }: StatusSummaryInput): StatusCondition {
+function replicationCondition({ observation }: StatusSummaryInput): StatusCondition {
   const { controller } = observation;
   const type = 'FullyReplicated';
   if (controller === null)
@@ -291,23 +310,23 @@ function replication({ observation }: StatusSummaryInput): StatusCondition {
 }
 
 /** Returns the `Secured` condition, which covers both the peer port and the client port. */
-function security(observation: ObservedState): StatusCondition {
+function securedCondition(observation: ObservedState): StatusCondition {
   const { pods, keyProblem } = observation;
-  const open = (reason: string, message: string): StatusCondition => {
+  const insecure = (reason: string, message: string): StatusCondition => {
     return { type: 'Secured', status: 'False', reason, message };
   };
-  if (keyProblem !== '') return open('NoClusterKey', keyProblem);
-  if (pods.length === 0) return open('Starting', 'No worker pods exist yet');
+  if (keyProblem !== '') return insecure('NoClusterKey', keyProblem);
+  if (pods.length === 0) return insecure('Starting', 'No worker pods exist yet');
   const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
   if (plaintext > 0) {
     const workers = `${plaintext} of ${pods.length} workers`;
-    return open(
+    return insecure(
       'InsecurePeersAllowed',
       `${workers} accept peers without the cluster key until they are replaced`,
     );
   }
-  const risky = findClientSecurityRisk(observation);
-  if (risky !== null) return open(risky.reason, risky.message);
+  const risk = findClientSecurityRisk(observation);
+  if (risk !== null) return insecure(risk.reason, risk.message);
   const message = 'Peers must have the cluster key, and clients must use TLS and a token';
   return { type: 'Secured', status: 'True', reason: 'AuthAndTLSEnforced', message };
 }
@@ -315,7 +334,7 @@ function security(observation: ObservedState): StatusCondition {
 /**
  * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
  */
-function backups({ cluster, backup: { state, message: text } }: ObservedState): StatusCondition {
+function backupCondition({ cluster, backup: { state, message: text } }: ObservedState): StatusCondition {
   if (cluster.spec.backup.target === null) {
     const message = 'Backups are disabled: spec.backup.target is not set';
     return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
@@ -332,23 +351,24 @@ function backups({ cluster, backup: { state, message: text } }: ObservedState): 
 }
 
 /** Returns the most serious problem, for the `Degraded` condition, or null if there is none. */
-function troubleOf(facts: StatusSummaryInput): { reason: string; message: string } | null {
-  const { observation, view, rollout, refusals } = facts;
+function findDegradation(input: StatusSummaryInput): { reason: string; message: string } | null {
+  const { observation, view, rollout, rejections } = input;
   const { cluster, controller } = observation;
   const [problem] = cluster.problems;
   if (problem !== undefined) return { reason: 'InvalidSpec', message: problem };
-  if (observation.keyProblem !== '') return { reason: 'NoClusterKey', message: noKeyText(observation) };
-  if (controller !== null && controller.stopped !== '')
-    return { reason: 'ControllerHalted', message: controller.stopped };
+  if (observation.keyProblem !== '')
+    return { reason: 'NoClusterKey', message: describeMissingKey(observation) };
+  if (controller !== null && controller.haltReason !== '')
+    return { reason: 'ControllerHalted', message: controller.haltReason };
   const failure = restoreFailure(observation);
   if (failure !== null) return failure;
-  if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.awaited };
+  if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.waitingFor };
   const isLost = (known: ObservedWorker) =>
-    known.worker?.state === 'unreachable' && !isComing(known, observation.wallMs);
+    known.worker?.state === 'unreachable' && !isJoining(known, observation.wallMs);
   const lost = view.workers.filter(isLost).map(({ id }) => id);
   if (lost.length > 0)
     return { reason: 'WorkersUnreachable', message: `Unreachable workers: ${lost.join(', ')}` };
-  const broken = brokenWorkers(facts);
+  const broken = brokenWorkers(input);
   if (broken[0] !== undefined) return { reason: 'PodsNotReady', message: broken.join('; ') };
   const { certificateProblem } = observation;
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
@@ -371,13 +391,13 @@ function troubleOf(facts: StatusSummaryInput): { reason: string; message: string
     const remedy = 'Their previous values stay in effect. Apply the manifest or run helm upgrade again';
     return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
-  if (refusals[0] !== undefined) return { reason: 'APIRequestRejected', message: refusals.join('; ') };
+  if (rejections[0] !== undefined) return { reason: 'APIRequestRejected', message: rejections.join('; ') };
   if (counts !== undefined && counts.lowReplicationFactor > 0 && controller?.ring) {
     const remedy =
       'For three replicas, run at least three workers and set spec.replicationFactor to 3 or omit it';
     return {
       reason: 'LowReplicationFactor',
-      message: `The cluster matches its spec, but ${fewCopiesText(controller.ring)}. ${remedy}`,
+      message: `The cluster matches its spec, but ${describeLowReplication(controller.ring)}. ${remedy}`,
     };
   }
   return null;

@@ -18,14 +18,14 @@ export interface KvorumRestore {
   cluster: string;
   createdAtMs: number;
   /** ID of the source cluster; '' for this cluster. */
-  store: string;
+  sourceCluster: string;
   backup: string;
   atMs: number | null;
   prefix: string;
   existing: 'keep' | 'replace';
   isDryRun: boolean;
   /** Whether Velero restored this object, which means that the restore already ran. */
-  isBroughtBack: boolean;
+  isFromVelero: boolean;
   /** Why the spec is invalid; '' if it is valid. */
   problem: string;
   status: RestoreStatus;
@@ -43,13 +43,13 @@ export function parseRestore(object: ApiObject): KvorumRestore {
   return {
     ...{ name: nameOf(object), uid: uidOf(object), cluster },
     createdAtMs: Number.isNaN(createdAtMs) ? 0 : createdAtMs,
-    store: sourceCluster,
+    sourceCluster,
     backup: backupID,
     atMs: targetTime === undefined ? null : Date.parse(targetTime),
     prefix: prefix ?? '',
     existing: onConflict === 'overwrite' ? 'replace' : 'keep',
     isDryRun: dryRun === true,
-    isBroughtBack: isRestoredByVelero(object),
+    isFromVelero: isRestoredByVelero(object),
     problem: problem === undefined ? '' : `spec.${problem}`,
     status: parseFields(restoreStatus, status).fields,
   };
@@ -100,8 +100,8 @@ export function buildRestoreStatus(
   const phase = phases[state];
   const isEnded = phase !== 'Running';
   const texts = formatRestoreSummary(counts, { changed, kept }, isDryRun);
-  const found = texts.length > 0 || phase !== 'Done' ? texts.join('; ') : noneText(prefix);
-  const now = timeText(wallMs);
+  const found = texts.length > 0 || phase !== 'Done' ? texts.join('; ') : describeNoMatch(prefix);
+  const now = formatTime(wallMs);
   return {
     ...{ phase, message: reason === '' ? found : reason, backup },
     // Keep millisecond precision: an operator that takes over selects the recovery point by this value.
@@ -128,7 +128,7 @@ export function restoreEventMessage({ isDryRun }: KvorumRestore, { counts }: Key
   return texts.length === 0 ? 'the backup contains no matching keys' : texts.join('; ');
 }
 
-function noneText(prefix: string): string {
+function describeNoMatch(prefix: string): string {
   return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.targetTime.`;
 }
 
@@ -138,7 +138,7 @@ export function rejectedRestoreStatus(
   message: string,
   wallMs: number,
 ): RestoreStatus {
-  const now = timeText(wallMs);
+  const now = formatTime(wallMs);
   const conditions = [condition(status, 'Failed', message, now)];
   return { ...status, phase: 'Failed', message, completedAt: now, conditions };
 }
@@ -156,6 +156,6 @@ function condition(
   return { type, status, reason: phase, message, observedGeneration: 1, lastTransitionTime: since };
 }
 
-function timeText(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -26,76 +26,76 @@ export interface RestoreReconcilerOptions extends ReconcileLoopOptions {
   /** Returns the `KeyRestoreRunner` of the running controller, or null if no controller is running. */
   restores: () => KeyRestoreRunner | null;
   /** Returns the cluster's backup target and cluster ID, or null if it has no target. */
-  source: () => { target: TargetSpec; store: string } | null;
-  tell: ClusterEventSink;
+  source: () => { target: TargetSpec; sourceCluster: string } | null;
+  emit: ClusterEventSink;
 }
 
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 
 export class RestoreReconciler {
-  private readonly rounds: ReconcileLoop<'kvorumrestores'>;
+  private readonly loop: ReconcileLoop<'kvorumrestores'>;
   /** UIDs of restores whose final status was written. Prevents a rerun while the watch cache lags. */
   private readonly written = new Set<string>();
 
   constructor(private readonly options: RestoreReconcilerOptions) {
-    this.rounds = new ReconcileLoop(options, ['kvorumrestores'], () => this.pass());
+    this.loop = new ReconcileLoop(options, ['kvorumrestores'], () => this.reconcileOnce());
   }
 
   start(): void {
-    this.rounds.start();
+    this.loop.start();
   }
 
   stop(): void {
-    this.rounds.stop();
+    this.loop.stop();
   }
 
-  private async pass(): Promise<void> {
+  private async reconcileOnce(): Promise<void> {
     const { restores, cluster } = this.options;
-    const running = restores();
-    if (running === null) return;
-    const all = this.rounds.all('kvorumrestores').map(parseRestore);
+    const runner = restores();
+    if (runner === null) return;
+    const all = this.loop.all('kvorumrestores').map(parseRestore);
     for (const uid of this.written) if (!all.some((restore) => restore.uid === uid)) this.written.delete(uid);
     const own = all.filter((restore) => restore.cluster === cluster && !this.written.has(restore.uid));
-    const { busyWith } = running;
+    const { currentId } = runner;
     // Deleting the object cancels the restore.
-    if (busyWith !== null && !own.some(({ uid }) => uid === busyWith)) running.cancel();
-    for (const restore of own) if (!isRestoreFinished(restore)) await this.follow(restore, running);
+    if (currentId !== null && !own.some(({ uid }) => uid === currentId)) runner.cancel();
+    for (const restore of own) if (!isRestoreFinished(restore)) await this.updateProgress(restore, runner);
     // Skip finished restores, so that a failed status write does not block the next one.
-    const next = nextRestore(own.filter(({ uid }) => running.progress(uid) === null));
-    if (next !== null && running.busyWith === null) await this.begin(next, running);
+    const next = nextRestore(own.filter(({ uid }) => runner.progress(uid) === null));
+    if (next !== null && runner.currentId === null) await this.startRestore(next, runner);
   }
 
-  private async follow(restore: KvorumRestore, running: KeyRestoreRunner): Promise<void> {
-    const progress = running.progress(restore.uid);
+  private async updateProgress(restore: KvorumRestore, runner: KeyRestoreRunner): Promise<void> {
+    const progress = runner.progress(restore.uid);
     if (progress === null) return;
     const status = buildRestoreStatus(restore, progress, this.options.timers.wall());
     if (!(await this.write(restore, status)) || status.phase === 'Running') return;
     this.written.add(restore.uid);
     const isDone = status.phase === 'Done';
-    this.options.tell(
+    this.options.emit(
       isDone ? 'Normal' : 'Warning',
       isDone ? 'KeysRestored' : 'KeyRestoreFailed',
       `${restore.name}: ${isDone ? restoreEventMessage(restore, progress) : (status.message ?? '')}`,
     );
   }
 
-  private async begin(restore: KvorumRestore, running: KeyRestoreRunner): Promise<void> {
+  private async startRestore(restore: KvorumRestore, runner: KeyRestoreRunner): Promise<void> {
     const source = this.options.source();
-    if (source === null || restore.isBroughtBack || restore.problem !== '') {
+    if (source === null || restore.isFromVelero || restore.problem !== '') {
       const invalid = `${restore.problem}. Nothing was restored.`;
-      const why = restore.isBroughtBack ? restoredByVeleroMessage : source === null ? noTarget : invalid;
-      const refused = rejectedRestoreStatus(restore, why, this.options.timers.wall());
+      const reason = restore.isFromVelero ? restoredByVeleroMessage : source === null ? noTarget : invalid;
+      const refused = rejectedRestoreStatus(restore, reason, this.options.timers.wall());
       if (await this.write(restore, refused)) this.written.add(restore.uid);
       return;
     }
     const { uid: id, name, backup, atMs, prefix, existing, isDryRun, status } = restore;
-    const store = restore.store === '' ? source.store : restore.store;
-    const wish = { id, target: source.target, store, backup, atMs, prefix, existing, isDryRun };
-    running.begin(wish, parseRestoreProgress(restore));
+    const sourceCluster = restore.sourceCluster === '' ? source.sourceCluster : restore.sourceCluster;
+    const request = { id, target: source.target, sourceCluster, backup, atMs, prefix, existing, isDryRun };
+    runner.start(request, parseRestoreProgress(restore));
     const isNew = status.startedAt === undefined;
     const what = isDryRun ? 'dry run started' : 'restore started';
-    if (isNew) this.options.tell('Normal', 'KeyRestoreStarted', `${name}: ${what}`);
-    await this.follow(restore, running);
+    if (isNew) this.options.emit('Normal', 'KeyRestoreStarted', `${name}: ${what}`);
+    await this.updateProgress(restore, runner);
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
@@ -104,7 +104,7 @@ export class RestoreReconciler {
     const isEqual = ([name, value]: [string, unknown]) =>
       JSON.stringify(value ?? null) === JSON.stringify(known[name] ?? null);
     if (Object.entries(status).every(isEqual)) return true;
-    const reply = await patchStatus(this.options, 'kvorumrestores', restore.name, { status });
-    return reply.type === 'done';
+    const response = await patchStatus(this.options, 'kvorumrestores', restore.name, { status });
+    return response.type === 'done';
   }
 }

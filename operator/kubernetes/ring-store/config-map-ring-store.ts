@@ -46,18 +46,18 @@ export class ConfigMapRingStore implements RingStore {
     notes: RingMetadata,
     done: (result: RingUpdateOutcome) => void,
   ): void {
-    void this.write(expected, { record, notes }).then((reply) => done(this.outcome(reply)));
+    void this.write(expected, { record, notes }).then((response) => done(this.outcome(response)));
   }
 
   private async read(): Promise<RingLoadOutcome> {
     const { transport, timeoutMs, name } = this.options;
-    const reply = await transport.request({ method: 'GET', path: this.path(), timeoutMs });
-    if (isNotFound(reply, name)) return { status: 'absent' };
-    if (reply.type !== 'done') return { status: 'failed', reason: describeApiFailure(reply) };
-    return this.take(reply.body as ConfigMap);
+    const response = await transport.request({ method: 'GET', path: this.path(), timeoutMs });
+    if (isNotFound(response, name)) return { status: 'absent' };
+    if (response.type !== 'done') return { status: 'failed', reason: describeApiFailure(response) };
+    return this.parse(response.body as ConfigMap);
   }
 
-  private async take(object: ConfigMap): Promise<RingLoadOutcome> {
+  private async parse(object: ConfigMap): Promise<RingLoadOutcome> {
     const revision = object.metadata?.resourceVersion ?? '';
     if (revision === '') return { status: 'failed', reason: 'the answer is no ConfigMap' };
     let ring: DecodedRing;
@@ -88,8 +88,8 @@ export class ConfigMapRingStore implements RingStore {
    * owner.
    */
   private async adopt(ring: DecodedRing, revision: Revision): Promise<RingLoadOutcome> {
-    const reply = await this.write(revision, ring);
-    const outcome = this.outcome(reply);
+    const response = await this.write(revision, ring);
+    const outcome = this.outcome(response);
     if (outcome.status === 'swapped') return { status: 'loaded', ...ring, revision: outcome.revision };
     const reason = outcome.status === 'conflict' ? 'it changes' : outcome.reason;
     return { status: 'failed', reason: `ConfigMap ${this.options.name} cannot be taken over: ${reason}` };
@@ -115,20 +115,20 @@ export class ConfigMapRingStore implements RingStore {
     return transport.request({ method: 'PUT', path: this.path(), query, body, timeoutMs });
   }
 
-  private outcome(reply: ApiResponse): RingUpdateOutcome {
-    if (reply.type === 'done') {
-      const revision = (reply.body as ConfigMap).metadata?.resourceVersion ?? '';
+  private outcome(response: ApiResponse): RingUpdateOutcome {
+    if (response.type === 'done') {
+      const revision = (response.body as ConfigMap).metadata?.resourceVersion ?? '';
       return revision === ''
         ? { status: 'unknown', reason: 'an answer without resourceVersion' }
         : { status: 'swapped', revision };
     }
-    if (reply.type === 'refused' && reply.status === 409) {
-      const { reason } = parseStatusDetails(reply.body);
+    if (response.type === 'refused' && response.status === 409) {
+      const { reason } = parseStatusDetails(response.body);
       if (reason === 'Conflict' || reason === 'AlreadyExists') return { status: 'conflict' };
     }
     // A missing ConfigMap is not at the expected revision either.
-    if (isNotFound(reply, this.options.name)) return { status: 'conflict' };
-    return { status: 'unknown', reason: describeApiFailure(reply) };
+    if (isNotFound(response, this.options.name)) return { status: 'conflict' };
+    return { status: 'unknown', reason: describeApiFailure(response) };
   }
 
   private path(): string {

@@ -12,7 +12,7 @@ const plainKey = 'ring.json';
 const packedKey = 'ring.json.gz';
 /** Maximum size of a ring that is stored uncompressed. */
 export const maxUncompressedBytes = 256 * 1024;
-const unpackedBytesMax = 64 * 1024 * 1024;
+const maxUnpackedBytes = 64 * 1024 * 1024;
 
 const notesKey = 'notes.json';
 
@@ -25,9 +25,10 @@ export type RingContents = Pick<ConfigMap, 'data' | 'binaryData'>;
 
 export function encodeRingContents({ record, notes }: DecodedRing): RingContents {
   const json = JSON.stringify(toPersistedRing(record));
-  const beside: Record<string, string> = notes === null ? {} : { [notesKey]: JSON.stringify(notes) };
-  if (Buffer.byteLength(json) <= maxUncompressedBytes) return { data: { [plainKey]: json, ...beside } };
-  return { data: beside, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
+  const metadataEntry: Record<string, string> = notes === null ? {} : { [notesKey]: JSON.stringify(notes) };
+  if (Buffer.byteLength(json) <= maxUncompressedBytes)
+    return { data: { [plainKey]: json, ...metadataEntry } };
+  return { data: metadataEntry, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
 }
 
 /** Decodes the ring and its metadata. Throws a descriptive error if the ring is invalid. */
@@ -38,11 +39,11 @@ export function decodeRingContents(contents: RingContents): DecodedRing {
     throw new Error(`it must have exactly one of ${plainKey} and ${packedKey}`);
   }
   const record = parseRing(plain ?? unpack(packed ?? ''));
-  return { record, notes: notesIn(contents.data?.[notesKey]) };
+  return { record, notes: parseMetadata(contents.data?.[notesKey]) };
 }
 
 /** Parses the ring's metadata. The ring does not depend on it, so malformed metadata is treated as absent. */
-function notesIn(json: string | undefined): RingMetadata | null {
+function parseMetadata(json: string | undefined): RingMetadata | null {
   try {
     return json === undefined ? null : parseRingMetadata(JSON.parse(json));
   } catch {
@@ -51,6 +52,6 @@ function notesIn(json: string | undefined): RingMetadata | null {
 }
 
 function unpack(packed: string): string {
-  const bytes = gunzipSync(Buffer.from(packed, 'base64'), { maxOutputLength: unpackedBytesMax });
+  const bytes = gunzipSync(Buffer.from(packed, 'base64'), { maxOutputLength: maxUnpackedBytes });
   return bytes.toString('utf8');
 }

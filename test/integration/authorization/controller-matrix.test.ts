@@ -43,12 +43,12 @@ let backupsStarted = 0;
 const backups = {
   authorize: createBackupAuthorizer(testKeys, () => workerUrls),
   backups: {
-    begin: () => ({ id: `backup-${(backupsStarted += 1)}` }),
+    start: () => ({ id: `backup-${(backupsStarted += 1)}` }),
     progress: (id: string) => ({ id }),
     current: null,
     recent: [],
   },
-  ...{ scheduled: null, log: { restorable: null }, target: parseTarget('/backups'), recipients: [] },
+  ...{ scheduler: null, log: { restorable: null }, target: parseTarget('/backups'), recipients: [] },
 } as unknown as BackupRoutesOptions;
 
 function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
@@ -59,7 +59,7 @@ function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
   const { viewers } = new StatusPage({
     streamId: 'stream',
     source: { controller: 'c', heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => 'c' },
-    askWorker: () => Promise.reject(new Error('there are no workers')),
+    fetchActivity: () => Promise.reject(new Error('there are no workers')),
     timers: new SystemTimers(),
   });
   const write = (line: string) => void logLines.push(line);

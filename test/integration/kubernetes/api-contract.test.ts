@@ -279,7 +279,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
           labels: {},
           owner: () => null,
           identity,
-          hasEnded: () => Promise.resolve(false),
+          hasExited: () => Promise.resolve(false),
           watchHolder: () => () => undefined,
           durationMs: 50_000,
           retryMs: 100,

@@ -27,7 +27,7 @@ class BackupsAtHand {
   surveyFailure = '';
   private readonly known = new Map<string, BackupProgress>();
 
-  begin(wish: BackupRequest): { id: string } {
+  start(wish: BackupRequest): { id: string } {
     this.wishes.push(wish);
     const id = `2026-${this.wishes.length}`;
     const times = { begunAtMs: startOfTime, endedAtMs: 0, markMs: null };
@@ -54,7 +54,7 @@ class BackupsAtHand {
     return this.known.get(id) ?? null;
   }
 
-  survey(_target: TargetSpec, keep: RetentionCounts | null, done: (survey: BackupListing) => void): void {
+  list(_target: TargetSpec, keep: RetentionCounts | null, done: (survey: BackupListing) => void): void {
     this.surveys.push(keep);
     done({ type: 'surveyed', run: '', reason: this.surveyFailure, backups: [], expired: this.expired });
   }
@@ -90,10 +90,10 @@ function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}
         return () => (isCancelled = true);
       },
     },
-    ...{ namespace: 'default', cluster: 'kv', target: () => target, measured },
+    ...{ namespace: 'default', cluster: 'kv', target: () => target, stats: measured },
     backups: () => made as unknown as BackupRunner,
     tests: null,
-    tell: (_type, reason, text) => told.push(`${reason}: ${text}`),
+    emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
     warn: () => undefined,
   });
   keeper.start();
@@ -139,7 +139,7 @@ describe('KvorumBackup', () => {
     startKeeper();
     await reached(() => statusOf('one')?.phase === 'Running');
     expect(backups.wishes).toEqual([
-      { target: place, withinMs: 2 * hourMs, keepUntilMs: Date.parse('2027-03-01T00:00:00Z') },
+      { target: place, timeoutMs: 2 * hourMs, keepUntilMs: Date.parse('2027-03-01T00:00:00Z') },
     ]);
     expect(statusOf('one')).toMatchObject({ progress: '3/8', size: '1.0 MB' });
     backups.end('Completed');
@@ -195,7 +195,7 @@ describe('KvorumBackup', () => {
 
   it('is no longer tracked in memory after it is deleted', async () => {
     create('KvorumBackup', 'one', {});
-    const tracked = Reflect.get(startKeeper(), 'told') as Set<string>;
+    const tracked = Reflect.get(startKeeper(), 'notified') as Set<string>;
     await reached(() => statusOf('one')?.phase === 'Running');
     backups.end('Completed');
     await time.run(10_000);

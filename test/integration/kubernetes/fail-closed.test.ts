@@ -209,7 +209,7 @@ describe('an invalid value is reported and never replaced by a weaker default', 
     [
       'clients.allowUnauthenticatedLoopback',
       { clients: { allowUnauthenticatedLoopback: 'false' } },
-      { localDoor: false },
+      { allowUnauthenticatedLoopback: false },
     ],
     ['clients.issuerRef', { clients: { issuerRef: 'company-ca' } }, {}],
     ['clients', { clients: 'enforce' }, { auth: 'enforce', tls: 'required' }],
@@ -245,7 +245,7 @@ it('auxiliary pods require the cluster key even if clients are not authenticated
     replicas: 1,
   });
   const target = cluster.spec.backup.target ?? { folder: '' };
-  const job = testRestoreJob(cluster, { name: 'test', backup: 'a', target, identity: '' });
+  const job = testRestoreJob(cluster, { name: 'test', backup: 'a', target, decryptionSecret: '' });
   for (const pod of [(server?.body as StatefulSet).spec?.template?.spec, job.spec?.template?.spec]) {
     expect(requiresClusterKey(pod)).toBe(true);
     const key = pod?.volumes?.find(({ secret }) => secret?.secretName === 'kv-cluster-key');

@@ -62,8 +62,8 @@ class Operator {
       transport: this.transport,
       timers: timers(),
       ...{ namespace: 'default', cluster: 'kv', restores: () => this.restores },
-      source: () => ({ target: { folder: '/backups' }, store: 'default/kv' }),
-      tell: (_type, reason, text) => told.push(`${reason}: ${text}`),
+      source: () => ({ target: { folder: '/backups' }, sourceCluster: 'default/kv' }),
+      emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
       warn: () => undefined,
     });
     this.keeper.start();
@@ -84,7 +84,7 @@ class Operator {
   /** Delivers a report from the worker that received the latest command. */
   report(report: Partial<KeyRestoreReport>): void {
     const { worker, order } = lastWork();
-    this.restores.reported(worker, {
+    this.restores.handleReport(worker, {
       ...{ run: order.run, state: 'working', reason: '', id: '2026', instantMs, partitions: 8, done: 0 },
       ...{ counts: emptyKeyRestoreCounts, changed: [], kept: [], ...report },
     });
@@ -180,7 +180,7 @@ describe('KvorumRestore', () => {
     await reached(() => asked() === 1);
     first.report({ done: 3, counts: { ...emptyKeyRestoreCounts, created: 5 } });
     const { worker } = lastWork();
-    first.restores.disconnected(worker);
+    first.restores.handleDisconnect(worker);
     await reached(() => asked() === 2);
     expect(lastWork().worker).not.toBe(worker);
     // Uses the same point in time, even if newer backups exist by now.
@@ -233,6 +233,6 @@ describe('KvorumRestore', () => {
     const path = `/${group}/namespaces/default/kvorumrestores/one`;
     api.handle({ method: 'DELETE', path, query: {} });
     await reached(() => sent.at(-1)?.order.type === 'end');
-    expect(operator.restores.busyWith).toBeNull();
+    expect(operator.restores.currentId).toBeNull();
   });
 });

@@ -191,7 +191,7 @@ export class ModelCluster implements WorkerDependencies {
       leaseDurationMs: 6_000,
       leaseRetryMs: 1_000,
       limits: defaultLimits,
-      createLinks: (id, _clusterId, _limits, inbox) => this.links(id, inbox),
+      createConnections: (id, _clusterId, _limits, inbox) => this.links(id, inbox),
       watchProcess: (address, ended) => this.watchOperator(address.host, ended),
       port: 8080,
       log: {
@@ -200,10 +200,10 @@ export class ModelCluster implements WorkerDependencies {
         warn: (message, fields) =>
           this.log.push(`${this.now} ${identity} WARN ${message} ${JSON.stringify(fields)}`),
       },
-      tell: () => undefined,
-      recall: (events) => recalled.push(...events.map(({ reason }) => reason)),
+      emit: () => undefined,
+      mergeEvents: (events) => recalled.push(...events.map(({ reason }) => reason)),
       ...{ definitions, managesDefinitions },
-      readPublic: () => Promise.reject(new Error('there is nothing outside')),
+      fetchPublic: () => Promise.reject(new Error('there is nothing outside')),
     });
     const started = Object.assign(process, { operator, transport, kill, recalled });
     this.operators.push(started);

@@ -51,7 +51,7 @@ async function keep(tests: TestRestoreReconciler, durationMs: number): Promise<v
     const schedules = api.all(`${group}/kvorumbackupschedules`).map((one) => parseSchedule(one as object));
     const backups = api.all(`${group}/kvorumbackups`).map((one) => parseBackup(one as object));
     let isDone = false;
-    void tests.pass(schedules, backups).then(() => (isDone = true));
+    void tests.reconcileOnce(schedules, backups).then(() => (isDone = true));
     await time.runUntil(() => isDone, 10_000);
     await time.run(60_000);
   }
@@ -62,8 +62,8 @@ function started(): TestRestoreReconciler {
   return new TestRestoreReconciler({
     transport: new MemoryTransport(api, time, {}),
     timers: { now: () => time.now(), wall: () => startOfTime + time.now(), after: () => () => undefined },
-    ...{ namespace: 'default', cluster: () => cluster, measured },
-    tell: (_type, reason, text) => told.push(`${reason}: ${text}`),
+    ...{ namespace: 'default', cluster: () => cluster, stats: measured },
+    emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
     warn: (message, fields) => told.push(`${message} ${JSON.stringify(fields)}`),
   });
 }

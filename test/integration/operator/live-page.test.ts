@@ -101,7 +101,7 @@ beforeEach(async () => {
   };
   const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
   feed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
-  viewers = new SseClients({ feed, timers, viewersMax, stuckMs: 2_000 });
+  viewers = new SseClients({ feed, timers, maxViewers: viewersMax, stuckMs: 2_000 });
   const status = {
     status: () => never(),
     ring: () => null,
@@ -222,7 +222,7 @@ describe('the event stream', () => {
     viewer.close();
     await until('its end', () => viewers.count === 1);
     log.add('Normal', 'R', 'while it was away');
-    await until('the feed', () => feed.newest !== first?.id);
+    await until('the feed', () => feed.latestId !== first?.id);
     const back = await view('', { 'Last-Event-ID': first?.id ?? '' });
     const asked = await view(`?after=${first?.id ?? ''}`);
     for (const again of [back, asked]) {

@@ -25,7 +25,7 @@ beforeAll(async () => {
   const page = new StatusPage({
     streamId: 'stream',
     source: { controller, heartbeatTimeoutMs: 1_500, controllerView: () => null, active: () => active },
-    askWorker: () => Promise.reject(new Error('nobody')),
+    fetchActivity: () => Promise.reject(new Error('nobody')),
     timers: new SystemTimers(),
   });
   const status = () => {

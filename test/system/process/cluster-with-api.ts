@@ -86,9 +86,9 @@ export class ClusterWithApi {
     const transport = new ClientTransport(this.face.config);
     const host = new ControllerHost({
       ...{ transport, timers, identity: 'operator', limits: defaultLimits, keys: testKeys },
-      measurements: new OperatorStats(),
-      note: () => undefined,
-      createLinks: (id, cluster, limits, inbox) => {
+      stats: new OperatorStats(),
+      onLogEvent: () => undefined,
+      createConnections: (id, cluster, limits, inbox) => {
         const self = { id, clusterId: clusterIdOf(cluster), storeId: '', bootCount: 0, pid: 0 };
         const runId = formatBootId(id, home, localCapabilities);
         return new TcpWorkerConnections(
@@ -118,13 +118,13 @@ export class ClusterWithApi {
       ...place,
       ...{ source, watches, host },
       schemaVersion: () => 0,
-      readPublic,
+      fetchPublic: readPublic,
       info: warn,
     });
     this.operator = { host, access, watches };
     watches.start();
     await eventually('the KvorumCluster', () => Promise.resolve(watches.clusters.get(name)));
-    const cluster = parseKvorumCluster(watches.clusters.get(name) ?? {}, null, { home });
+    const cluster = parseKvorumCluster(watches.clusters.get(name) ?? {}, null, { deploymentId: home });
     host.ensure(cluster, this.expected());
     await eventually('a ring', () =>
       Promise.resolve(host.ring()?.partitions.every(({ epoch }) => epoch > 0) === true || undefined),
@@ -146,7 +146,7 @@ export class ClusterWithApi {
   /** Creates a backup as the operator does for a KvorumBackup. */
   async backUp(folder: string): Promise<void> {
     const backups = this.operator?.host.backups();
-    const begun = backups?.begin({ target: { folder }, withinMs: 60_000, keepUntilMs: 0 });
+    const begun = backups?.start({ target: { folder }, timeoutMs: 60_000, keepUntilMs: 0 });
     if (begun === undefined || 'refused' in begun) throw new Error(begun?.refused ?? 'there is no operator');
     await eventually('a good backup', () =>
       Promise.resolve(backups?.progress(begun.id)?.phase === 'Completed' || undefined),
@@ -158,9 +158,9 @@ export class ClusterWithApi {
     const { operator } = this;
     this.restores = new RestoreReconciler({
       ...{ transport: new ClientTransport(this.face.config), timers: new SystemTimers() },
-      ...{ namespace, cluster: name, tell: () => undefined, warn: () => undefined },
+      ...{ namespace, cluster: name, emit: () => undefined, warn: () => undefined },
       restores: () => operator?.host.keyRestores() ?? null,
-      source: () => ({ target: { folder }, store: `${namespace}/${name}` }),
+      source: () => ({ target: { folder }, sourceCluster: `${namespace}/${name}` }),
     });
     this.restores.start();
   }

@@ -35,7 +35,7 @@ function isRejected(pattern: string): boolean {
   const subjects = [{ serviceAccount: { namespace: '*', name: '*' } }];
   const spec = { subjects, rules: [{ keys: [pattern], verbs: ['read'] }] };
   const object = { metadata: { name: 'teams' }, spec };
-  return parseAccessObjects([object]).refused.has('teams');
+  return parseAccessObjects([object]).rejected.has('teams');
 }
 
 it.each([

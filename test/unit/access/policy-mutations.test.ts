@@ -122,13 +122,13 @@ describe('the documents of a token issuer', () => {
     const keys = new IssuerKeyFetcher({
       transport: transport as ApiTransport,
       timers: new SystemTimers(),
-      readPublic: (url) => Promise.resolve(documentAt(url)),
+      fetchPublic: (url) => Promise.resolve(documentAt(url)),
       changed: () => undefined,
       warn: () => undefined,
     });
-    keys.look([oidc], before);
+    keys.get([oidc], before);
     await new Promise((resolve) => setImmediate(resolve));
-    return keys.look([oidc], before);
+    return keys.get([oidc], before);
   }
 
   async function check(configuration: unknown, keySet: unknown): Promise<number> {

@@ -20,32 +20,32 @@ it('tracks the state of daily backups through success, failure and delay', () =>
   expect(at(0)).toMatchObject({ state: 'none', message: 'Backups are disabled' });
   measured.hasTarget = true;
   expect(at(0)).toMatchObject({ state: 'unknown' });
-  measured.lookFailure = 'AccessDenied';
+  measured.listError = 'AccessDenied';
   expect(at(0)).toMatchObject({
     state: 'failed',
     message: expect.stringContaining('AccessDenied') as unknown,
   });
-  measured.scheduled(dayMs, startMs);
-  measured.found([]);
+  measured.setSchedule(dayMs, startMs);
+  measured.recordListing([]);
   expect(at(1)).toMatchObject({ state: 'none', message: 'Waiting for the first scheduled backup' });
   expect(at(1.2)).toMatchObject({
     state: 'late',
     message: 'There is no successful backup; the next was due at 2026-01-02T02:24:00Z',
   });
-  measured.over(ended('Completed', startMs + dayMs));
+  measured.recordBackup(ended('Completed', startMs + dayMs));
   expect(at(2)).toMatchObject({
     ...{ state: 'good', message: 'The latest successful backup is from 2026-01-02T00:00:00Z' },
     ...{ lastSuccessAtMs: startMs + dayMs, lastSuccessBytes: 7, recoveryWindow: null },
   });
-  measured.over(ended('Failed', 0, 'AccessDenied.'));
+  measured.recordBackup(ended('Failed', 0, 'AccessDenied.'));
   expect(at(2)).toMatchObject({
     state: 'failed',
     message:
       'The last backup failed: AccessDenied. The latest successful backup is from 2026-01-02T00:00:00Z',
   });
-  measured.over(ended('Partial', 0, 'partition 1 has no primary'));
+  measured.recordBackup(ended('Partial', 0, 'partition 1 has no primary'));
   expect(at(2)).toMatchObject({ state: 'failed', message: expect.stringContaining('partial') as unknown });
-  measured.over(ended('Completed', startMs + dayMs));
+  measured.recordBackup(ended('Completed', startMs + dayMs));
   expect(at(2).state).toBe('good');
   expect(at(2.2).state).toBe('late');
 });
@@ -54,7 +54,7 @@ it('reports the existing backups and the recovery window after a restart', () =>
   const measured = new BackupStats();
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;
-  measured.found([summary, { ...summary, outcome: 'partial', markMs: startMs + dayMs }]);
+  measured.recordListing([summary, { ...summary, outcome: 'partial', markMs: startMs + dayMs }]);
   const log = Object.assign(new LogArchiveStats(), { fromMs: startMs - dayMs, markedMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
@@ -67,18 +67,18 @@ it('reports what the target contains now, unless the listing predates the last b
   const backups = new BackupStats();
   backups.hasTarget = true;
   const health = () => backupHealth({ backups, log: noLog }, startMs);
-  backups.over(ended('Completed', startMs));
-  backups.found([], startMs - 1);
+  backups.recordBackup(ended('Completed', startMs));
+  backups.recordListing([], startMs - 1);
   expect(health().state).toBe('good');
-  backups.lookFailure = 'AccessDenied';
+  backups.listError = 'AccessDenied';
   expect(health().state).toBe('failed');
-  backups.found([], startMs + 1);
+  backups.recordListing([], startMs + 1);
   expect(health()).toMatchObject({
     state: 'failed',
     lastSuccessAtMs: 0,
     message: expect.stringContaining('disappeared') as unknown,
   });
-  backups.over(ended('Completed', startMs + 2));
+  backups.recordBackup(ended('Completed', startMs + 2));
   expect(health().state).toBe('good');
   backups.useTarget('another');
   expect(health()).toMatchObject({ state: 'unknown', lastSuccessAtMs: 0 });
@@ -86,9 +86,9 @@ it('reports what the target contains now, unless the listing predates the last b
 
 it('is late when the latest restore point exceeds the objective', () => {
   const backups = new BackupStats();
-  backups.over(ended('Completed', startMs));
+  backups.recordBackup(ended('Completed', startMs));
   const log = Object.assign(new LogArchiveStats(), { latestPointMs: startMs, problem: 'AccessDenied.' });
-  log.wanted(startMs, 60_000);
+  log.recordActive(startMs, 60_000);
   expect(backupHealth({ backups, log }, startMs + 60_000).state).toBe('good');
   expect(backupHealth({ backups, log }, startMs + 106_000)).toMatchObject({
     state: 'late',

@@ -21,12 +21,12 @@ function start(keepMs: number) {
   const measured = new BackupStats();
   const sent: (BackupCommand & { worker: string })[] = [];
   const backups = new BackupRunner({
-    ...{ clusterId: 'c', home: '', release: '0', clock, measured },
+    ...{ clusterId: 'c', deploymentId: '', release: '0', clock, stats: measured },
     view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
-    takeMark: () => undefined,
+    takeCut: () => undefined,
     send: (worker, order) =>
       sent.push({ worker, ...decode(backupCommandCodec, encode(backupCommandCodec, order)) }),
-    note: () => undefined,
+    log: () => undefined,
   });
   backups.configure({ target, keepMs });
   return { backups, clock, facts, measured, sent };
@@ -35,9 +35,9 @@ function start(keepMs: number) {
 it('sends prune commands only to upgraded workers', () => {
   const { backups, facts, sent } = start(1_000);
   const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
-  backups.survey(target, keep, () => undefined);
+  backups.list(target, keep, () => undefined);
   Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.rpo' });
-  backups.survey(target, keep, () => undefined);
+  backups.list(target, keep, () => undefined);
   expect(sent).toMatchObject([
     { worker: 'a', type: 'survey', keep: null, logMs: null },
     { worker: 'c', type: 'prune', keep, logMs: 1_000 },
@@ -49,7 +49,7 @@ it.each([
   ['/backups/', true],
 ])('a backup to %s affects the health of the configured target: %s', (folder, affects) => {
   const { backups, measured } = start(1_000);
-  backups.begin({ target: { folder }, withinMs: 1_000, keepUntilMs: 0 });
+  backups.start({ target: { folder }, timeoutMs: 1_000, keepUntilMs: 0 });
   backups.stop();
   expect(measured.ended.failed).toBe(1);
   expect(measured.failure !== '').toBe(affects);
@@ -57,7 +57,7 @@ it.each([
 
 it('lists the target periodically if the log is not archived', () => {
   const { backups, clock, sent } = start(0);
-  backups.survey(target, null, () => undefined);
+  backups.list(target, null, () => undefined);
   clock.advance(600_000);
   backups.tick();
   backups.tick();

@@ -18,13 +18,13 @@ it('starts backups when due, prunes only after a success, and reports an overdue
   let phase: BackupPhase = 'Running';
   const backups = {
     isIdle: true,
-    begin() {
+    start() {
       begunAt.push(Math.floor(timers.now() / minuteMs));
       phase = 'Running';
       return { id: String(begunAt.length) };
     },
     progress: () => ({ phase, endedAtMs: phase === 'Running' ? 0 : 1 }) as BackupProgress,
-    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
+    list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
       surveys.push(keep);
       const before = [madeAt(startMs - 43 * minuteMs)];
       done({ type: 'surveyed', run: '', reason: '', backups: before, expired: [] } as never);
@@ -32,7 +32,7 @@ it('starts backups when due, prunes only after a success, and reports an overdue
   };
   const measured = new BackupStats();
   const keep = parseRetentionCounts('last=2');
-  const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
+  const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
   new BackupScheduler(schedule, backups, timers, measured).start();
   timers.advance(16 * minuteMs);
   expect(begunAt).toEqual([]);
@@ -48,7 +48,7 @@ it('starts backups when due, prunes only after a success, and reports an overdue
   phase = 'Completed';
   timers.advance(minuteMs);
   expect(surveys).toEqual([null, null, keep]);
-  measured.over({ phase, markMs: timers.wall(), bytes: 1 } as BackupProgress);
+  measured.recordBackup({ phase, markMs: timers.wall(), bytes: 1 } as BackupProgress);
   expect(measured.lateMs(timers.wall() + minuteMs)).toBe(0);
 });
 
@@ -61,12 +61,12 @@ it.each([
   let begun = 0;
   const made = {
     isIdle: true,
-    begin: () => ({ id: String((begun += 1)) }),
+    start: () => ({ id: String((begun += 1)) }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    survey: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
+    list: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
       done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
   };
-  const schedule = { target: { folder: '/x' }, times: '0 2 * * *', keep: parseRetentionCounts('last=2') };
+  const schedule = { target: { folder: '/x' }, cron: '0 2 * * *', keep: parseRetentionCounts('last=2') };
   new BackupScheduler(schedule, made, timers, new BackupStats()).start();
   timers.advance(10 * minuteMs);
   expect(begun).toBe(expected);
@@ -80,9 +80,9 @@ it.each([
   const surveys: (RetentionCounts | null)[] = [];
   const backups = {
     isIdle: true,
-    begin: () => ({ id: '1' }),
+    start: () => ({ id: '1' }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    survey(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
+    list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
       const index = surveys.push(keep) - 1;
       const survey = {
         reason: failures[index] ?? '',
@@ -92,7 +92,7 @@ it.each([
     },
   };
   const keep = parseRetentionCounts('last=2');
-  const schedule = { target: { folder: '/x' }, times: '17 * * * *', keep };
+  const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
   new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
   timers.advance(30 * minuteMs);
   expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);

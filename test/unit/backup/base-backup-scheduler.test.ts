@@ -13,11 +13,11 @@ function withoutBase(): (fromS: number, toS: number) => number[] {
   const startedAtS: number[] = [];
   const backups = {
     current: null,
-    survey: (_target: unknown, _policy: unknown, done: (found: object) => void) =>
+    list: (_target: unknown, _policy: unknown, done: (found: object) => void) =>
       done({ reason: '', backups: [] }),
-    begin: () => ({ id: String(startedAtS.push(now / 1_000)) }),
+    start: () => ({ id: String(startedAtS.push(now / 1_000)) }),
   };
-  const options = { clock: { now: () => now }, measured: {}, backups, note: () => undefined };
+  const options = { clock: { now: () => now }, stats: {}, backups, log: () => undefined };
   const archive = { sinceMs: 1, markedMs: 1, refusedSince: null, baseId: '' };
   const target = present(parseTarget('/backups'));
   const scheduler = new BaseBackupScheduler(

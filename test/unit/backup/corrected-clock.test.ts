@@ -26,11 +26,11 @@ it('continues the schedule of a single-host cluster after a clock correction', (
   let begun = 0;
   const backups = {
     isIdle: true,
-    begin: () => ({ id: String((begun += 1)) }),
+    start: () => ({ id: String((begun += 1)) }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    survey: () => undefined,
+    list: () => undefined,
   };
-  const schedule = { target: { folder: '/x' }, times, keep: emptyRetentionCounts };
+  const schedule = { target: { folder: '/x' }, cron: times, keep: emptyRetentionCounts };
   new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
   timers.aheadMs = 0;
   timers.advance(hourMs);
@@ -39,7 +39,7 @@ it('continues the schedule of a single-host cluster after a clock correction', (
 
 it('continues a Kubernetes backup schedule after a clock correction, without duplicates', () => {
   const madeAt = (time: number) => ({ status: { lastScheduleTime: new Date(time).toISOString() } });
-  const schedule = { times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
+  const schedule = { cron: times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;
   const due = (lastScheduleTime: number, wallMs: number) =>
     nextDueTime({ ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule, wallMs);

@@ -48,30 +48,38 @@ class Story {
         return running();
       },
       configure: () => undefined,
-      begin: () => {
+      start: () => {
         this.begun += 1;
         if (this.keepsRunning) this.running = { id: 'one' } as BackupProgress;
         return { id: 'one' };
       },
-      survey: (_target: unknown, _keep: unknown, done: (survey: BackupListing) => void) =>
+      list: (_target: unknown, _keep: unknown, done: (survey: BackupListing) => void) =>
         done({ type: 'surveyed', run: '', reason: '', backups: this.stored, expired: [] } as never),
     };
     this.log = new LogArchiveRunner({
-      ...{ id: 'controller', clusterId: 'c', home: '', release: '0', clock: timers, measured, backups },
+      ...{
+        id: 'controller',
+        clusterId: 'c',
+        deploymentId: '',
+        release: '0',
+        clock: timers,
+        stats: measured,
+        backups,
+      },
       view: () => seen,
-      takeMark: (done) => done(logs.takeMark(timers.wall())),
+      takeCut: (done) => done(logs.takeMark(timers.wall())),
       send: (worker, order) => {
         this.orders.push(order.type);
         this.run = order.run;
         workers.get(worker)?.take(order);
       },
-      note: () => undefined,
+      log: () => undefined,
     });
   }
 
   /** Archives the log until it has a base backup. */
   withBase(): this {
-    this.log.want(wish);
+    this.log.configure(wish);
     this.goOn(10);
     this.completeBackup('first');
     return this;
@@ -94,7 +102,7 @@ class Story {
       this.timers.advance(250);
       this.log.tick();
       for (const [id, worker] of this.workers)
-        for (const report of worker.work()) this.log.reported(id, report);
+        for (const report of worker.work()) this.log.handleReport(id, report);
     }
   }
 }
@@ -103,7 +111,7 @@ it('starts a base backup only if the log archive has none', () => {
   const story = new Story();
   story.goOn(10);
   expect(story.logs.marks).toEqual([]);
-  story.log.want(wish);
+  story.log.configure(wish);
   story.goOn(10);
   expect(story.logs.marks).toHaveLength(1);
   expect(story.begun).toBe(1);
@@ -129,7 +137,7 @@ it('reports the recovery point lag, even while no restore point can be written',
 
 it('recovers automatically after the target was unreachable for a day', () => {
   const story = new Story();
-  story.log.want(wish);
+  story.log.configure(wish);
   story.goOn(10);
   story.stored.push({ outcome: 'good', markMs: story.timers.wall() });
   story.goOn(60);
@@ -165,12 +173,12 @@ it('recovers automatically after the target was unreachable for a day', () => {
 
 it('leaves workers archiving when the controller stops, and stops them when it is disabled', () => {
   const story = new Story();
-  story.log.want(wish);
+  story.log.configure(wish);
   story.goOn(10);
   story.log.stop();
   expect(story.orders).not.toContain('end');
   story.goOn(10);
-  story.log.want(null);
+  story.log.configure(null);
   story.goOn(1);
   expect(story.orders.at(-1)).toBe('end');
   expect(story.measured.lagMs(story.timers.wall())).toBe(0);
@@ -188,7 +196,7 @@ it('keeps the latest restore point younger than the interval', () => {
 
 it('does not count restore points that have no base backup', () => {
   const story = new Story();
-  story.log.want(wish);
+  story.log.configure(wish);
   story.goOn(300);
   expect(story.logs.marks.length).toBeGreaterThan(3);
   expect(story.measured.missesObjective(story.timers.wall())).toBe(true);
@@ -196,7 +204,7 @@ it('does not count restore points that have no base backup', () => {
 
 it('reports a recovery window no longer than the log is retained', () => {
   const story = new Story();
-  story.log.want({ ...wish, keepMs: 600_000 });
+  story.log.configure({ ...wish, keepMs: 600_000 });
   story.goOn(10);
   story.completeBackup('first');
   story.goOn(3_700);
@@ -221,7 +229,7 @@ it.each(['missing', 'recipients'] as const)('takes one new base backup for the p
   story.goOn(1_800);
   if (problem === 'missing') story.stored.length = 0;
   const report = () =>
-    story.log.reported('a', { type: 'unusableBase', run: story.run, id: 'first', problem });
+    story.log.handleReport('a', { type: 'unusableBase', run: story.run, id: 'first', problem });
   report();
   story.goOn(1);
   expect(story.begun).toBe(2);

@@ -152,7 +152,11 @@ export class ModelCluster {
     const objects = this.objects.map(({ id, owner, keepUntilMs }) => {
       return { schedule: owner ?? '', keepUntilMs, status: { id } };
     });
-    const keep = retentionPolicy(schedules, objects, wallMs);
+    const keep = retentionPolicy(
+      schedules.map(({ name, keep }) => ({ name, retention: keep })),
+      objects,
+      wallMs,
+    );
     const { reason, expired } = await survey(target, { run: 'r', folder, wallMs, busy: '', keep, logMs });
     if (reason !== '') throw new Error(reason);
     this.objects = this.objects.filter(({ id, owner }) => owner === '' || !expired.includes(id));

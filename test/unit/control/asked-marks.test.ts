@@ -9,7 +9,7 @@ it('starts a new consistent cut for a request that arrives while one is in progr
   const cluster = settledCluster();
   const controller = cluster.controllers.get('c1');
   const toldAt: number[] = [];
-  const ask = () => controller?.takeMark(() => toldAt.push(cluster.now));
+  const ask = () => controller?.takeCut(() => toldAt.push(cluster.now));
   // Fake workers do not respond, so the cut fails after all of its retries, which takes a while.
   const begunAt = cluster.now;
   ask();

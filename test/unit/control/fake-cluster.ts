@@ -186,7 +186,7 @@ export class FakeCluster {
     const controller: Controller = new Controller({
       id: name,
       clusterId: 'cluster',
-      home: '',
+      deploymentId: '',
       limits: this.limits,
       partitionCount: this.partitionCount,
       replicationFactor: this.replicationFactor,
@@ -194,7 +194,7 @@ export class FakeCluster {
       restore: this.restoreError === '' ? '' : '{}',
       clock: { now: () => this.now, wall: () => (this.options.clockSetAt ?? 0) + this.now },
       ringStore: this.ringStore(() => this.controllers.get(name) === controller),
-      links: this.links(name),
+      connections: this.links(name),
       observe: (note) => this.notes.push({ ...note, at: this.now }),
       stop: (reason) => this.stops.push(reason),
     });

@@ -50,7 +50,7 @@ it('plans for any KvorumCluster without weakening its auth and TLS modes', async
     const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
-    const status = planStatus({ observation, ...plan, refusals: [] });
+    const status = planStatus({ observation, ...plan, rejections: [] });
     sameStatus(status ?? {}, cluster.status);
     JSON.stringify([plan.statefulSet, plan.supportingObjects, certificateRequest(cluster)]);
     JSON.stringify(parseAccessStatus(cluster.status));
@@ -66,8 +66,8 @@ it.each([
     (object: ApiObject) =>
       buildAccessStatus(object, {
         mode: 'enforce',
-        fault: '',
-        enforced: { text: '', isWhole: true },
+        problem: '',
+        enforced: { text: '', isComplete: true },
         wallMs,
       }),
   ],

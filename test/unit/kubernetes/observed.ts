@@ -71,7 +71,7 @@ export function observed(sketch: Sketch): ObservedState {
     statefulSet: replicas === null ? null : statefulSet(replicas, sketch.mark),
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
     claims: sketch.claims ?? [],
-    claimServers: sketch.claimServers ?? [],
+    pvcServers: sketch.claimServers ?? [],
     backup: sketch.backup ?? noBackup,
     certificateProblem: '',
     zones: sketch.zones === undefined ? null : new Map(Object.entries(sketch.zones)),
@@ -79,7 +79,7 @@ export function observed(sketch: Sketch): ObservedState {
       ring: noRing ? null : ringOfHolders(workers, sketch.copies),
       isRingAbsent: noRing,
       settled,
-      stopped: '',
+      haltReason: '',
       status: {
         ringVersion: 7,
         epochCounter: 7,

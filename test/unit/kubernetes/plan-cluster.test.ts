@@ -110,7 +110,7 @@ describe('workers', () => {
 describe('volumes', () => {
   it('are expanded to the requested size once they are bound', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' }), claim(2, { phase: 'Pending' })];
-    const { growth } = planCluster(
+    const { expansions: growth } = planCluster(
       observed({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}], claims }),
     );
     expect(growth).toEqual([{ claim: 'data-kv-worker-0', from: '10Gi', to: '20Gi' }]);
@@ -122,7 +122,7 @@ describe('volumes', () => {
       oversizedVolumeWarnings(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
     expect(told('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
     expect(told('20Gi')).toEqual([]);
-    expect(planCluster(observed({ workers: [{}, {}], claims })).growth).toEqual([]);
+    expect(planCluster(observed({ workers: [{}, {}], claims })).expansions).toEqual([]);
   });
 
   it.each<{ name: string; change: Partial<Sketch>; given: boolean }>([

@@ -6,11 +6,13 @@ import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { observed, type Sketch } from './observed.js';
 
-const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).withdrawals.map(({ pod }) => pod);
+const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).notReadyMarks.map(({ pod }) => pod);
 
 describe('marking pods not ready', () => {
   it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
-    const { withdrawals } = planCluster(observed({ workers: [{}, { state: 'unreachable' }, {}, {}] }));
+    const { notReadyMarks: withdrawals } = planCluster(
+      observed({ workers: [{}, { state: 'unreachable' }, {}, {}] }),
+    );
     expect(withdrawals).toEqual([
       {
         pod: 'kv-worker-1',

@@ -22,10 +22,10 @@ describe('the restore source of a KvorumCluster', () => {
   it('is passed to the workers in a format that they can parse', () => {
     const { restore } = clusterOf({ restore: fromBucket }).spec;
     const place = { s3: { ...s3, region: '', endpoint: '' } };
-    expect(parseRestoreSpec(restore?.wanted ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
+    expect(parseRestoreSpec(restore?.spec ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
     const claim = clusterOf({ restore: fromClaim }).spec.restore;
     const handedOut = { name: 'backups', folder: '/nightly', host: 'kv-restored', port: 7_410 };
-    expect(parseRestoreSpec(claim?.wanted ?? '')?.target).toEqual({ claim: handedOut });
+    expect(parseRestoreSpec(claim?.spec ?? '')?.target).toEqual({ claim: handedOut });
   });
 
   it.each([undefined, {}, { source: {} }, { source: { s3: {} } }, 'text'])('is null for %j', (restore) => {

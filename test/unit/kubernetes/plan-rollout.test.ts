@@ -150,7 +150,7 @@ describe('rollout', () => {
       return step.type === 'mark' ? `mark ${step.id}` : `unmark ${step.mark.pod}`;
     });
     expect(told).toEqual(steps);
-    if (awaited !== undefined) expect(rollout.awaited).toMatch(awaited);
+    if (awaited !== undefined) expect(rollout.waitingFor).toMatch(awaited);
     expect(rollout.stuck).toBe(stuck);
   });
 

@@ -13,7 +13,7 @@ const ready = { state: 'ready' } as const;
 function told(sketch: Partial<Sketch>) {
   const observation = observed({ workers: [ready, ready, ready, ready], ...sketch });
   const { view, scale, rollout } = planCluster(observation);
-  const status = planStatus({ observation, view, scale, rollout, refusals: [] });
+  const status = planStatus({ observation, view, scale, rollout, rejections: [] });
   const condition = (type: string) => status?.conditions.find((known) => known.type === type)?.status;
   const { phase, message, replicated, partitions } = status ?? {};
   const degraded = status?.conditions.find(({ type }) => type === 'Degraded')?.message;
@@ -76,7 +76,7 @@ describe('BackupHealthy', () => {
   it('is false without a target, even if the last backup succeeded', () => {
     const backup = { ...observed({ workers: [] }).backup, state: 'good' as const };
     const observation = observed({ workers: [ready, ready, ready, ready], backup });
-    const status = planStatus({ observation, ...planCluster(observation), refusals: [] });
+    const status = planStatus({ observation, ...planCluster(observation), rejections: [] });
     expect(status?.conditions.find(({ type }) => type === 'BackupHealthy')).toMatchObject({
       status: 'False',
       message: expect.stringContaining('spec.backup.target is not set'),
@@ -91,7 +91,7 @@ describe('BackupHealthy', () => {
       backup: { state: 'late', ...late },
     });
     const { view, scale, rollout } = planCluster(observation);
-    const status = planStatus({ observation, view, scale, rollout, refusals: [] });
+    const status = planStatus({ observation, view, scale, rollout, rejections: [] });
     const condition = (type: string) => status?.conditions.find((known) => known.type === type);
     expect(condition('BackupHealthy')).toMatchObject({
       status: 'False',

@@ -36,6 +36,6 @@ it.each([
     Object.assign(pod?.metadata ?? {}, { creationTimestamp: ago(created) });
     const readiness = pod?.status?.conditions?.find(({ type }) => type === 'Ready');
     if (unready !== null) Object.assign(readiness ?? {}, { lastTransitionTime: ago(unready) });
-    expect(planCluster(observation).rollout.awaited).toMatch(awaited);
+    expect(planCluster(observation).rollout.waitingFor).toMatch(awaited);
   },
 );

@@ -41,16 +41,16 @@ const cases: {
     },
     parse: (object) => {
       const { spec, problems } = parseKvorumCluster(object, 'kvorum:1');
-      return { ...spec, problems, wanted: JSON.parse(spec.restore?.wanted ?? '{}') as object };
+      return { ...spec, problems, wanted: JSON.parse(spec.restore?.spec ?? '{}') as object };
     },
     parsed: {
       problems: [],
-      acceptLoss: '0a1b-2c3d',
-      reads: 'quorum',
+      acceptDataLoss: '0a1b-2c3d',
+      readMode: 'quorum',
       maxConcurrentTransfers: 2,
       auth: 'permissive',
       certificateNames: ['kv.example'],
-      localDoor: false,
+      allowUnauthenticatedLoopback: false,
       backup: { target: servedClaim, log: { everyMs: 30_000, keepMs: 14 * 86_400_000 } },
       restore: { claimName: 'backups', identitySecret: 'key' },
       wanted: { target: servedClaim, store: 'shop/kv', backup: 'b', at: Date.parse(time) },
@@ -70,7 +70,7 @@ const cases: {
     },
     parse: parseBackup,
     parsed: {
-      deadlineMs: 7_200_000,
+      timeoutMs: 7_200_000,
       keepUntilMs: Date.parse(time),
       status: { phase: 'Completed', recoveryPoint: times[0], completedAt: times[1] },
     },
@@ -83,10 +83,10 @@ const cases: {
     },
     parse: parseSchedule,
     parsed: {
-      deadline: '2h',
-      keep: { daily: 7 },
-      testEveryMs: 43_200_000,
-      testIdentity: 'key',
+      timeout: '2h',
+      retention: { daily: 7 },
+      testIntervalMs: 43_200_000,
+      decryptionSecret: 'key',
       status: {
         lastScheduleTime: times[0],
         nextScheduleTime: times[1],
@@ -104,7 +104,7 @@ const cases: {
     parse: (object) => ({ ...parseRestore(object), progress: parseRestoreProgress(parseRestore(object)) }),
     parsed: {
       problem: '',
-      store: 'shop/kv',
+      sourceCluster: 'shop/kv',
       backup: 'b',
       atMs: Date.parse(time),
       existing: 'replace',
@@ -156,5 +156,7 @@ describe('the spec record', () => {
 });
 
 it('does not apply the valid part of an invalid retention policy', () => {
-  expect(parseSchedule({ spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject).keep).toBeNull();
+  expect(
+    parseSchedule({ spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject).retention,
+  ).toBeNull();
 });

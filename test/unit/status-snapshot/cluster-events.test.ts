@@ -19,7 +19,7 @@ function started() {
   const known: { counts: PartitionCounts | null } = { counts };
   const events = new ClusterEvents(
     timers,
-    { counts: () => known.counts, isMissed: () => known.counts !== null },
+    { counts: () => known.counts, shouldReportLoss: () => known.counts !== null },
     (type, reason, text) => told.push(`${timers.now()} ${type} ${reason}: ${text}`),
   );
   return { timers, told, counts, known, events };
@@ -29,7 +29,7 @@ describe('human-readable cluster events', () => {
   it('summarize a failover of many partitions in one event, and report the recovery', () => {
     const { timers, told, counts, events } = started();
     counts.fullyReplicated = 32;
-    events.note({
+    events.handle({
       message: '',
       fields: { event: 'worker_unreachable', worker: 'worker-2', evidence: 'connection refused' },
     });
@@ -39,7 +39,7 @@ describe('human-readable cluster events', () => {
       [2, 331],
     ] as const) {
       const fields = { kind: 'failover', count, partitions: '', tookMs, epoch: 9 };
-      events.note({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
+      events.handle({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     }
     timers.advance(10_000);
     counts.fullyReplicated = 64;
@@ -59,7 +59,7 @@ describe('human-readable cluster events', () => {
     counts.fullyReplicated = 32;
     for (let partition = 0; partition < 8; partition += 1) {
       const fields = { partition, worker: 'worker-4', reason: 'worker-2 is down' };
-      events.note({ message: '', fields: { event: 'learner_added', ...fields } });
+      events.handle({ message: '', fields: { event: 'learner_added', ...fields } });
       timers.advance(1_000);
     }
     timers.advance(10_000);
@@ -70,9 +70,12 @@ describe('human-readable cluster events', () => {
 
   it('report intermediate steps before the recovery', () => {
     const { timers, told, events } = started();
-    events.note({ message: '', fields: { event: 'worker_unreachable', worker: 'w', evidence: 'no answer' } });
+    events.handle({
+      message: '',
+      fields: { event: 'worker_unreachable', worker: 'w', evidence: 'no answer' },
+    });
     const fields = { kind: 'replace', count: 1, partitions: '1', tookMs: 5 };
-    events.note({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
+    events.handle({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     timers.advance(60_000);
     expect(told.map((line) => line.split(' ')[2])).toEqual([
       'WorkerUnreachable:',
@@ -84,11 +87,11 @@ describe('human-readable cluster events', () => {
   it('report no lost worker before a ring exists, and stop polling while the status is unknown', () => {
     const { timers, told, known, events } = started();
     known.counts = null;
-    events.note({
+    events.handle({
       message: '',
       fields: { event: 'worker_unreachable', worker: 'worker-1', evidence: 'no answer' },
     });
-    events.note({ message: '', fields: { event: 'ring_created' } });
+    events.handle({ message: '', fields: { event: 'ring_created' } });
     timers.advance(60_000);
     expect(told).toEqual(['0 Normal RingCreated: The ring was created']);
     expect(timers.count).toBe(0);
@@ -117,7 +120,7 @@ describe('EventLog', () => {
     log.add('Normal', 'R', 'third');
     const known = log.all().at(-1)?.id ?? 0;
     const event = { severity: 'info', reason: 'R' } as const;
-    log.recall([
+    log.merge([
       { ...event, at: timers.wall() - 1, text: 'second' },
       { ...event, at: timers.wall() - 2, text: 'first' },
     ]);

@@ -72,7 +72,7 @@ describe('SnapshotFeed', () => {
   it('provides the deltas from an earlier snapshot to the latest', () => {
     const { timers, scene, log, feed, snapshot } = setUp();
     feed.watch(() => undefined);
-    const first = feed.newest;
+    const first = feed.latestId;
     const before = snapshot();
     scene.dead('a', 100);
     log.add('Warning', 'WorkerUnreachable', 'a is unreachable');
@@ -88,14 +88,14 @@ describe('SnapshotFeed', () => {
       before,
     );
     expect(rebuilt).toEqual({ ...snapshot(), at: rebuilt.at });
-    expect(feed.changesAfter(feed.newest)).toEqual([]);
+    expect(feed.changesAfter(feed.latestId)).toEqual([]);
   });
 
   it('emits a delta periodically even if nothing changes', () => {
     const { timers, looks, feed } = setUp();
     looks.blind = true;
     feed.watch(() => undefined);
-    const first = feed.newest;
+    const first = feed.latestId;
     timers.advance(21_000);
     const changes = feed.changesAfter(first) ?? [];
     expect(changes.length).toBeGreaterThanOrEqual(4);
@@ -105,13 +105,13 @@ describe('SnapshotFeed', () => {
   it('cannot resume from an evicted or foreign ID, or one from before an idle period', () => {
     const { timers, feed, log } = setUp();
     const end = feed.watch(() => undefined);
-    const first = feed.newest;
+    const first = feed.latestId;
     for (let index = 0; index < 300; index += 1) {
       log.add('Normal', 'R', `event ${index}`);
       timers.advance(300);
     }
     expect(feed.changesAfter(first)).toBeNull();
-    const recent = feed.newest;
+    const recent = feed.latestId;
     for (const id of ['', 'other-3', 'stream-', 'stream-x', 'stream-999999', 'stream--1']) {
       expect(feed.changesAfter(id)).toBeNull();
     }

@@ -5,7 +5,7 @@ import { clusterLabels, workerHeartbeat } from '../promql.js';
 const requests = (matchers: string) =>
   `sum by (${clusterLabels}) (rate(${select('kvorum_requests_total', matchers)}[5m]))`;
 const heartbeatAge = select(workerHeartbeat);
-const heard = `label_replace(${heartbeatAge} < 10, "peer", "$1", "worker", "(.+)")`;
+const recentlySeen = `label_replace(${heartbeatAge} < 10, "peer", "$1", "worker", "(.+)")`;
 
 export const availabilityAlerts: AlertGroup = {
   name: 'kvorum-availability',
@@ -57,7 +57,7 @@ export const availabilityAlerts: AlertGroup = {
       name: 'KvorumPeerUnreachable',
       severity: 'warning',
       holdsFor: '5m',
-      expr: `${select('kvorum_peer_connected')} == 0 and on (${clusterLabels}, peer) ${heard}`,
+      expr: `${select('kvorum_peer_connected')} == 0 and on (${clusterLabels}, peer) ${recentlySeen}`,
       meaning: 'a worker cannot connect to a peer that the controller can reach',
       summary: `${processTemplate} cannot reach {{ $labels.peer }}`,
       description:

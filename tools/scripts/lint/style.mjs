@@ -32,18 +32,18 @@ function sourceFiles(root) {
 /** Returns the style violations in one file. Exported for testing. */
 export function checkFileStyle(file, text) {
   const faults = [];
-  const say = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
-  if (!kebabCase.test(path.basename(file))) say(1, 'file names are kebab-case');
+  const report = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
+  if (!kebabCase.test(path.basename(file))) report(1, 'file names are kebab-case');
   for (const part of file.replace(/\..*$/, '').split(/[/-]/)) {
-    if (vagueNames.has(part)) say(1, `'${part}' says nothing: name the file for what it holds`);
+    if (vagueNames.has(part)) report(1, `'${part}' says nothing: name the file for what it holds`);
   }
   // Test files need no header, because their titles describe them.
   if (!file.endsWith('.test.ts') && !/^(#!.*\n)?(\/\*\*|\/\/|\/\*)/.test(text))
-    say(1, 'a file opens with a few lines on its role');
+    report(1, 'a file opens with a few lines on its role');
   text.split('\n').forEach((line, index) => {
-    if (leftover.test(line)) say(index + 1, 'a leftover or a silenced check');
+    if (leftover.test(line)) report(index + 1, 'a leftover or a silenced check');
     if (skippedTest.test(line) && file !== maySkip)
-      say(index + 1, 'a test that is skipped, or that keeps others from running');
+      report(index + 1, 'a test that is skipped, or that keeps others from running');
   });
   return faults;
 }
