@@ -45,7 +45,7 @@ export interface ControllerOptions {
   /** Deployment ID of the ring store. See `core/protocol/model/boot-id.ts`. */
   deploymentId: string;
   /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
-  acceptedLoss?: () => string;
+  confirmedLossToken?: () => string;
   /** A `RestoreSpec` as JSON, from which a new cluster is restored; '' to start empty. */
   restore?: string;
   /** Kvorum version to record in backups. */
@@ -84,7 +84,7 @@ export class Controller implements ControllerInbox {
     this.machine = new ControllerMachine({
       ...options,
       home: options.deploymentId,
-      measurements: this.stats.control,
+      stats: this.stats.control,
     });
     const { clusterId, deploymentId, release = '', clock, connections, observe } = options;
     const shared = {
@@ -116,7 +116,7 @@ export class Controller implements ControllerInbox {
   start(): void {
     this.running = true;
     this.step({ type: 'expected', workers: this.expected });
-    if (this.access !== null) this.step({ type: 'access', document: this.access });
+    if (this.access !== null) this.step({ type: 'access', policy: this.access });
     this.step({ type: 'tick' });
   }
 
@@ -137,7 +137,7 @@ export class Controller implements ControllerInbox {
    * `done`. This is usually fast, but can take up to 30 seconds while partitions are moving.
    */
   takeCut(done: (outcome: ConsistentCut | { refused: string }) => void): void {
-    if (this.running) this.step({ type: 'markWanted', done });
+    if (this.running) this.step({ type: 'cutRequested', done });
     else done({ refused: 'this controller is not the active one' });
   }
 
@@ -180,7 +180,7 @@ export class Controller implements ControllerInbox {
   /** Sets the access policy to distribute to all workers. May be called before `start`. */
   accessChanged(document: SerializedPolicy): void {
     this.access = document;
-    this.step({ type: 'access', document });
+    this.step({ type: 'access', policy: document });
   }
 
   workerConnected(worker: WorkerId, identity: { storeId: string; bootCount: number }): void {

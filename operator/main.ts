@@ -126,7 +126,7 @@ async function runLocally(
     limits,
     partitionCount: values.partitions,
     replicationFactor: values.replicationFactor === 0 ? null : values.replicationFactor,
-    acceptedLoss: () => values.acceptDataLoss,
+    confirmedLossToken: () => values.acceptDataLoss,
     restore: values.restore,
     release: packageVersion(),
     clock,
@@ -217,7 +217,7 @@ function handshakeTimes({ peerConnectTimeoutMs, peerIdleTimeoutMs }: Limits) {
 }
 
 function notReadyLocally(controller: Controller): string | null {
-  const { halted, record, awaited } = controller.controllerView();
+  const { halted, record, waitingFor: awaited } = controller.controllerView();
   if (halted !== '') return halted;
   return record === null ? awaited : null;
 }

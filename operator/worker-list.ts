@@ -22,7 +22,7 @@ export function parseWorker(text: string): ExpectedWorker {
   if (Math.max(worker.peerPort, worker.clientPort) > 65_535) {
     throw new SettingError(`must hold ports up to 65535, not '${text}'`);
   }
-  return { ...worker, ready: null, wish: 'stay' };
+  return { ...worker, ready: null, desiredState: 'stay' };
 }
 
 export function formatWorker(worker: ExpectedWorker): string {

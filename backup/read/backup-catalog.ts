@@ -46,7 +46,7 @@ export class BackupSelectionError extends Error {
   }
 }
 
-export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'mark'>;
+export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 
 /** A data file. Its name is relative to the target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
@@ -135,7 +135,7 @@ export class BackupCatalog {
   /** Returns the contiguous log ranges of these timelines. */
   async stretchesOf(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
-    for (const { folder, marks } of timelines)
+    for (const { directory: folder, restorePoints: marks } of timelines)
       all.push(
         ...(await cached(this.stretches, folder, () => contiguousLogRanges(this.target, folder, marks))),
       );
@@ -149,7 +149,7 @@ export class BackupCatalog {
   /**
    * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
    */
-  async marksOf({ backup, mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
+  async marksOf({ backup, restorePoint: mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (mark === null) return [];
     return restorePointsAfterBackup(backup.manifest, mark, this.marksBeside(backup), this.readMark);
   }
@@ -157,13 +157,14 @@ export class BackupCatalog {
   /** Returns the restore points of the backup's timeline, oldest first. */
   marksBeside(backup: StoredBackup): readonly RestorePointFile[] {
     return (
-      this.timelines.find(({ folder }) => folder === parentTimelineDirectory(backup.folder))?.marks ?? []
+      this.timelines.find(({ directory: folder }) => folder === parentTimelineDirectory(backup.directory))
+        ?.restorePoints ?? []
     );
   }
 
   /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
   async filesOf(point: RecoveryPoint): Promise<DataFile[]> {
-    const { folder, manifest } = point.backup;
+    const { directory: folder, manifest } = point.backup;
     const logged = (await this.marksOf(point)).flatMap(({ content }) => content.files);
     return [
       ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(folder, file.name) })),
@@ -255,7 +256,7 @@ export class BackupCatalog {
   }
 
   /** Returns the value of `--backup` that selects exactly this backup. */
-  private nameOf({ folder, manifest: { id } }: StoredBackup): string {
+  private nameOf({ directory: folder, manifest: { id } }: StoredBackup): string {
     const isUnique = !(
       'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
     );

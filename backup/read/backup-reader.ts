@@ -21,7 +21,7 @@ import { readEntireFile, TargetError, type BackupTarget } from '../targets/targe
 
 export interface FoundBackup {
   /** The backup's directory, relative to the target. */
-  folder: string;
+  directory: string;
   manifest: Manifest;
 }
 
@@ -41,7 +41,7 @@ export interface FoundBackups {
 /** Lists the backups whose paths start with `prefix`. @throws TargetError */
 export async function findBackups(target: BackupTarget, prefix = ''): Promise<FoundBackups> {
   const { backups, unreadable } = await scanTarget(target, prefix);
-  return { found: backups, unreadable: unreadable.map(({ folder }) => folder) };
+  return { found: backups, unreadable: unreadable.map(({ directory: folder }) => folder) };
 }
 
 /** Lists the readable backups, newest first. */

@@ -15,7 +15,7 @@ export async function copyRecoveryPoint(
   to: BackupTarget,
 ): Promise<void> {
   const instant = await catalog.selectIntact(wanted);
-  const { backup, mark } = instant;
+  const { backup, restorePoint: mark } = instant;
   const marks = (await catalog.marksOf(instant)).map(({ name }) => name);
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.
@@ -25,6 +25,6 @@ export async function copyRecoveryPoint(
   const first = earlier ?? catalog.marksBeside(backup)[0];
   if (mark !== null && first !== undefined) marks.push(first.name);
   const files = (await catalog.filesOf(instant)).map(({ name }) => name);
-  for (const name of new Set([...files, ...marks, joinTargetPath(backup.folder, manifestFileName)]))
+  for (const name of new Set([...files, ...marks, joinTargetPath(backup.directory, manifestFileName)]))
     await to.put(name, await readEntireFile(catalog.target, name));
 }

@@ -59,7 +59,7 @@ export async function* archivedVersions(
 
 async function* versionsOfTimeline(
   { target, readMark }: BackupCatalog,
-  { folder, marks }: Timeline,
+  { directory: folder, restorePoints: marks }: Timeline,
   key: Uint8Array,
   workFolder: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {

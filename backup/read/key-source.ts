@@ -106,7 +106,7 @@ export class KeySource {
   get found(): SelectedSource {
     const { id, clusterId, mark } = this.store.manifest;
     const instantMs = mark === null ? null : this.store.instantMs;
-    const [folder, hasLog] = [this.instant.backup.folder, this.instant.mark !== null];
+    const [folder, hasLog] = [this.instant.backup.directory, this.instant.restorePoint !== null];
     return { id, clusterId, instantMs, folder, hasLog, partitions: this.partitions.length };
   }
 

@@ -44,7 +44,7 @@ export class PointInTimeReader {
     workFolder: string,
     { partitions, rememberMs = usualRememberMs }: PointInTimeReaderOptions = {},
   ): Promise<PointInTimeReader> {
-    const { folder, mark: name } = restorable.parseRecoveryPoint(instant);
+    const { directory: folder, restorePoint: name } = restorable.parseRecoveryPoint(instant);
     const reader = await BackupReader.open(target, folder, workFolder);
     const { manifest: backup } = reader;
     const life = restorable.parentTimelineDirectory(folder);

@@ -101,7 +101,7 @@ export async function contiguousLogRanges(
     try {
       const last = await requireRestorePoint(target, newest);
       const begins = left.findIndex(({ number }) => number >= last.first);
-      stretches.push({ folder, marks: left.splice(begins), last });
+      stretches.push({ directory: folder, restorePoints: left.splice(begins), last });
     } catch (error) {
       if (!(error instanceof CorruptBackupError)) throw error;
       left.pop();

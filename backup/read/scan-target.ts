@@ -54,7 +54,7 @@ export async function scanTarget(target: BackupTarget, prefix = ''): Promise<Sca
     }
   }
   backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
-  return { backups, unreadable, marks, warnings };
+  return { backups, unreadable, restorePoints: marks, warnings };
 }
 
 function addFile(listing: Listing, name: string): void {
@@ -120,13 +120,13 @@ async function readBackup(
 ): Promise<StoredBackup | UnreadableBackup | null> {
   const file = names.joinTargetPath(folder, names.manifestFileName);
   const unreadable = (reason: string) => ({
-    folder,
-    begunAtMs: timeOfId(basename(folder)),
+    directory: folder,
+    startedAtMs: timeOfId(basename(folder)),
     reason: `${file}: ${reason}`,
   });
   try {
     const manifest = parseManifest((await readEntireFile(target, file)).toString());
-    if (!isMisplaced(folder, files, manifest)) return { folder, manifest };
+    if (!isMisplaced(folder, files, manifest)) return { directory: folder, manifest };
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
     if (error instanceof InvalidMetadataError) return unreadable(error.message);

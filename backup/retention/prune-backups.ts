@@ -35,7 +35,7 @@ interface FoundFolder {
 
 interface SurveyOrder extends Pick<
   BackupCommandOf<'survey'>,
-  'run' | 'folder' | 'wallMs' | 'busy' | 'logMs'
+  'run' | 'directory' | 'wallMs' | 'busy' | 'logMs'
 > {
   keep: RetentionPolicy | null;
 }
@@ -44,7 +44,7 @@ const toldMax = 10_000;
 
 /** Lists the backups and applies retention, if the command has a policy. Errors are returned in `reason`. */
 export async function survey(target: BackupTarget, order: SurveyOrder): Promise<BackupReportOf<'surveyed'>> {
-  const { run, folder, wallMs, busy, keep, logMs } = order;
+  const { run, directory: folder, wallMs, busy, keep, logMs } = order;
   const report = { type: 'surveyed' as const, run };
   try {
     const found = await findFolders(target, `${folder}/backups/`);

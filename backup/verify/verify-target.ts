@@ -77,7 +77,7 @@ export async function verifyTarget(target: BackupTarget, options: VerifyOptions)
 
 /** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
-  for (const { folder, marks } of timelines) {
+  for (const { directory: folder, restorePoints: marks } of timelines) {
     if (marks.length === 0) continue;
     const [oldest] = await listRestorePoints(target, folder);
     if (oldest !== undefined && oldest.name !== marks[0]?.name) return true;
@@ -149,7 +149,7 @@ class Verification {
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];
     const stretches = await this.catalog.stretchesOf(timelines);
-    for (const { backups, marks } of timelines) {
+    for (const { backups, restorePoints: marks } of timelines) {
       await this.recording(async () => {
         for await (const _ of readRestorePointsBackward(marks, this.catalog.readMark)) continue;
       });
@@ -218,7 +218,7 @@ async function verifyBackup(
     clusterId,
     outcome,
     at: mark === null ? null : new Date(instant.wallMs).toISOString(),
-    hasLog: instant.mark !== null,
+    hasLog: instant.restorePoint !== null,
     partitions: partitions.length,
     missingPartitions: missingPartitions(manifest),
     keys: isLocked ? null : await countKeys(target, instant, workFolder),

@@ -32,14 +32,16 @@ export class Permissions {
   private readonly mayView: boolean;
 
   constructor(rules: readonly PermissionRule[]) {
-    const of = (verb: AccessVerb) => rules.filter((rule) => rule.verbs.includes(verb));
-    this.allowed = new Map(accessVerbs.map((verb) => [verb, joined(of(verb).flatMap(({ keys }) => keys))]));
-    this.mayView = of('view').length > 0;
+    const rulesFor = (verb: AccessVerb) => rules.filter((rule) => rule.verbs.includes(verb));
+    this.allowed = new Map(
+      accessVerbs.map((verb) => [verb, mergeRanges(rulesFor(verb).flatMap(({ keys }) => keys))]),
+    );
+    this.mayView = rulesFor('view').length > 0;
   }
 
   /** Returns the first required permission that is missing, or null if all are granted. */
-  lacking(needs: readonly RequiredPermission[]): RequiredPermission | null {
-    for (const need of needs) if (!this.allows(need)) return need;
+  findMissing(required: readonly RequiredPermission[]): RequiredPermission | null {
+    for (const need of required) if (!this.allows(need)) return need;
     return null;
   }
 
@@ -47,7 +49,7 @@ export class Permissions {
     if (keys === null) return verb === 'view' && this.mayView;
     const isKey = keys instanceof Uint8Array;
     const start = isKey ? keys : keys.start;
-    const range = this.lastFrom(this.allowed.get(verb) ?? [], start);
+    const range = this.findRangeAt(this.allowed.get(verb) ?? [], start);
     if (range === undefined) return false;
     if (range.end === null) return true;
     // A single key is allowed if it is below the exclusive end of the range.
@@ -55,13 +57,13 @@ export class Permissions {
     return keys.end !== null && compareBytes(keys.end, range.end) <= 0;
   }
 
-  /** Returns the last range that starts at or before `place`, using binary search. */
-  private lastFrom(ranges: readonly KeyRange[], place: Uint8Array): KeyRange | undefined {
+  /** Returns the last range that starts at or before `key`, using binary search. */
+  private findRangeAt(ranges: readonly KeyRange[], key: Uint8Array): KeyRange | undefined {
     let low = 0;
     let high = ranges.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(ranges[middle]?.start ?? place, place) <= 0) low = middle + 1;
+      if (compareBytes(ranges[middle]?.start ?? key, key) <= 0) low = middle + 1;
       else high = middle;
     }
     return ranges[low - 1];
@@ -69,7 +71,7 @@ export class Permissions {
 }
 
 /** Sorts ranges and merges those that are adjacent or overlap. */
-function joined(ranges: readonly KeyRange[]): KeyRange[] {
+function mergeRanges(ranges: readonly KeyRange[]): KeyRange[] {
   const sorted = [...ranges].sort((a, b) => compareBytes(a.start, b.start));
   const found: KeyRange[] = [];
   for (const range of sorted) {

@@ -4,7 +4,7 @@
  * Overlapping files are harmless. A gap is always recorded: the next restore point starts a new log range,
  * which only later backups can use.
  *
- *     sinceSeq                               namedSeq                                 throughSeq
+ *     sinceSeq                               listedSeq                                 throughSeq
  *        |--- files listed by restore points ---|--- files for the next restore point ---|
  */
 import { isRuleEnabled } from '../safety-rules.js';
@@ -12,9 +12,9 @@ import type { ArchivedLogFile, ArchivedPosition } from './restore-point.js';
 import type { LogArchiveReportOf, LatestRestorePoint } from './log-archive-message.js';
 import type { ConsistentCut, CutPosition } from './consistent-cut.js';
 
-interface Part {
+interface PartitionState {
   sinceSeq: number;
-  namedSeq: number;
+  listedSeq: number;
   throughSeq: number;
 }
 
@@ -34,100 +34,108 @@ export interface RestorePointDraft {
  * a new log range starts.
  */
 const filesMax = 20_000;
-const unknown: Part = { sinceSeq: -1, namedSeq: -1, throughSeq: -1 };
+const unknown: PartitionState = { sinceSeq: -1, listedSeq: -1, throughSeq: -1 };
 
 export class ArchivedPositionTracker {
-  private readonly parts: Part[];
+  private readonly partitionStates: PartitionState[];
   private files: ArchivedLogFile[] = [];
   /** Number of times that a partition's log was compacted before its entries were archived. */
   lossCount = 0;
   /** Number of times that a new log range started, in any partition. */
   private gaps = 0;
   /** Value of `gaps` that the latest restore point has recorded. */
-  private gapsTold = 0;
+  private recordedGaps = 0;
 
-  /** @param marked - Positions of the latest restore point, or null to start a new archive. */
-  constructor(partitionCount: number, marked: LatestRestorePoint['partitions'] | null) {
-    this.parts = Array.from({ length: partitionCount }, (_, partition) => {
-      const found = marked?.[partition];
+  /** @param latest - Positions of the latest restore point, or null to start a new archive. */
+  constructor(partitionCount: number, latest: LatestRestorePoint['partitions'] | null) {
+    this.partitionStates = Array.from({ length: partitionCount }, (_, partition) => {
+      const found = latest?.[partition];
       if (found === undefined) return { ...unknown };
       const { seq, sinceSeq } = found;
-      return { sinceSeq, namedSeq: seq, throughSeq: seq };
+      return { sinceSeq, listedSeq: seq, throughSeq: seq };
     });
-    if (marked === null) this.gaps = 1;
+    if (latest === null) this.gaps = 1;
   }
 
   isKnown(partition: number): boolean {
-    return (this.parts[partition]?.throughSeq ?? -1) >= 0;
+    return (this.partitionStates[partition]?.throughSeq ?? -1) >= 0;
   }
 
   /** Returns the position after which a worker must resume archiving the partition, or 0 if it is unknown. */
-  throughOf(partition: number): number {
-    return Math.max(0, this.parts[partition]?.throughSeq ?? 0);
+  resumePosition(partition: number): number {
+    return Math.max(0, this.partitionStates[partition]?.throughSeq ?? 0);
   }
 
   /** Records that archiving continues after `afterSeq`. If that is beyond the archived range, it is a gap. */
-  begun(partition: number, afterSeq: number): void {
-    const part = this.parts[partition];
-    if (part === undefined || afterSeq <= part.throughSeq) return;
-    part.throughSeq = afterSeq;
-    if (part.sinceSeq >= 0 && !isRuleEnabled('archive-records-gaps')) return;
-    if (part.sinceSeq >= 0) this.lossCount += 1;
-    part.sinceSeq = afterSeq;
+  recordStart(partition: number, afterSeq: number): void {
+    const state = this.partitionStates[partition];
+    if (state === undefined || afterSeq <= state.throughSeq) return;
+    state.throughSeq = afterSeq;
+    if (state.sinceSeq >= 0 && !isRuleEnabled('archive-records-gaps')) return;
+    if (state.sinceSeq >= 0) this.lossCount += 1;
+    state.sinceSeq = afterSeq;
     this.gaps += 1;
   }
 
-  stored({ name, bytes, sha256, rows, ranges }: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
+  recordFile({
+    name,
+    bytes,
+    sha256,
+    rows,
+    ranges,
+  }: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
     const partitions = new Set<number>();
     for (const { partition, afterSeq, throughSeq } of ranges) {
-      const part = this.parts[partition];
-      if (part === undefined || throughSeq <= part.throughSeq) continue;
-      this.begun(partition, afterSeq);
-      part.throughSeq = throughSeq;
+      const state = this.partitionStates[partition];
+      if (state === undefined || throughSeq <= state.throughSeq) continue;
+      this.recordStart(partition, afterSeq);
+      state.throughSeq = throughSeq;
       partitions.add(partition);
     }
     if (partitions.size > 0) this.files.push({ name, bytes, sha256, rows, partitions: [...partitions] });
-    if (this.files.length > filesMax) this.beginAnew();
+    if (this.files.length > filesMax) this.restart();
   }
 
   /** Starts a new log range at the current positions, which does not depend on any file written so far. */
-  beginAnew(): void {
+  restart(): void {
     this.files = [];
-    for (const part of this.parts) part.sinceSeq = part.throughSeq;
+    for (const state of this.partitionStates) state.sinceSeq = state.throughSeq;
     this.gaps += 1;
   }
 
   /**
    * Returns whether the archive has reached the cut. `passed` means that the cut is in a gap and unusable.
    */
-  reach({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
-    if (positions.some(({ partition, seq }) => (this.parts[partition]?.sinceSeq ?? 0) > seq)) return 'passed';
-    const isWhole =
+  checkCut({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
+    if (positions.some(({ partition, seq }) => (this.partitionStates[partition]?.sinceSeq ?? 0) > seq))
+      return 'passed';
+    const isComplete =
       !positions.some((position) => this.isBehind(position)) || !isRuleEnabled('restore-point-after-files');
-    return isWhole ? 'reached' : 'waiting';
+    return isComplete ? 'reached' : 'waiting';
   }
 
   isBehind({ partition, seq }: Pick<CutPosition, 'partition' | 'seq'>): boolean {
-    return (this.parts[partition]?.throughSeq ?? -1) < seq;
+    return (this.partitionStates[partition]?.throughSeq ?? -1) < seq;
   }
 
   /** Builds the content of the restore point for a cut that the archive has reached. */
   draft({ positions }: Pick<ConsistentCut, 'positions'>): RestorePointDraft {
-    const isFirst = this.gaps > this.gapsTold;
-    // Entries up to `namedSeq` are in files of earlier restore points, which are not part of the new range.
-    if (isFirst) for (const part of this.parts) part.sinceSeq = Math.max(part.sinceSeq, part.namedSeq);
+    const isFirst = this.gaps > this.recordedGaps;
+    // Entries up to `listedSeq` are in files of earlier restore points, which are not part of the new range.
+    if (isFirst)
+      for (const state of this.partitionStates) state.sinceSeq = Math.max(state.sinceSeq, state.listedSeq);
     const partitions = positions.map(({ partition, epoch, seq }): ArchivedPosition => {
-      return [epoch, seq, Math.max(0, this.parts[partition]?.sinceSeq ?? 0)];
+      return [epoch, seq, Math.max(0, this.partitionStates[partition]?.sinceSeq ?? 0)];
     });
-    const throughSeqs = this.parts.map(({ throughSeq }) => throughSeq);
+    const throughSeqs = this.partitionStates.map(({ throughSeq }) => throughSeq);
     return { partitions, files: [...this.files], isFirst, gaps: this.gaps, throughSeqs };
   }
 
   /** Records that the restore point built from this draft has been stored in the target. */
-  named({ throughSeqs, files, gaps }: RestorePointDraft): void {
-    this.parts.forEach((part, partition) => (part.namedSeq = throughSeqs[partition] ?? 0));
-    const told = new Set(files);
-    this.files = this.files.filter((file) => !told.has(file));
-    this.gapsTold = gaps;
+  commitDraft({ throughSeqs, files, gaps }: RestorePointDraft): void {
+    this.partitionStates.forEach((state, partition) => (state.listedSeq = throughSeqs[partition] ?? 0));
+    const listed = new Set(files);
+    this.files = this.files.filter((file) => !listed.has(file));
+    this.recordedGaps = gaps;
   }
 }

@@ -42,7 +42,7 @@ export interface BackupMachineOptions {
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
   /** Directory of this cluster incarnation, relative to the target. */
-  folder: string;
+  directory: string;
   release: string;
   clusterId: string;
   life: string;
@@ -51,7 +51,7 @@ export interface BackupMachineOptions {
   encryption?: Pick<Manifest, 'recipients'>;
   /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
   deadline: number;
-  mark: ConsistentCutProvider;
+  cut: ConsistentCutProvider;
 }
 
 export type BackupPhase = 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
@@ -74,10 +74,10 @@ export interface BackupProgress {
 /** A backup command and the worker to send it to. */
 export interface AddressedBackupCommand {
   worker: WorkerId;
-  order: BackupCommand;
+  command: BackupCommand;
 }
 
-interface Part {
+interface PartitionState {
   state: 'waiting' | 'asked' | 'archived' | 'finished' | 'missing';
   worker: WorkerId | null;
   waitingSince: number;
@@ -89,14 +89,14 @@ interface Part {
   files: BackupFile[];
   position: CutPosition | null;
   /** Whether the worker dropped the partition after finishing it, so its files cannot reach a later cut. */
-  isCut: boolean;
+  isDropped: boolean;
 }
 
 /**
  * Time to wait for a partition's primary. After that the partition is read from any replica, or omitted from
  * the backup if no replica is available.
  */
-const patienceMs = 60_000;
+const primaryWaitMs = 60_000;
 /**
  * A partition is omitted only after more than `failuresMax` failures that span at least `failingMs`, because
  * the target may be temporarily unreachable or too slow for the current write load.
@@ -104,7 +104,7 @@ const patienceMs = 60_000;
 const failuresMax = 8;
 const failingMs = 1_800_000;
 /** Number of immediate attempts, preferably on different workers, before exponential backoff starts. */
-const promptTries = 3;
+const immediateTries = 3;
 const pauseMs = 1_000;
 const pauseMsMax = 60_000;
 /** Time for a replica to reach the cut. After that it is assumed to be disconnected or hung. */
@@ -112,14 +112,14 @@ const finishMs = 600_000;
 
 /** Coordinates one full backup from the first assignment to the manifest. */
 export class BackupMachine {
-  private readonly parts: Part[];
+  private readonly partitionStates: PartitionState[];
   private phase: BackupPhase = 'Running';
   private reason = '';
   private endedAtMs = 0;
-  private marking = false;
-  private mark: ConsistentCut | null = null;
+  private isTakingCut = false;
+  private cut: ConsistentCut | null = null;
   /** Reason why the backup will have no consistent cut, or '' while one is still possible. */
-  private noMark = '';
+  private noCutReason = '';
   /** Whether the `finish` commands for the current cut have been sent. */
   private finishing = false;
   private finishingSince = 0;
@@ -130,20 +130,20 @@ export class BackupMachine {
   private readonly tails = new Map<WorkerId, BackupFile[]>();
   /** All workers that were sent a command in this session. */
   private readonly involved = new Set<WorkerId>();
-  private orders: AddressedBackupCommand[] = [];
+  private commands: AddressedBackupCommand[] = [];
 
   constructor(
     private readonly options: BackupMachineOptions,
     partitionCount: number,
     now: number,
   ) {
-    this.parts = Array.from({ length: partitionCount }, () => ({
+    this.partitionStates = Array.from({ length: partitionCount }, () => ({
       ...{ state: 'waiting' as const, worker: null, waitingSince: now, failed: new Set<WorkerId>() },
-      ...{ failures: 0, failingSince: null, files: [], position: null, isCut: false },
+      ...{ failures: 0, failingSince: null, files: [], position: null, isDropped: false },
     }));
   }
 
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.endedAtMs > 0;
   }
 
@@ -152,9 +152,10 @@ export class BackupMachine {
     const files = this.files();
     return {
       ...{ id, phase: this.phase, reason: this.reason, begunAtMs, endedAtMs: this.endedAtMs },
-      markMs: this.mark?.wallMs ?? null,
-      partitions: this.parts.length,
-      archived: this.parts.filter(({ state }) => state === 'archived' || state === 'finished').length,
+      markMs: this.cut?.wallMs ?? null,
+      partitions: this.partitionStates.length,
+      archived: this.partitionStates.filter(({ state }) => state === 'archived' || state === 'finished')
+        .length,
       bytes: totalBackupBytes({ files }),
     };
   }
@@ -162,42 +163,42 @@ export class BackupMachine {
   /**
    * Advances the backup and returns the commands to send. Call it a few times per second.
    *
-   * @param facts - The cluster state, or null if the controller has no usable ring.
+   * @param cluster - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, wallMs: number, facts: SourceSelectionInput | null): AddressedBackupCommand[] {
-    if (this.isOver) return [];
-    if (now >= this.options.deadline) this.end('Failed', this.lateReason(), wallMs);
-    else if (facts !== null) this.advance(now, wallMs, facts);
-    return this.orders.splice(0);
+  tick(now: number, wallMs: number, cluster: SourceSelectionInput | null): AddressedBackupCommand[] {
+    if (this.isFinished) return [];
+    if (now >= this.options.deadline) this.end('Failed', this.timeoutReason(), wallMs);
+    else if (cluster !== null) this.advance(now, wallMs, cluster);
+    return this.commands.splice(0);
   }
 
-  private advance(now: number, wallMs: number, facts: SourceSelectionInput): void {
-    this.assign(now, facts);
+  private advance(now: number, wallMs: number, cluster: SourceSelectionInput): void {
+    this.assign(now, cluster);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
-      return this.end('Failed', `No partition could be backed up.${this.lastTrouble()}`, wallMs);
+      return this.end('Failed', `No partition could be backed up.${this.lastErrorText()}`, wallMs);
     if (this.has('missing'))
-      this.noMark ||= `${this.count('missing')} partitions could not be backed up.${this.lastTrouble()}`;
-    if (this.mark === null && this.noMark === '') return this.takeMark(now);
-    if (!this.finishing) return this.finishParts(now);
-    if (now - this.finishingSince >= finishMs && this.has('archived')) return this.giveUpLate(now);
-    if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, facts);
+      this.noCutReason ||= `${this.count('missing')} partitions could not be backed up.${this.lastErrorText()}`;
+    if (this.cut === null && this.noCutReason === '') return this.takeCut(now);
+    if (!this.finishing) return this.sendFinish(now);
+    if (now - this.finishingSince >= finishMs && this.has('archived')) return this.failLatePartitions(now);
+    if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, cluster);
   }
 
-  private has(state: Part['state']): boolean {
-    return this.parts.some((part) => part.state === state);
+  private has(state: PartitionState['state']): boolean {
+    return this.partitionStates.some((part) => part.state === state);
   }
 
-  private count(state: Part['state']): number {
-    return this.parts.filter((part) => part.state === state).length;
+  private count(state: PartitionState['state']): number {
+    return this.partitionStates.filter((part) => part.state === state).length;
   }
 
-  private assign(now: number, facts: SourceSelectionInput): void {
+  private assign(now: number, cluster: SourceSelectionInput): void {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
-    this.parts.forEach((part, partition) => {
+    this.partitionStates.forEach((part, partition) => {
       if (part.state !== 'waiting' || now < part.waitingSince) return;
-      const isUrgent = now - part.waitingSince >= patienceMs;
-      const groups = listSourceCandidates(facts, partition, isUrgent);
+      const isUrgent = now - part.waitingSince >= primaryWaitMs;
+      const groups = listSourceCandidates(cluster, partition, isUrgent);
       const fresh = groups.map((group) => group.filter((worker) => !part.failed.has(worker)));
       const found = fresh.some((group) => group.length > 0) ? fresh : groups;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
@@ -205,89 +206,89 @@ export class BackupMachine {
     });
     if (candidates.size === 0) return;
     const load = new Map<WorkerId, number>();
-    for (const { state, worker } of this.parts)
+    for (const { state, worker } of this.partitionStates)
       if (state !== 'waiting' && worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
     for (const [worker, partitions] of assignBackupSources(candidates, load)) {
-      for (const partition of partitions) this.become(partition, 'asked', worker);
-      const { run, target, folder, id } = this.options;
-      this.send(worker, { type: 'archive', run, target, folder, id, partitions });
+      for (const partition of partitions) this.setState(partition, 'asked', worker);
+      const { run, target, directory, id } = this.options;
+      this.send(worker, { type: 'archive', run, target, directory, id, partitions });
     }
   }
 
-  private become(partition: number, state: Part['state'], worker: WorkerId | null): void {
-    const part = this.parts[partition];
+  private setState(partition: number, state: PartitionState['state'], worker: WorkerId | null): void {
+    const part = this.partitionStates[partition];
     if (part !== undefined) Object.assign(part, { state, worker });
   }
 
-  private send(worker: WorkerId, order: BackupCommand): void {
+  private send(worker: WorkerId, command: BackupCommand): void {
     this.involved.add(worker);
-    this.orders.push({ worker, order });
+    this.commands.push({ worker, command });
   }
 
-  private takeMark(now: number): void {
-    const { mark } = this.options;
-    if (!this.marking) mark.begin(now);
-    this.marking = true;
-    const found = mark.tick(now);
+  private takeCut(now: number): void {
+    const { cut } = this.options;
+    if (!this.isTakingCut) cut.begin(now);
+    this.isTakingCut = true;
+    const found = cut.tick(now);
     if (found === 'waiting') return;
-    this.marking = false;
-    if ('refused' in found) this.noMark = found.refused;
-    else this.mark = found;
+    this.isTakingCut = false;
+    if ('refused' in found) this.noCutReason = found.refused;
+    else this.cut = found;
   }
 
   /** Commands each worker to write the entries of its partitions that were committed up to the cut. */
-  private finishParts(now: number): void {
+  private sendFinish(now: number): void {
     this.finishing = true;
     this.finishingSince = now;
     this.round += 1;
-    const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
+    const cutPositions = new Map(this.cut?.positions.map((position) => [position.partition, position]));
     const items = new Map<WorkerId, { partition: number; seq: number }[]>();
-    this.parts.forEach(({ state, worker }, partition) => {
+    this.partitionStates.forEach(({ state, worker }, partition) => {
       if (worker === null || state === 'missing') return;
       const share = items.get(worker) ?? [];
-      items.set(worker, [...share, { partition, seq: marked.get(partition)?.seq ?? 0 }]);
+      items.set(worker, [...share, { partition, seq: cutPositions.get(partition)?.seq ?? 0 }]);
     });
     const { run } = this.options;
     for (const [worker, share] of items)
       this.send(worker, { type: 'finish', run, round: this.round, items: share });
   }
 
-  private giveUpLate(now: number): void {
-    const late = this.parts.flatMap(({ state, worker }, partition) =>
+  private failLatePartitions(now: number): void {
+    const late = this.partitionStates.flatMap(({ state, worker }, partition) =>
       state === 'archived' && worker !== null ? [{ partition, worker }] : [],
     );
     for (const { partition, worker } of late)
       this.lost(partition, worker, now, `${worker} did not catch up to the recovery point.`);
   }
 
-  private publish(wallMs: number, facts: SourceSelectionInput): void {
-    const { run, target, folder, id } = this.options;
-    const publisher = [...this.involved].find((worker) => facts.workers.get(worker)?.connected === true);
+  private publish(wallMs: number, cluster: SourceSelectionInput): void {
+    const { run, target, directory, id } = this.options;
+    const publisher = [...this.involved].find((worker) => cluster.workers.get(worker)?.connected === true);
     if (publisher === undefined) return;
     this.phase = 'Verifying';
     this.publisher = publisher;
-    this.manifest = this.manifestOf(wallMs, facts);
+    this.manifest = this.buildManifest(wallMs, cluster);
     const manifest = encodeManifest(this.manifest);
-    this.send(publisher, { type: 'publish', run, target, folder, id, manifest });
+    this.send(publisher, { type: 'publish', run, target, directory, id, manifest });
   }
 
-  private manifestOf(wallMs: number, { record }: SourceSelectionInput): Manifest {
+  private buildManifest(wallMs: number, { record }: SourceSelectionInput): Manifest {
     const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
-    const marked = new Map(this.mark?.positions.map((position) => [position.partition, position]));
-    const positions = this.parts.flatMap(({ position }, partition) => {
-      const found = marked.get(partition) ?? position;
+    const cutPositions = new Map(this.cut?.positions.map((position) => [position.partition, position]));
+    const positions = this.partitionStates.flatMap(({ position }, partition) => {
+      const found = cutPositions.get(partition) ?? position;
       return position === null || found === null ? [] : [found];
     });
     return {
       format: manifestFormat,
       ...{ release, clusterId, life, id, ...encryption },
-      outcome: this.noMark === '' ? 'good' : 'partial',
-      reason: this.noMark,
+      outcome: this.noCutReason === '' ? 'good' : 'partial',
+      reason: this.noCutReason,
       ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },
       dataFormat: record.formatVersion,
       partitionCount: record.partitionCount,
       highestEpoch: highestRingCounter(record),
-      mark: this.mark === null ? null : { wallMs: this.mark.wallMs },
+      mark: this.cut === null ? null : { wallMs: this.cut.wallMs },
       partitions: positions,
       files: this.files(),
     };
@@ -298,7 +299,7 @@ export class BackupMachine {
    */
   private files(): BackupFile[] {
     const own = new Map<WorkerId, number[]>();
-    this.parts.forEach(({ worker, state }, partition) => {
+    this.partitionStates.forEach(({ worker, state }, partition) => {
       if (worker !== null && state === 'finished') own.set(worker, [...(own.get(worker) ?? []), partition]);
     });
     const tails = [...own].flatMap(([worker, partitions]) => {
@@ -308,11 +309,11 @@ export class BackupMachine {
       });
     });
     const used = tails.filter(({ partitions }) => partitions.length > 0);
-    return [...this.parts.flatMap(({ files }) => files), ...used];
+    return [...this.partitionStates.flatMap(({ files }) => files), ...used];
   }
 
-  reported(worker: WorkerId, report: BackupReport, now: number, wallMs: number): void {
-    if (this.isOver || report.run !== this.options.run) return;
+  handleReport(worker: WorkerId, report: BackupReport, now: number, wallMs: number): void {
+    if (this.isFinished || report.run !== this.options.run) return;
     switch (report.type) {
       case 'archived':
         return this.archived(worker, report);
@@ -328,7 +329,7 @@ export class BackupMachine {
   }
 
   private archived(worker: WorkerId, { partition, files }: BackupReportOf<'archived'>): void {
-    const part = this.parts[partition];
+    const part = this.partitionStates[partition];
     if (part?.worker !== worker || part.state !== 'asked') return;
     part.files = files;
     part.state = 'archived';
@@ -338,7 +339,7 @@ export class BackupMachine {
     if (round !== this.round || !this.finishing) return;
     this.tails.set(worker, files);
     for (const position of items) {
-      const part = this.parts[position.partition];
+      const part = this.partitionStates[position.partition];
       if (part?.worker !== worker || part.state !== 'archived') continue;
       part.position = position;
       part.state = 'finished';
@@ -354,51 +355,53 @@ export class BackupMachine {
 
   /** Handles a closed connection. The worker has discarded its session state. */
   disconnected(worker: WorkerId, now: number): void {
-    if (this.isOver) return;
+    if (this.isFinished) return;
     // The manifest may or may not have been written. Another worker writes it again, which is safe.
     if (this.publisher === worker) this.publisher = null;
-    this.parts.forEach((_, partition) => this.lost(partition, worker, now, `${worker} disconnected.`));
+    this.partitionStates.forEach((_, partition) =>
+      this.lost(partition, worker, now, `${worker} disconnected.`),
+    );
   }
 
   private lost(partition: number, worker: WorkerId, now: number, reason: string): void {
-    const part = this.parts[partition];
+    const part = this.partitionStates[partition];
     if (part?.worker !== worker) return;
     if (part.state === 'finished') {
-      part.isCut = true;
+      part.isDropped = true;
       return;
     }
     part.failed.add(worker);
     part.failures += 1;
     part.failingSince ??= now;
     this.reason = sanitizeReason(reason);
-    this.readAnew(part, now);
-    this.beginMarkAnew(now);
+    this.scheduleRetry(part, now);
+    this.discardCut(now);
   }
 
-  private readAnew(part: Part, now: number): void {
-    const late = part.failures - promptTries;
+  private scheduleRetry(part: PartitionState, now: number): void {
+    const late = part.failures - immediateTries;
     const waitingSince = now + (late < 0 ? 0 : Math.min(pauseMs * 2 ** late, pauseMsMax));
-    Object.assign(part, { worker: null, files: [], position: null, isCut: false, waitingSince });
-    const isHopeless = part.failures > failuresMax && now - (part.failingSince ?? now) >= failingMs;
-    part.state = isHopeless ? 'missing' : 'waiting';
+    Object.assign(part, { worker: null, files: [], position: null, isDropped: false, waitingSince });
+    const isExhausted = part.failures > failuresMax && now - (part.failingSince ?? now) >= failingMs;
+    part.state = isExhausted ? 'missing' : 'waiting';
   }
 
   /** Discards the current cut, because rows that are read from now on may be newer than it. */
-  private beginMarkAnew(now: number): void {
-    this.marking = false;
-    this.mark = null;
+  private discardCut(now: number): void {
+    this.isTakingCut = false;
+    this.cut = null;
     this.finishing = false;
-    for (const part of this.parts) {
+    for (const part of this.partitionStates) {
       if (part.state !== 'finished') continue;
-      if (part.isCut) this.readAnew(part, now);
+      if (part.isDropped) this.scheduleRetry(part, now);
       else part.state = 'archived';
     }
   }
 
   /** Fails the backup unless it has already completed, and returns the commands to send. */
   cancel(reason: string, wallMs: number): AddressedBackupCommand[] {
-    if (!this.isOver) this.end('Failed', reason, wallMs);
-    return this.orders.splice(0);
+    if (!this.isFinished) this.end('Failed', reason, wallMs);
+    return this.commands.splice(0);
   }
 
   private end(phase: BackupPhase, reason: string, wallMs: number): void {
@@ -406,16 +409,16 @@ export class BackupMachine {
     this.reason = reason;
     this.endedAtMs = wallMs;
     const { run } = this.options;
-    for (const worker of this.involved) this.orders.push({ worker, order: { type: 'end', run } });
+    for (const worker of this.involved) this.commands.push({ worker, command: { type: 'end', run } });
   }
 
-  private lateReason(): string {
-    const open = this.parts.length - this.count('finished');
-    const what = `${open} of ${this.parts.length} partitions were incomplete.`;
-    return `The backup timed out: ${what}${this.lastTrouble()}`;
+  private timeoutReason(): string {
+    const open = this.partitionStates.length - this.count('finished');
+    const what = `${open} of ${this.partitionStates.length} partitions were incomplete.`;
+    return `The backup timed out: ${what}${this.lastErrorText()}`;
   }
 
-  private lastTrouble(): string {
+  private lastErrorText(): string {
     return this.reason === '' ? '' : ` Last error: ${this.reason}`;
   }
 }

@@ -24,7 +24,7 @@ import type { RestoreSpec } from './restore-spec.js';
 
 export interface StoredBackup {
   /** The directory within the target, or '.' for the target itself. */
-  folder: string;
+  directory: string;
   manifest: Manifest;
 }
 
@@ -50,7 +50,7 @@ export interface TimelineScope {
 /** Explains why no recovery point can be selected. */
 export interface SelectionError {
   /**
-   * `empty`: no matching backup exists. `request`: the user must choose differently. `damage`: data is lost.
+   * `empty`: no matching backup exists. `request`: the user must choose differently. `corruptionError`: data is lost.
    */
   kind: 'empty' | 'request' | 'damage';
   refused: string;
@@ -64,20 +64,20 @@ const rangesShownMax = 10;
 /** Narrows the timelines of a target to one history of one cluster. */
 export function selectTimelineScope(
   all: readonly Timeline[],
-  wanted: RecoveryTarget,
+  target: RecoveryTarget,
   time: TimeFormat,
 ): TimelineScope | SelectionError {
-  const { store, backup, at = Infinity, defaultStore } = wanted;
+  const { store, backup, at = Infinity, defaultStore } = target;
   const selected = all.filter((timeline) => matchesTimelineSelector(timeline, store));
   const matching = backup === '' ? selected : selected.filter((timeline) => hasBackup(timeline, backup));
-  if (matching.length === 0) return { kind: 'empty', refused: nothingText(all, selected, wanted) };
+  if (matching.length === 0) return { kind: 'empty', refused: describeNoBackup(all, selected, target) };
   const own = matching.filter(({ clusterId }) => clusterId === defaultStore);
   const useDefault =
     store === '' && own.some(({ backups, unreadable }) => backups.length + unreadable.length > 0);
   const timelines = useDefault
     ? matching.filter((timeline) => matchesTimelineSelector(timeline, defaultStore ?? ''))
     : matching;
-  if (backup !== '') return namedScope(timelines, backup);
+  if (backup !== '') return selectScopeByName(timelines, backup);
   const clusters = listClusterIds(timelines);
   if (clusters.length > 1) {
     const list = clusters.map((id) => {
@@ -105,12 +105,12 @@ export function listClusterIds(timelines: readonly Timeline[]): string[] {
   return [...new Set(timelines.map(({ clusterId }) => clusterId))].filter((id) => id !== '').sort();
 }
 
-function nothingText(
+function describeNoBackup(
   all: readonly Timeline[],
   selected: readonly Timeline[],
-  wanted: RecoveryTarget,
+  target: RecoveryTarget,
 ): string {
-  const which = `${wanted.backup === '' ? '' : ` ${wanted.backup}`}${wanted.store === '' ? '' : ` of ${wanted.store}`}`;
+  const which = `${target.backup === '' ? '' : ` ${target.backup}`}${target.store === '' ? '' : ` of ${target.store}`}`;
   const [newest] = listReadableBackups(selected);
   if (newest !== undefined)
     return `There is no finished backup${which}; the newest is ${newest.manifest.id}.`;
@@ -121,29 +121,29 @@ function nothingText(
 function hasBackup({ backups, unreadable }: Timeline, name: string): boolean {
   return (
     backups.some((backup) => matchesBackupName(backup, name)) ||
-    unreadable.some(({ folder }) => folder === name || folder.endsWith(`/${name}`))
+    unreadable.some(({ directory }) => directory === name || directory.endsWith(`/${name}`))
   );
 }
 
 /** Returns whether `name` is the ID or the directory of the backup. */
-export function matchesBackupName({ folder, manifest }: StoredBackup, name: string): boolean {
-  return manifest.id === name || folder === name;
+export function matchesBackupName({ directory, manifest }: StoredBackup, name: string): boolean {
+  return manifest.id === name || directory === name;
 }
 
 /** Backup IDs are times, so clusters with the same schedule have backups with the same ID. */
-function namedScope(timelines: Timeline[], name: string): TimelineScope | SelectionError {
+function selectScopeByName(timelines: Timeline[], name: string): TimelineScope | SelectionError {
   const [named, ...others] = listReadableBackups(timelines).filter((backup) =>
     matchesBackupName(backup, name),
   );
   if (others.length === 0 && timelines.length === 1)
     return named === undefined ? { timelines } : { timelines, named };
-  const folders = timelines
+  const directories = timelines
     .flatMap(({ backups, unreadable }) => [
       ...backups.filter((backup) => matchesBackupName(backup, name)),
-      ...unreadable.filter(({ folder }) => folder.endsWith(name)),
+      ...unreadable.filter(({ directory }) => directory.endsWith(name)),
     ])
-    .map(({ folder }) => folder);
-  const refused = `Several backups are named ${name}. Select one with --backup: ${folders.join(', ')}.`;
+    .map(({ directory }) => directory);
+  const refused = `Several backups are named ${name}. Select one with --backup: ${directories.join(', ')}.`;
   return { kind: 'request', refused };
 }
 
@@ -157,7 +157,7 @@ export function listReadableBackups(timelines: readonly Timeline[]): StoredBacku
 /** Returns the recovery point that a backup provides without the log. */
 export function backupRecoveryPoint(backup: StoredBackup): RecoveryPointRef {
   const { mark, endedAtMs } = backup.manifest;
-  return { backup, mark: null, wallMs: mark?.wallMs ?? endedAtMs };
+  return { backup, restorePoint: null, wallMs: mark?.wallMs ?? endedAtMs };
 }
 
 /** Returns whether {@link selectRecoveryPoint} consults the log archive for this request. */
@@ -168,83 +168,85 @@ export function needsLogArchive({ backup, at, isPrefixRestore = false }: Recover
 /**
  * Selects a recovery point by its metadata. It does not check that the data files are intact.
  *
- * @param stretches - The contiguous log ranges of the timelines in `scope`.
+ * @param logRanges - The contiguous log ranges of the timelines in `scope`.
  */
 export function selectRecoveryPoint(
   scope: TimelineScope,
-  stretches: readonly ContiguousLogRange[],
-  wanted: RecoveryTarget,
+  logRanges: readonly ContiguousLogRange[],
+  target: RecoveryTarget,
   time: TimeFormat,
 ): RecoveryPointRef | SelectionError {
-  const { at = Infinity, isPrefixRestore = false } = wanted;
+  const { at = Infinity, isPrefixRestore = false } = target;
   const { timelines, named } = scope;
-  if (wanted.backup !== '' && named === undefined) {
+  if (target.backup !== '' && named === undefined) {
     const unreadable = timelines.flatMap((timeline) => timeline.unreadable);
-    return damage(unreadable.find(({ folder }) => folder.endsWith(wanted.backup))?.reason ?? '');
+    return corruptionError(
+      unreadable.find(({ directory }) => directory.endsWith(target.backup))?.reason ?? '',
+    );
   }
-  if (named !== undefined && at === Infinity) return supported(backupRecoveryPoint(named));
+  if (named !== undefined && at === Infinity) return checkSupported(backupRecoveryPoint(named));
   const backups = named === undefined ? listReadableBackups(timelines) : [named];
-  const before = lastRecoveryPointBefore(backups, stretches, at);
+  const before = lastRecoveryPointBefore(backups, logRanges, at);
   const skipped =
-    (named === undefined ? skippedBackup(timelines, before, at) : null) ??
-    (needsLogArchive(wanted) ? skippedMark(timelines, stretches, before, at) : null);
+    (named === undefined ? findSkippedBackup(timelines, before, at) : null) ??
+    (needsLogArchive(target) ? findSkippedRestorePoint(timelines, logRanges, before, at) : null);
   const isExact = at < Infinity && !isPrefixRestore;
-  const instant = isExact ? recoveryPointAt(backups, stretches, at) : before;
-  if (instant !== null) return skipped === null ? supported(instant) : damage(skipped);
-  if (at === Infinity) return skipped === null ? onlyPartial(backups) : damage(skipped);
+  const point = isExact ? recoveryPointAt(backups, logRanges, at) : before;
+  if (point !== null) return skipped === null ? checkSupported(point) : corruptionError(skipped);
+  if (at === Infinity) return skipped === null ? noCompleteBackupError(backups) : corruptionError(skipped);
   const problem = isExact
     ? `${time(at)} cannot be restored.`
     : `Nothing to restore: no backup is as old as ${time(at)}.`;
-  const ranges = `Recovery points (not verified): ${formatRecoveryWindows(listRecoveryWindows(backups, stretches), time)}`;
+  const ranges = `Recovery points (not verified): ${formatRecoveryWindows(listRecoveryWindows(backups, logRanges), time)}`;
   if (before === null || skipped === null) return { kind: 'request', refused: `${problem} ${ranges}` };
-  return damage(`${problem} ${skipped}`);
+  return corruptionError(`${problem} ${skipped}`);
 }
 
-const damage = (refused: string): SelectionError => ({ kind: 'damage', refused });
+const corruptionError = (refused: string): SelectionError => ({ kind: 'damage', refused });
 
-function onlyPartial([newest]: readonly StoredBackup[]): SelectionError {
+function noCompleteBackupError([newest]: readonly StoredBackup[]): SelectionError {
   const hint = newest === undefined ? '' : ` Select the partial one with --backup ${newest.manifest.id}.`;
   return { kind: 'request', refused: `There is no complete backup.${hint}` };
 }
 
-function supported(instant: RecoveryPointRef): RecoveryPointRef | SelectionError {
-  const { manifest } = instant.backup;
+function checkSupported(point: RecoveryPointRef): RecoveryPointRef | SelectionError {
+  const { manifest } = point.backup;
   const refused = checkBackupFormat(`Backup ${manifest.id}`, manifest);
-  return refused === null ? instant : { kind: 'request', refused };
+  return refused === null ? point : { kind: 'request', refused };
 }
 
 /**
- * Describes an unreadable backup that may be closer to `atMs` than the base of `instant`, if there is one.
+ * Describes an unreadable backup that may be closer to `atMs` than the base of `point`, if there is one.
  */
-function skippedBackup(
+function findSkippedBackup(
   timelines: readonly Timeline[],
-  instant: RecoveryPointRef | null,
+  point: RecoveryPointRef | null,
   atMs: number,
 ): string | null {
-  if (instant?.wallMs === atMs) return null;
+  if (point?.wallMs === atMs) return null;
   // Directory names have a resolution of one second.
-  const afterMs = (instant?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
+  const afterMs = (point?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
   const skipped = timelines
     .flatMap(({ unreadable }) => unreadable)
-    .find(({ begunAtMs }) => begunAtMs === null || (begunAtMs > afterMs && begunAtMs <= atMs));
+    .find(({ startedAtMs: begunAtMs }) => begunAtMs === null || (begunAtMs > afterMs && begunAtMs <= atMs));
   return skipped?.reason ?? null;
 }
 
-/** Describes an unusable restore point between `instant` and `atMs`, or returns null if there is none. */
-function skippedMark(
+/** Describes an unusable restore point between `point` and `atMs`, or returns null if there is none. */
+function findSkippedRestorePoint(
   timelines: readonly Timeline[],
-  stretches: readonly ContiguousLogRange[],
-  instant: RecoveryPointRef | null,
+  logRanges: readonly ContiguousLogRange[],
+  point: RecoveryPointRef | null,
   atMs: number,
 ): string | null {
-  const reachedMs = instant?.wallMs ?? -Infinity;
+  const reachedMs = point?.wallMs ?? -Infinity;
   if (reachedMs === atMs) return null;
-  for (const { marks } of timelines) {
+  for (const { restorePoints: marks } of timelines) {
     const index = marks.findLastIndex(({ wallMs }) => wallMs <= atMs);
     const [mark, next] = [marks[index], marks[index + 1]];
     if (mark === undefined) continue;
     if (mark.wallMs > reachedMs) {
-      const isInRange = stretches.some((range) => range.marks.some(({ name }) => name === mark.name));
+      const isInRange = logRanges.some((range) => range.restorePoints.some(({ name }) => name === mark.name));
       return isInRange
         ? `The mark ${mark.name} has no base backup: the backup has not finished, or is lost.`
         : `The mark ${mark.name} is missing or corrupt.`;

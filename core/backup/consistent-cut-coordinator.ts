@@ -40,12 +40,12 @@ interface Attempt {
   startedAt: number;
   primaries: WorkerId[];
   /** Primaries that have not yet responded to the latest request. */
-  awaited: Set<WorkerId>;
+  pending: Set<WorkerId>;
   /** Positions from each primary's first response. */
   positions: Map<WorkerId, readonly CutPosition[]>;
   partitionCount: number;
   /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
-  letGo: { at: number; wallMs: number } | null;
+  resumed: { at: number; wallMs: number } | null;
 }
 
 const triesMax = 20;
@@ -63,10 +63,10 @@ export class ConsistentCutCoordinator {
   /** Time limit of the write pause in the next attempt. */
   private holdMs = writePauseMs;
 
-  constructor(private readonly around: ConsistentCutDependencies) {}
+  constructor(private readonly dependencies: ConsistentCutDependencies) {}
 
   /** Updates the wall-clock time. Call it on every step of the controller. */
-  tell(wall: number): void {
+  setWallClock(wall: number): void {
     this.wall = wall;
   }
 
@@ -83,75 +83,76 @@ export class ConsistentCutCoordinator {
     const { attempt } = this;
     if (attempt === null) {
       if (now >= this.tryAt) this.start(now);
-    } else if (attempt.letGo === null) {
+    } else if (attempt.resumed === null) {
       if (now - attempt.startedAt >= maxWritePauseMs) {
         // A longer pause would only delay the writes of the workers that do respond.
         this.holdMs = writePauseMs;
-        this.fail(`${nameFirst(attempt)} did not answer`, now);
+        this.fail(`${firstPending(attempt)} did not answer`, now);
       }
-    } else if (now - attempt.letGo.at >= maxWritePauseMs + cutConfirmTimeoutMs) {
-      this.fail(`${nameFirst(attempt)} did not vouch for its positions`, now);
+    } else if (now - attempt.resumed.at >= maxWritePauseMs + cutConfirmTimeoutMs) {
+      this.fail(`${firstPending(attempt)} did not vouch for its positions`, now);
     }
     return this.outcome;
   }
 
   private start(now: number): void {
-    const record = this.around.record();
+    const record = this.dependencies.record();
     this.tries += 1;
     if (record === null) return this.fail('the controller does not know the newest ring', now);
-    const unserved = record.partitions.findIndex(({ epoch }) => epoch === 0);
-    if (unserved >= 0) return this.fail(`partition ${unserved} has no primary`, now);
+    const unavailable = record.partitions.findIndex(({ epoch }) => epoch === 0);
+    if (unavailable >= 0) return this.fail(`partition ${unavailable} has no primary`, now);
     const primaries = [...new Set(record.partitions.map(({ primary }) => primary.id))];
-    const silent = primaries.find((id) => this.around.runIdOf(id) === '');
+    const silent = primaries.find((id) => this.dependencies.runIdOf(id) === '');
     if (silent !== undefined) return this.fail(`${silent} has not sent a heartbeat`, now);
     this.requestId += 1;
     const { requestId } = this;
     const { partitionCount } = record;
-    const awaited = new Set(primaries);
+    const pending = new Set(primaries);
     const positions = new Map<WorkerId, CutPosition[]>();
     this.attempt = {
       requestId,
       startedAt: now,
       primaries,
-      awaited,
+      pending,
       positions,
       partitionCount,
-      letGo: null,
+      resumed: null,
     };
     const { holdMs } = this;
     const isLong =
-      holdMs > writePauseMs && primaries.every((id) => hasCapability(this.around.runIdOf(id), 'rpo'));
-    if (isLong) for (const id of primaries) this.around.send(id, { type: 'longHold', requestId, holdMs });
-    else this.ask(this.attempt, 'hold');
+      holdMs > writePauseMs && primaries.every((id) => hasCapability(this.dependencies.runIdOf(id), 'rpo'));
+    if (isLong)
+      for (const id of primaries) this.dependencies.send(id, { type: 'longHold', requestId, holdMs });
+    else this.sendStep(this.attempt, 'hold');
   }
 
-  answered(worker: WorkerId, report: ConsistentCutReport, now: number): void {
+  handleReport(worker: WorkerId, report: ConsistentCutReport, now: number): void {
     const { attempt } = this;
     if (attempt?.requestId !== report.requestId) return;
-    if (report.step !== (attempt.letGo === null ? 'held' : 'vouched')) return;
-    if (!attempt.awaited.delete(worker)) return;
+    if (report.step !== (attempt.resumed === null ? 'held' : 'vouched')) return;
+    if (!attempt.pending.delete(worker)) return;
     if (report.refused === writePauseExpiredReason)
       this.holdMs = Math.min(maxWritePauseMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A duplicated request makes the worker pause again, possibly at later positions.
-    const told = attempt.positions.get(worker) ?? report.positions;
-    if (!areSame(told, report.positions)) return this.fail(`${worker} has told two positions`, now);
-    attempt.positions.set(worker, told);
-    if (attempt.awaited.size > 0) return;
-    if (attempt.letGo === null) {
-      attempt.letGo = { at: now, wallMs: this.wall };
-      for (const id of attempt.primaries) attempt.awaited.add(id);
-      this.ask(attempt, 'letGo');
+    const reported = attempt.positions.get(worker) ?? report.positions;
+    if (!samePositions(reported, report.positions)) return this.fail(`${worker} has told two positions`, now);
+    attempt.positions.set(worker, reported);
+    if (attempt.pending.size > 0) return;
+    if (attempt.resumed === null) {
+      attempt.resumed = { at: now, wallMs: this.wall };
+      for (const id of attempt.primaries) attempt.pending.add(id);
+      this.sendStep(attempt, 'letGo');
     } else {
-      this.finish(attempt, attempt.letGo.wallMs, now);
+      this.finish(attempt, attempt.resumed.wallMs, now);
     }
   }
 
-  private finish({ positions: told, partitionCount }: Attempt, wallMs: number, now: number): void {
-    const positions = [...told.values()].flat();
+  private finish({ positions: reported, partitionCount }: Attempt, wallMs: number, now: number): void {
+    const positions = [...reported.values()].flat();
     const found = new Map(positions.map((position) => [position.partition, position]));
-    const isWhole = found.size === partitionCount && positions.length === partitionCount;
-    if (!isWhole) return this.fail('partitions were moving', now);
+    const isComplete = found.size === partitionCount && positions.length === partitionCount;
+    if (!isComplete) return this.fail('partitions were moving', now);
     this.attempt = null;
     this.holdMs = writePauseMs;
     this.outcome = { wallMs, positions: positions.sort((a, b) => a.partition - b.partition) };
@@ -167,19 +168,19 @@ export class ConsistentCutCoordinator {
   private abandon(): void {
     const { attempt } = this;
     this.attempt = null;
-    if (attempt?.letGo === null) this.ask(attempt, 'letGo');
+    if (attempt?.resumed === null) this.sendStep(attempt, 'letGo');
   }
 
-  private ask({ requestId, primaries }: Attempt, step: 'hold' | 'letGo'): void {
-    for (const id of primaries) this.around.send(id, { type: 'mark', requestId, step });
+  private sendStep({ requestId, primaries }: Attempt, step: 'hold' | 'letGo'): void {
+    for (const id of primaries) this.dependencies.send(id, { type: 'mark', requestId, step });
   }
 }
 
-function nameFirst({ awaited }: Attempt): string {
-  return [...awaited][0] ?? 'a worker';
+function firstPending({ pending }: Attempt): string {
+  return [...pending][0] ?? 'a worker';
 }
 
-function areSame(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
+function samePositions(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
   return (
     one.length === other.length &&
     one.every(({ partition, epoch, seq }, at) => {

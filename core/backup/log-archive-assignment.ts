@@ -2,11 +2,11 @@
 import type { WorkerId } from '../ring/ring-record.js';
 import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
 
-interface Part {
+interface PartitionState {
   worker: WorkerId | null;
   /** Workers that failed to archive it. They are chosen again only if there is no other candidate. */
   readonly failed: Set<WorkerId>;
-  restUntil: number;
+  retryAt: number;
 }
 
 export interface AssignedPartition {
@@ -16,63 +16,63 @@ export interface AssignedPartition {
 }
 
 export class LogArchiveAssignment {
-  private readonly parts: Part[];
+  private readonly partitionStates: PartitionState[];
 
   constructor(readonly partitionCount: number) {
-    this.parts = Array.from({ length: partitionCount }, () => {
-      return { worker: null, failed: new Set(), restUntil: -Infinity };
+    this.partitionStates = Array.from({ length: partitionCount }, () => {
+      return { worker: null, failed: new Set(), retryAt: -Infinity };
     });
   }
 
   workerOf(partition: number): WorkerId | null {
-    return this.parts[partition]?.worker ?? null;
+    return this.partitionStates[partition]?.worker ?? null;
   }
 
   get workers(): Set<WorkerId> {
-    return new Set(this.parts.flatMap(({ worker }) => worker ?? []));
+    return new Set(this.partitionStates.flatMap(({ worker }) => worker ?? []));
   }
 
   /** Assigns the partitions that have no worker, and returns the new assignments. */
-  assign(now: number, facts: SourceSelectionInput): [WorkerId, AssignedPartition[]][] {
+  assign(now: number, cluster: SourceSelectionInput): [WorkerId, AssignedPartition[]][] {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     const load = new Map<WorkerId, number>();
     const exhausted = new Set<number>();
-    this.parts.forEach(({ worker, failed, restUntil }, partition) => {
+    this.partitionStates.forEach(({ worker, failed, retryAt }, partition) => {
       if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
-      if (worker !== null || now < restUntil) return;
-      const groups = listSourceCandidates(facts, partition, false);
+      if (worker !== null || now < retryAt) return;
+      const groups = listSourceCandidates(cluster, partition, false);
       const others = groups.map((group) => group.filter((id) => !failed.has(id)));
       if (!others.some((group) => group.length > 0)) exhausted.add(partition);
       const found = exhausted.has(partition) ? groups : others;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
     });
     return [...assignBackupSources(candidates, load)].map(([worker, partitions]) => {
-      for (const partition of partitions) Object.assign(this.parts[partition] ?? {}, { worker });
+      for (const partition of partitions) Object.assign(this.partitionStates[partition] ?? {}, { worker });
       return [worker, partitions.map((partition) => ({ partition, isLastResort: exhausted.has(partition) }))];
     });
   }
 
   /** Records that a worker has started to archive the partition. */
   confirm(partition: number): void {
-    this.parts[partition]?.failed.clear();
+    this.partitionStates[partition]?.failed.clear();
   }
 
   /** Takes the partition from `worker`, if assigned to it. It is not reassigned before `restUntil`. */
-  release(partition: number, worker: WorkerId, restUntil: number): void {
-    const part = this.parts[partition];
+  release(partition: number, worker: WorkerId, retryAt: number): void {
+    const part = this.partitionStates[partition];
     if (part?.worker !== worker) return;
     part.failed.add(worker);
-    Object.assign(part, { worker: null, restUntil });
+    Object.assign(part, { worker: null, retryAt });
   }
 
   releaseAll(worker: WorkerId, now: number): void {
-    this.parts.forEach((_, partition) => this.release(partition, worker, now));
+    this.partitionStates.forEach((_, partition) => this.release(partition, worker, now));
   }
 
   /** Takes the partition from its worker if that replica is out of sync and another one is in sync. */
-  releaseIfLagging(partition: number, now: number, facts: SourceSelectionInput): void {
+  releaseIfLagging(partition: number, now: number, cluster: SourceSelectionInput): void {
     const worker = this.workerOf(partition);
-    const inSync = listSourceCandidates(facts, partition, false).flat();
+    const inSync = listSourceCandidates(cluster, partition, false).flat();
     if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
       this.release(partition, worker, now);
   }

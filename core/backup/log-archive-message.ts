@@ -21,35 +21,35 @@ import {
 
 const partitionsMax = 65_536;
 const rangesMax = 1_000_000;
-const place = {
+const location = {
   /** ID of the archiving session, which belongs to one controller. */
   run: identifierCodec,
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
   /** Directory of this cluster incarnation, relative to the target. */
-  folder: ascii(512),
+  directory: ascii(512),
   /** Timeline number. Entries archived on another timeline are not part of this archive. */
   branch: positionCodec,
 };
-const places = list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax);
+const positions = list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax);
 
 /**
  * Command to store the entries buffered for the previous controller, report all stored files, and stop
  * following the partitions.
  */
-const gather = struct(place);
+const gather = struct(location);
 /**
  * Command to archive the committed entries of these partitions after the given positions. With `takesGap`,
  * the worker accepts a partition even if its log starts later, because no other replica has more.
  */
 const follow = struct({
-  ...place,
+  ...location,
   items: list(struct({ partition: partitionCodec, seq: positionCodec, takesGap: boolean }), partitionsMax),
 });
 /** Command to close the current file once it reaches these positions, or immediately if `items` is empty. */
-const seal = struct({ run: identifierCodec, items: places });
+const seal = struct({ run: identifierCodec, items: positions });
 /** Command to write a restore point. `content` is a `RestorePoint` serialized as ASCII JSON. */
-const markFields = { ...place, number: positionCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
+const markFields = { ...location, number: positionCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
 const mark = struct(markFields);
 /**
  * Like `mark`, but first checks that the files on which the restore point depends still exist. Requires the
@@ -63,7 +63,7 @@ const checkedMark = struct({
   base: ascii(64),
 });
 /** Command to look up the latest restore point. */
-const look = struct(place);
+const look = struct(location);
 /** Command to end the session and discard its state. */
 const end = struct({ run: identifierCodec });
 
@@ -75,7 +75,7 @@ export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
 >;
 
 /** Reports the positions after which the worker archives these partitions, initially or following a gap. */
-const following = struct({ run: identifierCodec, items: places });
+const following = struct({ run: identifierCodec, items: positions });
 /** Reports that the worker's logs of these partitions start too late. Other replicas may have more. */
 const short = struct({ run: identifierCodec, partitions: list(partitionCodec, partitionsMax) });
 /** Reports that the worker no longer archives these partitions. */

@@ -34,7 +34,7 @@ export interface LogArchiveOptions {
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
   /** Directory of this cluster incarnation, relative to the target. */
-  folder: string;
+  directory: string;
   release: string;
   /** Timeline number. See `RestorePoint.branch`. */
   branch: number;
@@ -42,38 +42,38 @@ export interface LogArchiveOptions {
    * The recovery point objective: each restore point should be written before the previous one is this old.
    */
   everyMs: number;
-  mark: ConsistentCutProvider;
+  cut: ConsistentCutProvider;
 }
 
 /** A log archive command and the worker to send it to. */
 export interface AddressedLogArchiveCommand {
   worker: WorkerId;
-  order: LogArchiveCommand;
+  command: LogArchiveCommand;
 }
 
-type Row = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
+type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
 
 interface Writing {
-  mark: RestorePoint;
+  restorePoint: RestorePoint;
   draft: RestorePointDraft;
   worker: WorkerId | null;
   /** Monotonic time at which the command is sent again if there has been no response. */
-  askAt: number;
+  resendAt: number;
 }
 
 type Step =
-  /** `told` holds the workers that have reported all their files. */
-  | { type: 'gathering'; asked: Set<WorkerId>; told: Set<WorkerId>; until: number }
+  /** `completed` holds the workers that have reported all their files. */
+  | { type: 'gathering'; requested: Set<WorkerId>; completed: Set<WorkerId>; until: number }
   | { type: 'resting' }
   | { type: 'taking' }
-  /** `asked` holds the workers that were sent a `seal` command for this cut. */
-  | { type: 'reaching'; mark: ConsistentCut; asked: Set<WorkerId>; since: number }
+  /** `requested` holds the workers that were sent a `seal` command for this cut. */
+  | { type: 'reaching'; cut: ConsistentCut; requested: Set<WorkerId>; since: number }
   | ({ type: 'writing' } & Writing);
 
-const restMs = 5_000;
+const retryMs = 5_000;
 /** Time after which a restore point stops waiting for a replica that is out of sync. */
 const laggingMs = 5_000;
-const silenceMs = 120_000;
+const responseTimeoutMs = 120_000;
 /**
  * Time limit for gathering. It is exceeded only if the target is unreachable, and the entries are then read
  * from the logs again.
@@ -86,12 +86,12 @@ export class LogArchive {
   /** Archived positions, or null until the latest restore point has been looked up. */
   private positions: ArchivedPositionTracker | null = null;
   /** The current contiguous log range, as recorded in the latest restore point. */
-  private row: Row = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
-  private looker: WorkerId | null = null;
-  private lookAt = -Infinity;
+  private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
+  private lookupWorker: WorkerId | null = null;
+  private lookupAt = -Infinity;
   private step: Step = { type: 'resting' };
-  private markAt = -Infinity;
-  private orders: AddressedLogArchiveCommand[] = [];
+  private nextCutAt = -Infinity;
+  private commands: AddressedLogArchiveCommand[] = [];
   private readonly involved = new Set<WorkerId>();
   /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
@@ -100,15 +100,15 @@ export class LogArchive {
   /** Monotonic time since which every consistent cut has failed; null if the last one succeeded. */
   refusedSince: number | null = null;
   private startedAt = 0;
-  /** Calls of `requestMark`: in total, before the current restore point, and before the last written one. */
+  /** Calls of `requestRestorePoint`: in total, before the current restore point, and before the last written one. */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
 
   constructor(private readonly options: LogArchiveOptions) {}
 
   /** Wall-clock time of the latest restore point, or 0 if there is none. */
-  get markedMs(): number {
-    return this.row.wallMs;
+  get latestRestorePointMs(): number {
+    return this.range.wallMs;
   }
 
   /**
@@ -116,7 +116,7 @@ export class LogArchive {
    * be rolled forward to the latest restore point.
    */
   get sinceMs(): number {
-    return this.row.sinceMs;
+    return this.range.sinceMs;
   }
 
   /** Number of gaps in the archive, caused by log compaction or by a restore point that disappeared. */
@@ -127,7 +127,7 @@ export class LogArchive {
   /**
    * Requests a restore point that includes every write acknowledged so far, without waiting for the interval.
    */
-  requestMark(): void {
+  requestRestorePoint(): void {
     this.requests.made += 1;
   }
 
@@ -138,86 +138,86 @@ export class LogArchive {
   /**
    * Advances the state machine and returns the commands to send. Call it a few times per second.
    *
-   * @param facts - The cluster state, or null if the controller has no usable ring.
+   * @param cluster - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, facts: SourceSelectionInput | null): AddressedLogArchiveCommand[] {
-    if (facts !== null) {
-      if (this.positions === null) this.look(now, facts);
-      else this.goOn(this.positions, now, facts);
+  tick(now: number, cluster: SourceSelectionInput | null): AddressedLogArchiveCommand[] {
+    if (cluster !== null) {
+      if (this.positions === null) this.lookUpLatest(now, cluster);
+      else this.advance(this.positions, now, cluster);
     }
-    return this.orders.splice(0);
+    return this.commands.splice(0);
   }
 
-  private get place() {
-    const { run, target, folder, branch } = this.options;
-    return { run, target, folder, branch };
+  private get location() {
+    const { run, target, directory, branch } = this.options;
+    return { run, target, directory, branch };
   }
 
-  private send(worker: WorkerId, order: LogArchiveCommand): void {
+  private send(worker: WorkerId, command: LogArchiveCommand): void {
     this.involved.add(worker);
-    this.orders.push({ worker, order });
+    this.commands.push({ worker, command });
   }
 
-  private look(now: number, facts: SourceSelectionInput): void {
-    if (now < this.lookAt) return;
-    const worker = facts.workers.all().find((one) => canRunBackup(one))?.id;
+  private lookUpLatest(now: number, cluster: SourceSelectionInput): void {
+    if (now < this.lookupAt) return;
+    const worker = cluster.workers.all().find((one) => canRunBackup(one))?.id;
     if (worker === undefined) return;
-    this.looker = worker;
-    this.lookAt = now + silenceMs;
-    this.assignment = new LogArchiveAssignment(facts.record.partitionCount);
-    this.send(worker, { type: 'look', ...this.place });
+    this.lookupWorker = worker;
+    this.lookupAt = now + responseTimeoutMs;
+    this.assignment = new LogArchiveAssignment(cluster.record.partitionCount);
+    this.send(worker, { type: 'look', ...this.location });
   }
 
-  private goOn(positions: ArchivedPositionTracker, now: number, facts: SourceSelectionInput): void {
+  private advance(positions: ArchivedPositionTracker, now: number, cluster: SourceSelectionInput): void {
     const { step } = this;
-    if (step.type === 'gathering') return this.gather(step, now, facts);
-    this.assign(positions, now, facts);
-    const { mark } = this.options;
+    if (step.type === 'gathering') return this.gather(step, now, cluster);
+    this.assign(positions, now, cluster);
+    const { cut } = this.options;
     switch (step.type) {
       case 'resting':
-        if (now < this.markAt && this.requests.started === this.requests.made) return;
+        if (now < this.nextCutAt && this.requests.started === this.requests.made) return;
         this.requests.started = this.requests.made;
         this.startedAt = now;
         this.step = { type: 'taking' };
-        return mark.begin(now);
+        return cut.begin(now);
       case 'taking':
-        return this.take(mark.tick(now), now);
+        return this.take(cut.tick(now), now);
       case 'reaching':
-        return this.reach(positions, step, now, facts);
+        return this.reach(positions, step, now, cluster);
       case 'writing':
-        return this.write(step, now, facts);
+        return this.write(step, now, cluster);
     }
   }
 
   private gather(
-    { asked, told, until }: Extract<Step, { type: 'gathering' }>,
+    { requested, completed, until }: Extract<Step, { type: 'gathering' }>,
     now: number,
     { record, workers }: SourceSelectionInput,
   ): void {
-    for (const facts of workers.all()) {
-      if (!canRunBackup(facts) || asked.has(facts.id)) continue;
-      asked.add(facts.id);
-      this.send(facts.id, { type: 'gather', ...this.place });
+    for (const worker of workers.all()) {
+      if (!canRunBackup(worker) || requested.has(worker.id)) continue;
+      requested.add(worker.id);
+      this.send(worker.id, { type: 'gather', ...this.location });
     }
-    const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => told.has(id)));
+    const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => completed.has(id)));
     if (areAllDone || now >= until) this.step = { type: 'resting' };
   }
 
-  private assign(positions: ArchivedPositionTracker, now: number, facts: SourceSelectionInput): void {
-    for (const [worker, assigned] of this.assignment.assign(now, facts)) {
+  private assign(positions: ArchivedPositionTracker, now: number, cluster: SourceSelectionInput): void {
+    for (const [worker, assigned] of this.assignment.assign(now, cluster)) {
       const items = assigned.map(({ partition, isLastResort }) => {
         const takesGap = isLastResort || !positions.isKnown(partition);
-        return { partition, seq: positions.throughOf(partition), takesGap };
+        return { partition, seq: positions.resumePosition(partition), takesGap };
       });
-      this.send(worker, { type: 'follow', ...this.place, items });
-      if (this.step.type === 'reaching') this.step.asked.delete(worker);
+      this.send(worker, { type: 'follow', ...this.location, items });
+      if (this.step.type === 'reaching') this.step.requested.delete(worker);
     }
   }
 
   private take(found: ReturnType<ConsistentCutProvider['tick']>, now: number): void {
     if (found === 'waiting') return;
     if ('positions' in found) {
-      this.step = { type: 'reaching', mark: found, asked: new Set(), since: now };
+      this.step = { type: 'reaching', cut: found, requested: new Set(), since: now };
       this.refusedSince = null;
       return;
     }
@@ -225,53 +225,57 @@ export class LogArchive {
     this.reason = `There is no mark: ${found.refused}.`;
     this.refusedSince ??= this.startedAt;
     const { run, everyMs } = this.options;
-    this.rest(now + Math.min(restMs, everyMs));
+    this.waitUntil(now + Math.min(retryMs, everyMs));
     for (const worker of this.assignment.workers) this.send(worker, { type: 'seal', run, items: [] });
   }
 
   private reach(
     positions: ArchivedPositionTracker,
-    { mark, asked, since }: Extract<Step, { type: 'reaching' }>,
+    { cut, requested, since }: Extract<Step, { type: 'reaching' }>,
     now: number,
-    facts: SourceSelectionInput,
+    cluster: SourceSelectionInput,
   ): void {
-    const state = positions.reach(mark);
-    if (state === 'passed') return this.rest(now + Math.min(restMs, this.options.everyMs));
+    const state = positions.checkCut(cut);
+    if (state === 'passed') return this.waitUntil(now + Math.min(retryMs, this.options.everyMs));
     if (state === 'waiting') {
-      const late = now - since < laggingMs ? [] : mark.positions.filter((at) => positions.isBehind(at));
-      for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, facts);
-      return this.askBehind(positions, mark, asked);
+      const late = now - since < laggingMs ? [] : cut.positions.filter((at) => positions.isBehind(at));
+      for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, cluster);
+      return this.sealLaggingWorkers(positions, cut, requested);
     }
-    const draft = positions.draft(mark);
-    const written = this.markOf(mark, draft, facts.record);
-    this.step = { type: 'writing', mark: written, draft, worker: null, askAt: now };
+    const draft = positions.draft(cut);
+    const written = this.buildRestorePoint(cut, draft, cluster.record);
+    this.step = { type: 'writing', restorePoint: written, draft, worker: null, resendAt: now };
   }
 
-  private askBehind(positions: ArchivedPositionTracker, mark: ConsistentCut, asked: Set<WorkerId>): void {
+  private sealLaggingWorkers(
+    positions: ArchivedPositionTracker,
+    cut: ConsistentCut,
+    requested: Set<WorkerId>,
+  ): void {
     const behind = new Set<WorkerId>();
-    for (const position of mark.positions) {
+    for (const position of cut.positions) {
       const worker = this.assignment.workerOf(position.partition);
-      if (worker !== null && !asked.has(worker) && positions.isBehind(position)) behind.add(worker);
+      if (worker !== null && !requested.has(worker) && positions.isBehind(position)) behind.add(worker);
     }
     for (const worker of behind) {
-      asked.add(worker);
-      const own = mark.positions.filter(({ partition }) => this.assignment.workerOf(partition) === worker);
+      requested.add(worker);
+      const own = cut.positions.filter(({ partition }) => this.assignment.workerOf(partition) === worker);
       const items = own.map(({ partition, seq }) => ({ partition, seq }));
       this.send(worker, { type: 'seal', run: this.options.run, items });
     }
   }
 
-  private markOf(
+  private buildRestorePoint(
     { wallMs }: ConsistentCut,
     { partitions, files, isFirst }: RestorePointDraft,
     record: RingRecord,
   ): RestorePoint {
     const { release, branch } = this.options;
-    const number = this.row.number + 1;
+    const number = this.range.number + 1;
     const highestEpoch = highestRingCounter(record);
-    const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.row;
+    const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.range;
     // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
-    const fromEpoch = this.row.fromEpoch === 0 ? highestEpoch : this.row.fromEpoch;
+    const fromEpoch = this.range.fromEpoch === 0 ? highestEpoch : this.range.fromEpoch;
     return {
       ...{ format: restorePointFormat, release, number, first, sinceMs, fromEpoch, branch, wallMs },
       ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
@@ -283,52 +287,50 @@ export class LogArchive {
     now: number,
     { workers }: SourceSelectionInput,
   ): void {
-    if (now < step.askAt) return;
-    const staying = workers.all().filter((facts) => canRunBackup(facts));
+    if (now < step.resendAt) return;
+    const staying = workers.all().filter((one) => canRunBackup(one));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
     const able =
-      staying.length > 0
-        ? staying
-        : workers.all().filter((facts) => canRunBackup({ ...facts, leaving: false }));
+      staying.length > 0 ? staying : workers.all().filter((one) => canRunBackup({ ...one, leaving: false }));
     const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
     if (writer === undefined) return;
     const worker = writer.id;
     step.worker = worker;
-    step.askAt = now + silenceMs;
-    const { number, first, wallMs } = step.mark;
-    const content = encodeRestorePoint(step.mark, this.options.folder);
-    const order = { ...this.place, number, wallMs, content };
-    if (!hasCapability(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...order });
-    this.send(worker, { type: 'checkedMark', ...order, continues: first < number, base: this.baseId });
+    step.resendAt = now + responseTimeoutMs;
+    const { number, first, wallMs } = step.restorePoint;
+    const content = encodeRestorePoint(step.restorePoint, this.options.directory);
+    const command = { ...this.location, number, wallMs, content };
+    if (!hasCapability(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...command });
+    this.send(worker, { type: 'checkedMark', ...command, continues: first < number, base: this.baseId });
   }
 
-  reported(
+  handleReport(
     worker: WorkerId,
     report: LogArchiveReport,
     now: number,
-    facts: SourceSelectionInput | null,
+    cluster: SourceSelectionInput | null,
   ): void {
     if (report.run !== this.options.run) return;
     switch (report.type) {
       case 'looked':
-        return this.looked(worker, report, now, facts);
+        return this.handleLookup(worker, report, now, cluster);
       case 'following':
         for (const { partition, seq } of report.items) {
-          this.positions?.begun(partition, seq);
+          this.positions?.recordStart(partition, seq);
           this.assignment.confirm(partition);
         }
         return;
       case 'short':
         return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
       case 'stored':
-        return this.positions?.stored(report);
+        return this.positions?.recordFile(report);
       case 'delayed':
         this.reason = report.reason;
         return;
       case 'lost':
         this.reason = report.reason;
         return report.partitions.forEach((partition) =>
-          this.assignment.release(partition, worker, now + restMs),
+          this.assignment.release(partition, worker, now + retryMs),
         );
       case 'marked':
         return this.marked(report, now);
@@ -337,34 +339,34 @@ export class LogArchive {
       case 'unusableBase':
         return;
       case 'gathered':
-        if (this.step.type === 'gathering') this.step.told.add(worker);
+        if (this.step.type === 'gathering') this.step.completed.add(worker);
         return;
     }
   }
 
-  private looked(
+  private handleLookup(
     worker: WorkerId,
     { reason, number, newest }: LogArchiveReportOf<'looked'>,
     now: number,
-    facts: SourceSelectionInput | null,
+    cluster: SourceSelectionInput | null,
   ): void {
-    if (worker !== this.looker || this.positions !== null) return;
-    if (reason !== '' || facts === null) {
+    if (worker !== this.lookupWorker || this.positions !== null) return;
+    if (reason !== '' || cluster === null) {
       this.reason = reason;
-      this.lookAt = now + restMs;
+      this.lookupAt = now + retryMs;
       return;
     }
-    const marked = newest !== null && this.isOfThisBranch(newest, facts) ? newest : null;
-    this.row = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...marked, number };
+    const marked = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
+    this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...marked, number };
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, marked?.partitions ?? null);
-    this.step = { type: 'gathering', asked: new Set(), told: new Set(), until: now + gatherMs };
+    this.step = { type: 'gathering', requested: new Set(), completed: new Set(), until: now + gatherMs };
   }
 
   /**
    * Returns whether the restore point belongs to the current timeline. If it is beyond the end of a primary's
    * log, it was written before the cluster was rolled back to an earlier state.
    */
-  private isOfThisBranch(
+  private isOnTimeline(
     { branch, partitions }: LatestRestorePoint,
     { record, workers }: SourceSelectionInput,
   ): boolean {
@@ -378,49 +380,49 @@ export class LogArchive {
 
   private marked({ number, reason }: LogArchiveReportOf<'marked'>, now: number): void {
     const { step } = this;
-    if (step.type !== 'writing' || step.mark.number !== number) return;
+    if (step.type !== 'writing' || step.restorePoint.number !== number) return;
     this.reason = reason;
     if (reason !== '') {
-      step.askAt = now + restMs;
+      step.resendAt = now + retryMs;
       return;
     }
-    this.row = step.mark;
-    this.positions?.named(step.draft);
+    this.range = step.restorePoint;
+    this.positions?.commitDraft(step.draft);
     this.requests.served = this.requests.started;
     // Start the next restore point early enough to store it within the interval, even if it takes twice as
     // long.
     const { everyMs } = this.options;
     const leadMs = Math.min(everyMs / 2, Math.max(everyMs / 10, 2 * (now - this.startedAt)));
-    this.rest(this.startedAt + everyMs - leadMs);
+    this.waitUntil(this.startedAt + everyMs - leadMs);
   }
 
   /** Starts a new log range: the target has lost the previous restore point, and possibly everything else. */
   private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
-    if (this.step.type !== 'writing' || this.step.mark.number !== number) return;
+    if (this.step.type !== 'writing' || this.step.restorePoint.number !== number) return;
     this.reason = 'The latest restore point has disappeared from the target.';
-    this.positions?.beginAnew();
+    this.positions?.restart();
     this.breakCount += 1;
-    this.row = { ...this.row, sinceMs: 0, wallMs: 0 };
-    this.rest(now);
+    this.range = { ...this.range, sinceMs: 0, wallMs: 0 };
+    this.waitUntil(now);
   }
 
-  private rest(untilMs: number): void {
+  private waitUntil(untilMs: number): void {
     this.step = { type: 'resting' };
-    this.markAt = untilMs;
+    this.nextCutAt = untilMs;
   }
 
   /** Handles a closed connection. Entries that the worker had not yet stored must be archived again. */
   disconnected(worker: WorkerId, now: number): void {
     this.assignment.releaseAll(worker, now);
-    if (this.step.type === 'gathering') this.step.asked.delete(worker);
-    if (this.looker === worker) this.lookAt = now;
-    if (this.step.type === 'writing' && this.step.worker === worker) this.step.askAt = now;
-    if (this.step.type === 'reaching') this.step.asked.delete(worker);
+    if (this.step.type === 'gathering') this.step.requested.delete(worker);
+    if (this.lookupWorker === worker) this.lookupAt = now;
+    if (this.step.type === 'writing' && this.step.worker === worker) this.step.resendAt = now;
+    if (this.step.type === 'reaching') this.step.requested.delete(worker);
   }
 
   /** Returns the commands that stop archiving on all workers involved. */
   end(): AddressedLogArchiveCommand[] {
     const { run } = this.options;
-    return [...this.involved].map((worker) => ({ worker, order: { type: 'end', run } }));
+    return [...this.involved].map((worker) => ({ worker, command: { type: 'end', run } }));
   }
 }

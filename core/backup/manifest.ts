@@ -131,9 +131,9 @@ export function totalBackupBytes({ files }: Pick<Manifest, 'files'>): number {
 
 /** Returns the partitions that are missing from the backup. */
 export function missingPartitions({ partitionCount, partitions }: Manifest): number[] {
-  const there = new Set(partitions.map(({ partition }) => partition));
+  const present = new Set(partitions.map(({ partition }) => partition));
   return Array.from({ length: partitionCount }, (_, partition) => partition).filter(
-    (partition) => !there.has(partition),
+    (partition) => !present.has(partition),
   );
 }
 

@@ -77,7 +77,9 @@ const checks = {
   wallMs: isTimestamp,
   dataFormat: isNonNegativeInteger,
   highestEpoch: isNonNegativeInteger,
-  partitions: isListOf((place) => isListOf(isNonNegativeInteger)(place) && (place as unknown[]).length === 3),
+  partitions: isListOf(
+    (position) => isListOf(isNonNegativeInteger)(position) && (position as unknown[]).length === 3,
+  ),
   files: isListOf(isFile),
   timeline: (timeline: unknown) => timeline === undefined || isString(timeline),
 };
@@ -93,8 +95,8 @@ const schema = {
 };
 
 /** Returns the content of a restore point file in the directory `timeline`, including its checksum. */
-export function encodeRestorePoint(mark: RestorePoint, timeline: string): Uint8Array {
-  return encodeMetadata({ ...mark, timeline });
+export function encodeRestorePoint(restorePoint: RestorePoint, timeline: string): Uint8Array {
+  return encodeMetadata({ ...restorePoint, timeline });
 }
 
 /** Parses a restore point file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
@@ -107,17 +109,17 @@ export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life 
   return timeline === undefined || `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
 }
 
-type Reached = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
+type BaseBackup = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
 
 /** Returns whether the archive contains every entry committed between the backup and the restore point. */
-export function coversRestorePoint(backup: Reached, { fromEpoch, partitions }: RestorePoint): boolean {
+export function coversRestorePoint(backup: BaseBackup, { fromEpoch, partitions }: RestorePoint): boolean {
   if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
   if (!isRuleEnabled('replay-without-gaps')) return true;
   return (
     backup.highestEpoch >= fromEpoch &&
     backup.partitions.every(({ partition, seq }) => {
-      const [, markedSeq = -1, sinceSeq = Infinity] = partitions[partition] ?? [];
-      return sinceSeq <= seq && seq <= markedSeq;
+      const [, cutSeq = -1, sinceSeq = Infinity] = partitions[partition] ?? [];
+      return sinceSeq <= seq && seq <= cutSeq;
     })
   );
 }

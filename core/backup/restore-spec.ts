@@ -15,9 +15,9 @@ export interface RestoreSpec {
 }
 
 /** Serializes the request as JSON, escaping everything except printable ASCII. */
-export function formatRestoreSpec(wanted: RestoreSpec): string {
+export function formatRestoreSpec(restore: RestoreSpec): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return JSON.stringify(wanted).replace(/[^ -~]/g, escaped);
+  return JSON.stringify(restore).replace(/[^ -~]/g, escaped);
 }
 
 /** Parses the output of {@link formatRestoreSpec}. Returns null if the text is invalid. */
@@ -32,6 +32,6 @@ export function parseRestoreSpec(text: string): RestoreSpec | null {
   const { target, store, backup, at } = value as Record<string, unknown>;
   const spec = validateTargetSpec(target);
   if (spec === null || typeof store !== 'string' || typeof backup !== 'string') return null;
-  const wanted = { target: spec, store, backup };
-  return typeof at === 'number' ? { ...wanted, at } : wanted;
+  const restore = { target: spec, store, backup };
+  return typeof at === 'number' ? { ...restore, at } : restore;
 }

@@ -108,26 +108,29 @@ export function planRetention(
     const own = newestFirst.filter(({ id }) => members.has(id));
     for (const backup of keep === null ? own : selectedBy(keep, own)) kept.add(backup);
   }
-  const good = newestFirst.filter(isGood);
-  const [newestGood] = good;
-  if (newestGood !== undefined && isRuleEnabled('latest-backup-retained')) kept.add(newestGood);
+  const successful = newestFirst.filter(isSuccessful);
+  const [latestSuccessful] = successful;
+  if (latestSuccessful !== undefined && isRuleEnabled('latest-backup-retained')) kept.add(latestSuccessful);
   if (logMs !== noLogRetention && isRuleEnabled('base-backup-retained'))
-    for (const base of [...basesOfWindow(good, logMs, archive), ...futureBases(good, logMs, archive)])
+    for (const base of [
+      ...basesOfWindow(successful, logMs, archive),
+      ...futureBases(successful, logMs, archive),
+    ])
       kept.add(base);
   // A partial backup is useful only until there is a newer successful one.
-  const isOfUse = ({ outcome, begunAtMs }: RetentionCandidate) =>
-    outcome === 'partial' && begunAtMs > (newestGood?.begunAtMs ?? -Infinity);
+  const isUseful = ({ outcome, begunAtMs }: RetentionCandidate) =>
+    outcome === 'partial' && begunAtMs > (latestSuccessful?.begunAtMs ?? -Infinity);
   return newestFirst
-    .filter((backup) => !kept.has(backup) && !isOfUse(backup) && backup.keepUntilMs <= wallMs)
+    .filter((backup) => !kept.has(backup) && !isUseful(backup) && backup.keepUntilMs <= wallMs)
     .map(({ id }) => id);
 }
 
-const isGood = ({ outcome }: RetentionCandidate) => outcome === 'good';
-const instantOf = ({ mark, begunAtMs }: RetentionCandidate) => mark?.wallMs ?? begunAtMs;
+const isSuccessful = ({ outcome }: RetentionCandidate) => outcome === 'good';
+const cutTimeOf = ({ mark, begunAtMs }: RetentionCandidate) => mark?.wallMs ?? begunAtMs;
 
 function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandidate[]): RetentionCandidate[] {
   const counted = newestFirst.filter(
-    (backup) => isGood(backup) || !isRuleEnabled('retention-counts-successful'),
+    (backup) => isSuccessful(backup) || !isRuleEnabled('retention-counts-successful'),
   );
   const selected = counted.slice(0, keep.last);
   for (const period of periods) {
@@ -146,18 +149,21 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
  * Returns, for each log range in the recovery window, the backup needed for its earliest restore point in the
  * window. The entire archive also counts as a range, in case some of its restore points cannot be read.
  *
- * @param good - The successful backups, newest first.
+ * @param successful - The successful backups, newest first.
  */
 function basesOfWindow(
-  good: readonly RetentionCandidate[],
+  successful: readonly RetentionCandidate[],
   logMs: number,
   archive: ArchivedRanges,
 ): RetentionCandidate[] {
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
-  const candidates = [good, ...inWindow.map(({ baseIds }) => good.filter(({ id }) => baseIds.has(id)))];
+  const candidates = [
+    successful,
+    ...inWindow.map(({ baseIds }) => successful.filter(({ id }) => baseIds.has(id))),
+  ];
   return candidates.flatMap(
-    (bases) => bases.find((base) => instantOf(base) <= startMs) ?? bases.at(-1) ?? [],
+    (bases) => bases.find((base) => cutTimeOf(base) <= startMs) ?? bases.at(-1) ?? [],
   );
 }
 
@@ -166,15 +172,15 @@ function basesOfWindow(
  * window's length. Without them, a policy shorter than the window would delete every successor of the current
  * base, and neither that base nor the log after it could ever be deleted.
  *
- * @param good - The successful backups, newest first.
+ * @param successful - The successful backups, newest first.
  */
 function futureBases(
-  good: readonly RetentionCandidate[],
+  successful: readonly RetentionCandidate[],
   logMs: number,
   { endMs }: ArchivedRanges,
 ): RetentionCandidate[] {
-  const firstOfPeriod = new Map(good.map((backup) => [Math.floor(instantOf(backup) / logMs), backup]));
-  return [...firstOfPeriod.values()].filter((backup) => Math.abs(instantOf(backup) - endMs) < logMs);
+  const firstOfPeriod = new Map(successful.map((backup) => [Math.floor(cutTimeOf(backup) / logMs), backup]));
+  return [...firstOfPeriod.values()].filter((backup) => Math.abs(cutTimeOf(backup) - endMs) < logMs);
 }
 
 /**
@@ -187,8 +193,8 @@ export function logRetentionCutoffMs(
   logMs: number,
   archive: ArchivedRanges,
 ): number {
-  const good = backups.filter(isGood).sort((a, b) => b.begunAtMs - a.begunAtMs);
-  const bases = isRuleEnabled('base-backup-retained') ? basesOfWindow(good, logMs, archive) : [];
+  const successful = backups.filter(isSuccessful).sort((a, b) => b.begunAtMs - a.begunAtMs);
+  const bases = isRuleEnabled('base-backup-retained') ? basesOfWindow(successful, logMs, archive) : [];
   return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
 }
 
@@ -207,15 +213,15 @@ export interface LogFile {
  * determines the cutoff.
  */
 export function planLogDeletion(files: readonly LogFile[], neededFromMs: number): string[] {
-  const marks = files.flatMap((file) => {
+  const restorePoints = files.flatMap((file) => {
     const parsed = parseRestorePointFileName(file.name);
     return parsed === null ? [] : [{ ...file, number: parsed.number }];
   });
-  marks.sort((a, b) => a.number - b.number);
-  const firstRecent = marks.findIndex(
+  restorePoints.sort((a, b) => a.number - b.number);
+  const firstRecent = restorePoints.findIndex(
     ({ changedAtMs }) => changedAtMs >= neededFromMs - deletionGracePeriodMs,
   );
-  const old = firstRecent < 0 ? marks : marks.slice(0, firstRecent);
+  const old = firstRecent < 0 ? restorePoints : restorePoints.slice(0, firstRecent);
   const cutoffMs = old.at(-3)?.changedAtMs;
   if (cutoffMs === undefined) return [];
   const segments = files.filter(
@@ -235,8 +241,8 @@ export interface BackupDirectoryState {
 }
 
 /** Returns whether the files of an expired or never completed backup have outlived their grace period. */
-export function isDeletionDue(facts: BackupDirectoryState, wallMs: number): boolean {
-  const { hasManifest, expiredAtMs, newestAtMs } = facts;
+export function isDeletionDue(state: BackupDirectoryState, wallMs: number): boolean {
+  const { hasManifest, expiredAtMs, newestAtMs } = state;
   if (hasManifest) return false;
   const since = Math.max(expiredAtMs ?? newestAtMs, newestAtMs);
   return wallMs - since >= deletionGracePeriodMs || !isRuleEnabled('files-outlive-manifest');

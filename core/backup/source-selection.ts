@@ -32,12 +32,14 @@ export function listSourceCandidates(
 ): Candidates {
   const configuration = record.partitions[partition];
   if (configuration === undefined || configuration.epoch === 0) return [];
-  const fit = configuration.voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
-  const level = levelVoters(configuration, workers, partition);
-  if (level === null) return isUrgent ? [fit.map(({ id }) => id)] : [];
-  const isLevel = (voter: ReplicaIdentity) => level.some((other) => sameIdentity(other, voter));
-  const primary = fit.filter((voter) => sameIdentity(voter, configuration.primary));
-  return [fit.filter(isLevel).map(({ id }) => id), primary.map(({ id }) => id)];
+  const eligible = configuration.voters.filter((voter) =>
+    canArchive(workers.get(voter.id), voter, partition),
+  );
+  const inSync = listInSyncFollowers(configuration, workers, partition);
+  if (inSync === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
+  const isInSync = (voter: ReplicaIdentity) => inSync.some((other) => sameIdentity(other, voter));
+  const primary = eligible.filter((voter) => sameIdentity(voter, configuration.primary));
+  return [eligible.filter(isInSync).map(({ id }) => id), primary.map(({ id }) => id)];
 }
 
 /** Returns whether the worker can accept backup commands. */
@@ -45,22 +47,22 @@ export function canRunBackup({ connected, leaving, runId }: WorkerRecord): boole
   return connected && !leaving && runId !== '';
 }
 
-function canArchive(facts: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
-  if (facts === undefined || !isWorkerUp(facts, voter)) return false;
-  const replica = facts.replicas.get(partition);
-  const isWhole = replica !== undefined && !replica.corrupt && !replica.copying;
-  return isWhole && canRunBackup(facts);
+function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
+  if (worker === undefined || !isWorkerUp(worker, voter)) return false;
+  const replica = worker.replicas.get(partition);
+  const isComplete = replica !== undefined && !replica.corrupt && !replica.copying;
+  return isComplete && canRunBackup(worker);
 }
 
 /** Returns the followers that the primary reports as in sync, or null if no primary is serving. */
-function levelVoters(
+function listInSyncFollowers(
   { epoch, primary }: PartitionRecord,
   workers: WorkerDirectory,
   partition: number,
 ): readonly ReplicaIdentity[] | null {
-  const facts = workers.get(primary.id);
-  if (!isWorkerUp(facts, primary) || facts?.bootCount !== primary.bootCount) return null;
-  const report = facts.replicas.get(partition);
+  const worker = workers.get(primary.id);
+  if (!isWorkerUp(worker, primary) || worker?.bootCount !== primary.bootCount) return null;
+  const report = worker.replicas.get(partition);
   if (report?.serving !== true || report.syncedEpoch !== epoch) return null;
   return report.followers.filter(({ caughtUp }) => caughtUp);
 }

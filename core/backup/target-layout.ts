@@ -19,29 +19,31 @@ export const expiredManifestFileName = 'expired';
 /** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
 export const pointerFileNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
 
-const homeLength = 8;
+const deploymentIdLength = 8;
 const partitionDigits = 3;
 
 /**
  * Returns the timeline directory of a cluster incarnation, relative to the target.
  *
- * @param life - The cluster incarnation from the ring metadata, or '' if none is recorded.
- * @param home - The deployment ID of the ring store, or '' if none is configured.
+ * @param incarnation - The cluster incarnation from the ring metadata, or '' if none is recorded.
+ * @param deploymentId - The deployment ID of the ring store, or '' if none is configured.
  */
-export function timelineDirectory(clusterId: string, life: string, home: string): string {
-  const ofHome =
-    home === '' || !isRuleEnabled('directory-per-incarnation') ? '' : `-${home.slice(0, homeLength)}`;
-  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(life === '' ? 'first' : life)}${toSafePathSegment(ofHome)}`;
+export function timelineDirectory(clusterId: string, incarnation: string, deploymentId: string): string {
+  const suffix =
+    deploymentId === '' || !isRuleEnabled('directory-per-incarnation')
+      ? ''
+      : `-${deploymentId.slice(0, deploymentIdLength)}`;
+  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(incarnation === '' ? 'first' : incarnation)}${toSafePathSegment(suffix)}`;
 }
 
 /** Joins a directory within a target and a name. Both '' and '.' denote the target itself. */
-export function joinTargetPath(folder: string, name: string): string {
-  return folder === '' || folder === '.' ? name : `${folder}/${name}`;
+export function joinTargetPath(directory: string, name: string): string {
+  return directory === '' || directory === '.' ? name : `${directory}/${name}`;
 }
 
 /** Returns the directory of backup `id` within a timeline directory. */
-export function backupDirectory(folder: string, id: string): string {
-  return `${folder}/backups/${id}`;
+export function backupDirectory(directory: string, id: string): string {
+  return `${directory}/backups/${id}`;
 }
 
 export function partitionFileName(partition: number, part: number, attempt: string): string {
@@ -58,8 +60,8 @@ export function isDataFileName(name: string): boolean {
 }
 
 /** Returns the log archive directory of a timeline. See `restore-point.ts`. */
-export function logArchiveDirectory(folder: string): string {
-  return joinTargetPath(folder, 'log');
+export function logArchiveDirectory(directory: string): string {
+  return joinTargetPath(directory, 'log');
 }
 
 /**
@@ -73,7 +75,7 @@ export function logFileName(isoTime: string, worker: string, attempt: string, pa
   return `${day}/${second}-${toSafePathSegment(worker)}-${attempt}-${part}.sqlite.gz`;
 }
 
-const markDigits = 10;
+const restorePointDigits = 10;
 
 /** Returns the name of a restore point file, relative to the log directory. Names sort by `number`. */
 export function restorePointFileName(number: number, isoTime: string, attempt: string): string {
@@ -82,7 +84,7 @@ export function restorePointFileName(number: number, isoTime: string, attempt: s
 
 /** Returns the name prefix of the restore point with this number, relative to the log directory. */
 export function restorePointFilePrefix(number: number): string {
-  return `marks/${String(number).padStart(markDigits, '0')}-`;
+  return `marks/${String(number).padStart(restorePointDigits, '0')}-`;
 }
 
 /** Parses the name of a restore point into its number and time. Returns null for any other file. */
@@ -108,11 +110,11 @@ export function isSafePath(path: string): boolean {
  * Returns whether a directory within a target is named like a part of the layout: a local cluster, a
  * timeline, its backups or its log. Skipping such a directory could hide a newer recovery point.
  */
-export function mayContainBackups(folder: string): boolean {
-  const name = folder.split('/').at(-1) ?? '';
+export function mayContainBackups(directory: string): boolean {
+  const name = directory.split('/').at(-1) ?? '';
   const isCluster = /^[0-9a-f]{32}$/.test(name);
   const isTimeline = /^(first|.+-\d+)-[0-9a-f]{8}$/.test(name);
-  const isInTimeline = /[^/]\/(backups|log)$|(^|\/)log\/(marks|\d{4}-\d\d-\d\d)$/.test(folder);
+  const isInTimeline = /[^/]\/(backups|log)$|(^|\/)log\/(marks|\d{4}-\d\d-\d\d)$/.test(directory);
   return isCluster || isTimeline || isInTimeline || isBackupId(name);
 }
 

@@ -36,11 +36,11 @@ export function withEncryptionRecipients(spec: TargetSpec, recipients: readonly 
  */
 export function parseTarget(text: string): TargetSpec | null {
   if (!text.startsWith('s3://')) return text === '' || /^\w+:\/\//.test(text) ? null : { folder: text };
-  const [place = '', query = ''] = text.slice('s3://'.length).split('?', 2);
-  const slashAt = place.indexOf('/');
-  const bucket = slashAt < 0 ? place : place.slice(0, slashAt);
-  const prefix = slashAt < 0 ? '' : place.slice(slashAt + 1).replace(/\/+$/, '');
-  const options = new Map(query.split('&').map((option) => optionOf(option)));
+  const [location = '', query = ''] = text.slice('s3://'.length).split('?', 2);
+  const slashAt = location.indexOf('/');
+  const bucket = slashAt < 0 ? location : location.slice(0, slashAt);
+  const prefix = slashAt < 0 ? '' : location.slice(slashAt + 1).replace(/\/+$/, '');
+  const options = new Map(query.split('&').map((option) => parseOption(option)));
   const known = [...options.keys()].every((name) => ['', 'endpoint', 'region'].includes(name));
   if (!known || !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) return null;
   return {
@@ -48,7 +48,7 @@ export function parseTarget(text: string): TargetSpec | null {
   };
 }
 
-function optionOf(text: string): [name: string, value: string] {
+function parseOption(text: string): [name: string, value: string] {
   const at = text.indexOf('=');
   return at < 0 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
 }
@@ -75,19 +75,20 @@ export function describeTarget(spec: TargetSpec): string {
 /** Validates a target received from another process. Returns null if it is invalid. */
 export function validateTargetSpec(value: unknown): TargetSpec | null {
   if (typeof value !== 'object' || value === null) return null;
-  const { recipients = [], ...place } = value as Record<string, unknown>;
-  const spec = placeOf(place);
+  const { recipients = [], ...location } = value as Record<string, unknown>;
+  const spec = validateLocation(location);
   // Reject malformed recipients, because ignoring them would write unencrypted files.
-  return spec === null || !areTexts(recipients) ? null : withEncryptionRecipients(spec, recipients);
+  return spec === null || !isStringArray(recipients) ? null : withEncryptionRecipients(spec, recipients);
 }
 
-function areTexts(value: unknown): value is string[] {
+function isStringArray(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
-function placeOf({ folder, s3, claim }: Record<string, unknown>): TargetSpec | null {
+function validateLocation({ folder, s3, claim }: Record<string, unknown>): TargetSpec | null {
   if (typeof folder === 'string') return folder === '' ? null : { folder };
-  if (typeof claim === 'object' && claim !== null) return claimOf(claim as Record<string, unknown>);
+  if (typeof claim === 'object' && claim !== null)
+    return validatePvcLocation(claim as Record<string, unknown>);
   if (typeof s3 !== 'object' || s3 === null) return null;
   const { bucket, prefix, region, endpoint } = s3 as Record<string, unknown>;
   if (typeof bucket !== 'string' || bucket === '') return null;
@@ -95,7 +96,7 @@ function placeOf({ folder, s3, claim }: Record<string, unknown>): TargetSpec | n
   return { s3: { bucket, prefix: textOf(prefix), region: textOf(region), endpoint: textOf(endpoint) } };
 }
 
-function claimOf({ name, folder, host, port }: Record<string, unknown>): TargetSpec | null {
+function validatePvcLocation({ name, folder, host, port }: Record<string, unknown>): TargetSpec | null {
   if (typeof name !== 'string' || typeof host !== 'string' || typeof port !== 'number') return null;
   return { claim: { name, folder: typeof folder === 'string' ? folder : '', host, port } };
 }

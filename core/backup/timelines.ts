@@ -11,15 +11,15 @@ import { parentTimelineDirectory, type RestorePointFile } from './recovery-windo
 
 /** A backup whose manifest is missing, corrupt or of an unsupported format. */
 export interface UnreadableBackup {
-  folder: string;
+  directory: string;
   /** The start time according to the directory name, or null if the directory was renamed. */
-  begunAtMs: number | null;
+  startedAtMs: number | null;
   reason: string;
 }
 
 export interface Timeline {
   /** The directory within the target, or '' for the target itself. */
-  folder: string;
+  directory: string;
   /** Selects this timeline when it is given instead of a cluster ID. */
   id: string;
   /** Empty if neither a manifest nor a directory name identifies the cluster. */
@@ -28,7 +28,7 @@ export interface Timeline {
   backups: StoredBackup[];
   unreadable: UnreadableBackup[];
   /** All restore points that are known to have been written, readable or not, in order. */
-  marks: readonly RestorePointFile[];
+  restorePoints: readonly RestorePointFile[];
 }
 
 export interface TargetContents {
@@ -36,49 +36,60 @@ export interface TargetContents {
   backups: readonly StoredBackup[];
   unreadable: readonly UnreadableBackup[];
   /** By timeline directory. */
-  marks: ReadonlyMap<string, readonly RestorePointFile[]>;
+  restorePoints: ReadonlyMap<string, readonly RestorePointFile[]>;
 }
 
-const lastSegment = (folder: string): string => folder.split('/').at(-1) ?? '';
-const parentOf = (folder: string): string => folder.split('/').slice(0, -1).join('/');
+const lastSegment = (directory: string): string => directory.split('/').at(-1) ?? '';
+const parentOf = (directory: string): string => directory.split('/').slice(0, -1).join('/');
 
 /** Groups the contents of a target by timeline. */
-export function groupByTimeline({ backups, unreadable, marks }: TargetContents): Timeline[] {
+export function groupByTimeline({ backups, unreadable, restorePoints }: TargetContents): Timeline[] {
   const timelines: Timeline[] = [];
-  const add = (folder: string, id: string, clusterId: string): Timeline => {
+  const add = (directory: string, id: string, clusterId: string): Timeline => {
     const known = timelines.find(
-      (one) => one.folder === folder && one.id === id && one.clusterId === clusterId,
+      (one) => one.directory === directory && one.id === id && one.clusterId === clusterId,
     );
     if (known !== undefined) return known;
-    const timeline = { folder, id, clusterId, backups: [], unreadable: [], marks: marks.get(folder) ?? [] };
+    const timeline = {
+      directory,
+      id,
+      clusterId,
+      backups: [],
+      unreadable: [],
+      restorePoints: restorePoints.get(directory) ?? [],
+    };
     timelines.push(timeline);
     return timeline;
   };
   for (const backup of backups)
-    add(parentTimelineDirectory(backup.folder), timelineIdOf(backup), backup.manifest.clusterId).backups.push(
-      backup,
-    );
-  const located = (folder: string): Timeline[] => {
-    const known = timelines.filter((one) => one.folder === folder);
+    add(
+      parentTimelineDirectory(backup.directory),
+      timelineIdOf(backup),
+      backup.manifest.clusterId,
+    ).backups.push(backup);
+  const located = (directory: string): Timeline[] => {
+    const known = timelines.filter((one) => one.directory === directory);
     if (known.length > 0) return known;
-    const parent = parentOf(folder);
+    const parent = parentOf(directory);
     const sibling = timelines.find(
-      (one) => folder !== '' && one.folder !== '' && parentOf(one.folder) === parent,
+      (one) => directory !== '' && one.directory !== '' && parentOf(one.directory) === parent,
     );
-    return [add(folder, lastSegment(folder), sibling?.clusterId ?? lastSegment(parent))];
+    return [add(directory, lastSegment(directory), sibling?.clusterId ?? lastSegment(parent))];
   };
   for (const backup of unreadable)
-    for (const timeline of located(parentTimelineDirectory(backup.folder))) timeline.unreadable.push(backup);
-  for (const folder of marks.keys()) located(folder);
+    for (const timeline of located(parentTimelineDirectory(backup.directory)))
+      timeline.unreadable.push(backup);
+  for (const directory of restorePoints.keys()) located(directory);
   return timelines;
 }
 
 /**
  * Returns the name of the timeline directory or, for a backup that was copied out of it, the name's prefix.
  */
-function timelineIdOf({ folder, manifest }: StoredBackup): string {
-  const isInTimeline = parentTimelineDirectory(folder) !== '' && lastSegment(parentOf(folder)) === 'backups';
-  return isInTimeline ? lastSegment(parentTimelineDirectory(folder)) : toSafePathSegment(manifest.life);
+function timelineIdOf({ directory, manifest }: StoredBackup): string {
+  const isInTimeline =
+    parentTimelineDirectory(directory) !== '' && lastSegment(parentOf(directory)) === 'backups';
+  return isInTimeline ? lastSegment(parentTimelineDirectory(directory)) : toSafePathSegment(manifest.life);
 }
 
 /** Returns whether `selector`, a cluster ID or a timeline ID, may refer to the timeline. '' matches all. */
@@ -92,14 +103,14 @@ export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, se
  * Returns the period in which the timeline was written. File names count, so corruption does not hide a
  * fork.
  */
-export function timelineTimeRange({ backups, unreadable, marks }: Timeline): {
+export function timelineTimeRange({ backups, unreadable, restorePoints }: Timeline): {
   fromMs: number;
   toMs: number;
 } {
   const times = [
     ...backups.flatMap(({ manifest }) => [manifest.begunAtMs, manifest.mark?.wallMs ?? manifest.begunAtMs]),
-    ...unreadable.flatMap(({ begunAtMs }) => begunAtMs ?? []),
-    ...marks.map(({ wallMs }) => wallMs),
+    ...unreadable.flatMap(({ startedAtMs: begunAtMs }) => begunAtMs ?? []),
+    ...restorePoints.map(({ wallMs }) => wallMs),
   ];
   return {
     fromMs: times.reduce((a, b) => Math.min(a, b), Infinity),
@@ -113,15 +124,15 @@ export function timelineTimeRange({ backups, unreadable, marks }: Timeline): {
  * @param timelines - The timelines of one cluster.
  */
 export function findConflictingTimelines(timelines: readonly Timeline[], atMs: number): Timeline[] {
-  const begun = timelines
+  const started = timelines
     .map((timeline) => ({ timeline, ...timelineTimeRange(timeline) }))
     .filter(({ fromMs }) => fromMs <= atMs && fromMs < Infinity);
-  const [newest] = begun.sort((a, b) => b.toMs - a.toMs);
+  const [newest] = started.sort((a, b) => b.toMs - a.toMs);
   if (newest === undefined) return [];
-  const rivals = begun.filter(
+  const conflicting = started.filter(
     ({ timeline, toMs }) => toMs > newest.fromMs && !isCopy(timeline, newest.timeline),
   );
-  return rivals.length === 0 ? [] : [newest, ...rivals].map(({ timeline }) => timeline);
+  return conflicting.length === 0 ? [] : [newest, ...conflicting].map(({ timeline }) => timeline);
 }
 
 /**

@@ -9,14 +9,14 @@ import { expiryRecordKey, formatExpiryRecord, parseExpiryRecord } from '../proto
 import { decodeTransactionResult, encodeTransactionResult } from '../protocol/model/transaction.js';
 import { WireError } from '../protocol/wire/wire.js';
 
-const deadlines = expiryRecordKey(new Uint8Array(0));
+const expiryPrefix = expiryRecordKey(new Uint8Array(0));
 
 /** Returns the value to restore for `key`. Only expiry records change: their version gets the new epoch. */
 export function rewriteValueEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
-  const isDeadline = deadlines.every((byte, at) => key[at] === byte);
-  if (!isDeadline) return value;
-  const deadline = parseExpiryRecord(value);
-  return formatExpiryRecord({ ...deadline, version: { ...deadline.version, epoch } });
+  const isExpiryRecord = expiryPrefix.every((byte, at) => key[at] === byte);
+  if (!isExpiryRecord) return value;
+  const expiry = parseExpiryRecord(value);
+  return formatExpiryRecord({ ...expiry, version: { ...expiry.version, epoch } });
 }
 
 /**

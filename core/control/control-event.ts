@@ -39,7 +39,7 @@ export interface ExpectedWorker {
    */
   ready: boolean | null;
   /** Desired state. `restart` moves the worker's primaries elsewhere, and `remove` moves all its replicas. */
-  wish: 'stay' | 'restart' | 'remove';
+  desiredState: 'stay' | 'restart' | 'remove';
 }
 
 export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
@@ -47,10 +47,10 @@ export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
 export type ControlEvent =
   | { type: 'tick' }
   /** Requests a consistent cut. `done` is called once, with the outcome. */
-  | { type: 'markWanted'; done: (outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void }
+  | { type: 'cutRequested'; done: (outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void }
   | { type: 'expected'; workers: ExpectedWorker[] }
   /** The access policy has changed. */
-  | { type: 'access'; document: SerializedPolicy }
+  | { type: 'access'; policy: SerializedPolicy }
   | { type: 'connected'; worker: WorkerId; storeId: string; bootCount: number }
   | { type: 'disconnected'; worker: WorkerId }
   | { type: 'report'; worker: WorkerId; report: WorkerReport; via: WorkerId | null }

@@ -27,31 +27,31 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
   home: string;
   /** Returns the token that confirms data loss, or '' if none is set. See `planning/unsafe-recovery.ts`. */
-  acceptedLoss?: () => string;
+  confirmedLossToken?: () => string;
   /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
   restore?: string;
   /** Stats to update. Defaults to a new instance. */
-  measurements?: ControllerStats;
+  stats?: ControllerStats;
 }
 
 export class ControllerComponents {
   readonly limits: Limits;
-  readonly measured: ControllerStats;
+  readonly stats: ControllerStats;
   readonly schedule: PlanSchedule;
   readonly workers = new WorkerDirectory();
   readonly stores: LocalStoreRegistry;
-  readonly document: RingUpdater;
-  readonly shape: DesiredTopology;
+  readonly updater: RingUpdater;
+  readonly topology: DesiredTopology;
   readonly detector: FailureDetector;
   readonly requests: WorkerRequests;
   readonly access: PolicyPublisher;
-  readonly origin: RingInitializer;
+  readonly initializer: RingInitializer;
   readonly edits: RingEdits;
   readonly formats: FormatGate;
   readonly reconfigurations: ActiveReconfigurations;
   readonly retries: RetryBackoff;
-  readonly marks: ConsistentCutCoordinator;
-  readonly watch = new PartitionHealthTracker();
+  readonly cuts: ConsistentCutCoordinator;
+  readonly health = new PartitionHealthTracker();
   private requestId = 0;
 
   constructor(
@@ -60,41 +60,41 @@ export class ControllerComponents {
     /** Called after the initial ring has been persisted. */
     ringCreated: (now: number) => void,
   ) {
-    const { id, home, clusterId, limits, acceptedLoss = () => '', restore = '' } = options;
+    const { id, home, clusterId, limits, confirmedLossToken = () => '', restore = '' } = options;
     const { workers } = this;
     this.limits = limits;
-    this.measured = options.measurements ?? new ControllerStats();
+    this.stats = options.stats ?? new ControllerStats();
     this.schedule = new PlanSchedule(limits.heartbeatIntervalMs);
     this.stores = new LocalStoreRegistry(id, home, workers, emit);
-    this.document = new RingUpdater(clusterId, limits, this.stores, emit);
-    this.shape = new DesiredTopology(options, this.document, workers);
-    this.detector = new FailureDetector(limits, workers, emit, this.measured);
-    this.requests = new WorkerRequests(limits, this.document, workers, emit);
+    this.updater = new RingUpdater(clusterId, limits, this.stores, emit);
+    this.topology = new DesiredTopology(options, this.updater, workers);
+    this.detector = new FailureDetector(limits, workers, emit, this.stats);
+    this.requests = new WorkerRequests(limits, this.updater, workers, emit);
     this.access = new PolicyPublisher(limits, workers, this.requests);
-    this.marks = new ConsistentCutCoordinator({
-      record: () => (this.document.trusted ? this.document.record : null),
+    this.cuts = new ConsistentCutCoordinator({
+      record: () => (this.updater.trusted ? this.updater.record : null),
       runIdOf: (worker) => workers.get(worker)?.runId ?? '',
       send: (worker, request) => this.requests.send(worker, request),
     });
-    const origin = { shape: this.shape, home, limits, acceptedLoss, restore };
-    this.origin = new RingInitializer(origin, this.document, workers, ringCreated, emit);
+    const initializer = { topology: this.topology, home, limits, confirmedLossToken, restore };
+    this.initializer = new RingInitializer(initializer, this.updater, workers, ringCreated, emit);
     this.retries = new RetryBackoff(id);
     this.formats = new FormatGate(limits.rollbackWindowMs, workers);
-    this.edits = new RingEdits(this.shape, this.document, workers, {
-      note: (message, fields) => this.logEvent(message, fields),
-      isBusy: (partition) => this.reconfigurations.isAtWorkOn(partition),
-      acceptedLoss,
+    this.edits = new RingEdits(this.topology, this.updater, workers, {
+      logEvent: (message, fields) => this.logEvent(message, fields),
+      isBusy: (partition) => this.reconfigurations.isReconfiguring(partition),
+      confirmedLossToken,
       changed: (now) => {
-        this.schedule.planAtOnce();
+        this.schedule.planImmediately();
         this.requests.publish(now);
         this.requests.connect();
       },
     });
     this.reconfigurations = new ActiveReconfigurations({
       limits,
-      document: this.document,
+      updater: this.updater,
       send: (worker, request) => this.requests.send(worker, request),
-      present: (identity) => isWorkerUp(workers.get(identity.id), identity),
+      isUp: (identity) => isWorkerUp(workers.get(identity.id), identity),
       isCompared: (identity) => arePromisesChecked(workers.get(identity.id), identity),
       bootCountOf: (worker) => workers.get(worker)?.bootCount ?? 0,
       timeoutFactor: (partition) => this.retries.timeoutFactor(partition),
@@ -109,14 +109,14 @@ export class ControllerComponents {
   }
 
   private taskEnded(outcome: ReconfigurationOutcome, now: number): void {
-    this.schedule.planAtOnce();
+    this.schedule.planImmediately();
     this.retries.taskEnded(outcome, now);
-    this.measured.taskEnded(outcome, now);
-    this.watch.taskEnded(outcome);
+    this.stats.taskEnded(outcome, now);
+    this.health.taskEnded(outcome);
   }
 
   /** Removes finished reconfigurations, and triggers planning so that others can start. */
   sweep(): void {
-    if (this.reconfigurations.sweep()) this.schedule.planAtOnce();
+    if (this.reconfigurations.sweep()) this.schedule.planImmediately();
   }
 }

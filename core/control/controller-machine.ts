@@ -14,22 +14,22 @@ import { WorkerEventHandler } from './workers/worker-events.js';
 
 export class ControllerMachine {
   private readonly effects: ControlEffect[] = [];
-  private readonly parts: ControllerComponents;
+  private readonly components: ControllerComponents;
   private readonly planner: Planner;
   private readonly workerEvents: WorkerEventHandler;
   /** Describes what the controller is waiting for before it has a ring. */
-  private awaited = 'the ring document';
+  private waitingFor = 'the ring document';
   /** Callbacks waiting for the consistent cut in progress. */
-  private markWanted: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
+  private cutWaiters: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
 
   constructor(options: ControllerMachineOptions) {
-    this.parts = new ControllerComponents(
+    this.components = new ControllerComponents(
       options,
       (effect) => this.effects.push(effect),
-      (now) => this.documentRead(now),
+      (now) => this.handleRingRead(now),
     );
-    this.planner = new Planner(this.parts);
-    this.workerEvents = new WorkerEventHandler(this.parts);
+    this.planner = new Planner(this.components);
+    this.workerEvents = new WorkerEventHandler(this.components);
   }
 
   /**
@@ -39,22 +39,22 @@ export class ControllerMachine {
    * @param wall - Milliseconds since the Unix epoch. It may jump.
    */
   step(event: ControlEvent, now: number, wall: number): ControlEffect[] {
-    const { document, schedule, watch } = this.parts;
-    document.epochs.tell(now, wall);
-    this.parts.marks.tell(wall);
-    this.take(event, now);
+    const { updater, schedule, health } = this.components;
+    updater.epochs.setTime(now, wall);
+    this.components.cuts.setWallClock(wall);
+    this.handleEvent(event, now);
     if (event.type === 'tick' ? schedule.isDue(now) : schedule.isUrgent) this.plan(now, wall);
-    document.pump(now);
-    for (const { message, fields } of watch.take()) this.parts.logEvent(message, fields);
+    updater.pump(now);
+    for (const { message, fields } of health.take()) this.components.logEvent(message, fields);
     return this.effects.splice(0);
   }
 
   ring(): RingRecord | null {
-    return this.parts.document.record;
+    return this.components.updater.record;
   }
 
   get isIdle(): boolean {
-    return this.parts.schedule.isIdle && this.markWanted.length === 0;
+    return this.components.schedule.isIdle && this.cutWaiters.length === 0;
   }
 
   /** Prepares for shutdown: stops starting work that can wait for the next controller. */
@@ -62,19 +62,19 @@ export class ControllerMachine {
     this.planner.finishing = true;
   }
 
-  private take(event: ControlEvent, now: number): void {
+  private handleEvent(event: ControlEvent, now: number): void {
     const { workerEvents } = this;
-    const { document, detector, schedule } = this.parts;
+    const { updater, detector, schedule } = this.components;
     switch (event.type) {
       case 'tick':
         return this.tick(now);
       case 'access':
-        return this.parts.access.publish(event.document, now);
-      case 'markWanted':
+        return this.components.access.publish(event.policy, now);
+      case 'cutRequested':
         // Restart the cut: an earlier cut may miss writes that this caller has seen.
-        this.markWanted.push(event.done);
-        this.parts.marks.begin(now);
-        return this.tickMark(now);
+        this.cutWaiters.push(event.done);
+        this.components.cuts.begin(now);
+        return this.tickCut(now);
       case 'expected':
         return workerEvents.expected(event.workers, now);
       case 'connected':
@@ -84,71 +84,71 @@ export class ControllerMachine {
       case 'report':
         return workerEvents.reported(event.worker, event.report, event.via, now);
       case 'loaded':
-        document.loaded(event.token, event.outcome, now);
-        return this.documentRead(now);
+        updater.loaded(event.token, event.outcome, now);
+        return this.handleRingRead(now);
       case 'swapped':
-        return document.swapped(event.token, event.outcome, now);
+        return updater.swapped(event.token, event.outcome, now);
       case 'probed':
-        schedule.planAtOnce();
+        schedule.planImmediately();
         return detector.probed(event.token, event.worker, event.outcome, now);
     }
   }
 
-  private documentRead(now: number): void {
-    const { document, origin, reconfigurations, requests, retries, schedule, workers } = this.parts;
-    const { record } = document;
-    schedule.planAtOnce();
+  private handleRingRead(now: number): void {
+    const { updater, initializer, reconfigurations, requests, retries, schedule, workers } = this.components;
+    const { record } = updater;
+    schedule.planImmediately();
     if (record === null) {
       reconfigurations.abandon('the ring document is gone', now);
-      this.parts.sweep();
+      this.components.sweep();
       return;
     }
-    for (const facts of workers.all()) document.sawReplicas(facts, now);
-    if (!document.trusted) return;
-    origin.found();
+    for (const worker of workers.all()) updater.observeReplicas(worker, now);
+    if (!updater.trusted) return;
+    initializer.found();
     retries.inherit(record);
     requests.connect();
     for (const id of replicaHostingWorkers(record)) workers.ensure(id, now);
     requests.publish(now);
   }
 
-  private tickMark(now: number): void {
-    if (this.markWanted.length === 0) return;
-    const outcome = this.parts.marks.tick(now);
+  private tickCut(now: number): void {
+    if (this.cutWaiters.length === 0) return;
+    const outcome = this.components.cuts.tick(now);
     if (outcome === 'waiting') return;
-    for (const done of this.markWanted.splice(0)) done(outcome);
+    for (const done of this.cutWaiters.splice(0)) done(outcome);
   }
 
   private tick(now: number): void {
-    this.tickMark(now);
-    const { document, detector, reconfigurations, requests } = this.parts;
-    document.tick(now);
+    this.tickCut(now);
+    const { updater, detector, reconfigurations, requests } = this.components;
+    updater.tick(now);
     detector.tick(now);
     reconfigurations.tick(now);
-    this.parts.sweep();
+    this.components.sweep();
     requests.republish(now);
-    this.parts.access.tick(now);
+    this.components.access.tick(now);
   }
 
   private plan(now: number, wall: number): void {
-    const { document, origin, schedule } = this.parts;
+    const { updater, initializer, schedule } = this.components;
     schedule.begin(now);
-    if (document.absent) this.awaited = origin.step(now, wall);
-    else if (document.record !== null && document.trusted) this.planner.plan(document.record, now);
-    else if (document.unreadable !== '') this.awaited = `the ring document: ${document.unreadable}`;
+    if (updater.absent) this.waitingFor = initializer.step(now, wall);
+    else if (updater.record !== null && updater.trusted) this.planner.plan(updater.record, now);
+    else if (updater.unreadable !== '') this.waitingFor = `the ring document: ${updater.unreadable}`;
   }
 
   controllerView(now: number): ControllerView {
-    const { document, origin, reconfigurations, shape, stores, workers } = this.parts;
-    const { record, halted, trusted } = document;
+    const { updater, initializer, reconfigurations, topology, stores, workers } = this.components;
+    const { record, halted, trusted } = updater;
     const { life, branch } = stores;
     const view = record !== null && trusted ? this.planner.view(record, now) : null;
-    const { loss } = origin;
+    const { loss } = initializer;
     const { batches } = reconfigurations;
-    const isAbsent = document.absent && document.outdated === null;
+    const isAbsent = updater.absent && updater.outdated === null;
     return {
       now,
-      shape,
+      topology,
       record,
       isAbsent,
       life,
@@ -156,8 +156,8 @@ export class ControllerMachine {
       view,
       workers,
       halted,
-      awaited: this.awaited,
-      restoreFailure: document.absent ? origin.restoreFailure : undefined,
+      waitingFor: this.waitingFor,
+      restoreFailure: updater.absent ? initializer.restoreFailure : undefined,
       loss,
       batches,
     };

@@ -8,7 +8,7 @@ import type { WorkerRequests } from './worker-requests.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
 export class PolicyPublisher {
-  private document: SerializedPolicy | null = null;
+  private policy: SerializedPolicy | null = null;
 
   constructor(
     private readonly limits: Limits,
@@ -16,19 +16,19 @@ export class PolicyPublisher {
     private readonly requests: Pick<WorkerRequests, 'send'>,
   ) {}
 
-  publish(document: SerializedPolicy, now: number): void {
-    this.document = document;
-    for (const facts of this.workers.all()) facts.accessSentAt = -Infinity;
+  publish(policy: SerializedPolicy, now: number): void {
+    this.policy = policy;
+    for (const worker of this.workers.all()) worker.accessSentAt = -Infinity;
     this.tick(now);
   }
 
   tick(now: number): void {
-    const { document } = this;
-    if (document === null) return;
-    for (const facts of this.workers.all()) {
-      if (!this.isDue(facts, document, now)) continue;
-      facts.accessSentAt = now;
-      this.requests.send(facts.id, { type: 'access', ...document });
+    const { policy } = this;
+    if (policy === null) return;
+    for (const worker of this.workers.all()) {
+      if (!this.isDue(worker, policy, now)) continue;
+      worker.accessSentAt = now;
+      this.requests.send(worker.id, { type: 'access', ...policy });
     }
   }
 

@@ -18,7 +18,7 @@ export interface ReconfigurationTask {
   replacement: { leaving: ReplicaIdentity | null; joining: ReplicaIdentity | null } | null;
   /** If not null, the live primary pauses writes until this replica has caught up with its log. */
   pauseFor: ReplicaIdentity | null;
-  leftOut: ReadonlySet<WorkerId>;
+  excluded: ReadonlySet<WorkerId>;
   /** Voters for the partition's first configuration, or null to use those in the ring. */
   initialMembers: ReplicaIdentity[] | null;
 }

@@ -22,21 +22,21 @@ export class WorkerRequests {
    */
   publishedVersion = 0;
   /** Whether the ring's addresses have matched the platform's at least once, which enables publishing. */
-  private isPlaced = false;
+  private addressesMatched = false;
   /** The serialized addresses of the last `connect` effect. */
   private connections = '';
   private payload: { version: number; bytes: Uint8Array } | null = null;
 
   constructor(
     private readonly limits: Limits,
-    private readonly document: RingUpdater,
+    private readonly updater: RingUpdater,
     private readonly workers: WorkerDirectory,
     private readonly emit: EffectEmitter,
   ) {}
 
   /** Maintains connections to all expected workers and all remaining ring members. */
   connect(): void {
-    const addresses = workerAddresses(this.document.record, this.workers);
+    const addresses = workerAddresses(this.updater.record, this.workers);
     const key = JSON.stringify([...addresses]);
     if (key === this.connections) return;
     this.connections = key;
@@ -45,10 +45,10 @@ export class WorkerRequests {
 
   /** Sends a request directly if connected, otherwise through a worker that reports a connection. */
   send(worker: WorkerId, request: ControlRequest): void {
-    const facts = this.workers.get(worker);
+    const workerRecord = this.workers.get(worker);
     let via: WorkerId | null = null;
-    if (facts?.connected !== true) {
-      const relay = facts?.via ?? null;
+    if (workerRecord?.connected !== true) {
+      const relay = workerRecord?.via ?? null;
       if (relay !== null && this.workers.get(relay)?.connected === true) via = relay;
       else via = this.workers.all().find((other) => canRelay(other, worker))?.id ?? null;
     }
@@ -56,22 +56,22 @@ export class WorkerRequests {
   }
 
   /** Periodically requests a complete report, because a heartbeat with a change may have been lost. */
-  askAgain(facts: WorkerRecord, now: number): void {
+  refreshReport(worker: WorkerRecord, now: number): void {
     const { heartbeatIntervalMs } = this.limits;
-    const pauseMs = facts.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
-    if (now - facts.reportAskedAt >= pauseMs) this.askForAll(facts, now);
+    const pauseMs = worker.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
+    if (now - worker.reportRequestedAt >= pauseMs) this.requestFullReport(worker, now);
   }
 
   /** Requests the highest promise of a worker that is reachable only by relay, and so sends no heartbeats. */
-  askForRing(facts: WorkerRecord, now: number): void {
-    if (now - facts.reportAskedAt < this.limits.heartbeatIntervalMs) return;
-    facts.reportAskedAt = now;
-    this.send(facts.id, { type: 'fetchRing', requestId: 0 });
+  requestRing(worker: WorkerRecord, now: number): void {
+    if (now - worker.reportRequestedAt < this.limits.heartbeatIntervalMs) return;
+    worker.reportRequestedAt = now;
+    this.send(worker.id, { type: 'fetchRing', requestId: 0 });
   }
 
-  askForAll(facts: WorkerRecord, now: number): void {
-    facts.reportAskedAt = now;
-    this.send(facts.id, { type: 'reportAll' });
+  requestFullReport(worker: WorkerRecord, now: number): void {
+    worker.reportRequestedAt = now;
+    this.send(worker.id, { type: 'reportAll' });
   }
 
   /**
@@ -79,32 +79,32 @@ export class WorkerRequests {
    * may still contain the addresses of the original cluster.
    */
   publish(now: number): void {
-    const { record } = this.document;
+    const { record } = this.updater;
     if (record === null || record.version <= this.publishedVersion) return;
-    this.isPlaced ||=
+    this.addressesMatched ||=
       hasCurrentAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
-    if (!this.isPlaced) return;
+    if (!this.addressesMatched) return;
     this.publishedVersion = record.version;
-    for (const facts of this.workers.all()) this.sendRing(facts, now);
+    for (const worker of this.workers.all()) this.sendRing(worker, now);
   }
 
   /** Resends the ring to workers that have not yet reported its version. */
   republish(now: number): void {
     this.publish(now);
-    for (const facts of this.workers.all()) {
-      if (facts.liveness !== 'alive' || facts.ringVersion >= this.publishedVersion) continue;
-      if (now - facts.ringSentAt >= 2 * this.limits.heartbeatIntervalMs) this.sendRing(facts, now);
+    for (const worker of this.workers.all()) {
+      if (worker.liveness !== 'alive' || worker.ringVersion >= this.publishedVersion) continue;
+      if (now - worker.ringSentAt >= 2 * this.limits.heartbeatIntervalMs) this.sendRing(worker, now);
     }
   }
 
-  sendRing(facts: WorkerRecord, now: number): void {
-    const { record } = this.document;
-    if (record === null || !this.document.trusted || facts.liveness === 'dead') return;
+  sendRing(worker: WorkerRecord, now: number): void {
+    const { record } = this.updater;
+    if (record === null || !this.updater.trusted || worker.liveness === 'dead') return;
     if (this.payload?.version !== record.version) {
       this.payload = { version: record.version, bytes: encodeRing(record) };
     }
-    facts.ringSentAt = now;
-    this.send(facts.id, { type: 'ring', payload: this.payload.bytes });
+    worker.ringSentAt = now;
+    this.send(worker.id, { type: 'ring', payload: this.payload.bytes });
   }
 }
 

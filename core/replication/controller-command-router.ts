@@ -16,13 +16,13 @@ export class ControllerCommandRouter {
     private readonly fencing: Fencing,
     private readonly leadership: Leadership,
     private readonly handover: Handover,
-    private readonly ringChange: RingReconciler,
+    private readonly ringReconciler: RingReconciler,
     private readonly heartbeat: Heartbeat,
-    private readonly writeHold: WriteBarrier,
+    private readonly writeBarrier: WriteBarrier,
     private readonly access: PolicyReplicator,
   ) {}
 
-  order(controller: string, request: ControlRequest): void {
+  route(controller: string, request: ControlRequest): void {
     const { context } = this;
     const { storeId, bootCount } = context.self;
     switch (request.type) {
@@ -35,7 +35,7 @@ export class ControllerCommandRouter {
       case 'resumeWrites':
         return this.handover.resumeWrites(request);
       case 'ring':
-        this.ringChange.offer(request.payload, 'controller');
+        this.ringReconciler.offer(request.payload, 'controller');
         return this.heartbeat.sendSoon();
       case 'probe':
         return context.report(controller, { type: 'probed', nonce: request.nonce, storeId, bootCount });
@@ -45,31 +45,31 @@ export class ControllerCommandRouter {
         const state = context.controllers.get(controller);
         // The controller may also have lost the local store report.
         if (state !== undefined)
-          Object.assign(state, { full: true, toldOfStore: '', reportedConfiguration: null });
+          Object.assign(state, { full: true, lastStoreReport: '', reportedConfiguration: null });
         return this.heartbeat.sendSoon();
       }
       case 'compared':
-        context.standing.comparedByController(request);
-        return this.ringChange.reviewAll();
+        context.eligibility.comparedByController(request);
+        return this.ringReconciler.reviewAll();
       case 'giveUp':
-        if (!context.standing.isMeant(request)) return undefined;
-        return context.standing.giveUp(request.reason);
+        if (!context.eligibility.isAddressed(request)) return undefined;
+        return context.eligibility.quarantine(request.reason);
       case 'remove':
-        if (!context.standing.isMeant(request)) return undefined;
-        return this.ringChange.deleteOrdered(request.items);
-      case 'deletePutAside':
-        if (!context.standing.isMeant(request)) return undefined;
-        return context.standing.deletePutAside(request.number);
+        if (!context.eligibility.isAddressed(request)) return undefined;
+        return this.ringReconciler.deleteOrdered(request.items);
+      case 'deleteQuarantined':
+        if (!context.eligibility.isAddressed(request)) return undefined;
+        return context.eligibility.deleteQuarantined(request.number);
       case 'believe':
-        context.standing.believe(request.stores);
-        return this.ringChange.reviewAll();
+        context.eligibility.trustBoots(request.stores);
+        return this.ringReconciler.reviewAll();
       case 'access':
         this.access.offer(request, 'controller');
-        return this.access.tellController(controller);
+        return this.access.reportToController(controller);
       case 'mark':
-        return this.writeHold.take(controller, request);
+        return this.writeBarrier.handleRequest(controller, request);
       case 'longHold':
-        return this.writeHold.hold(controller, request.requestId, request.holdMs);
+        return this.writeBarrier.hold(controller, request.requestId, request.holdMs);
       // These commands are handled outside the state machine.
       case 'restore':
       case 'relay':

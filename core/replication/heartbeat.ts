@@ -38,7 +38,7 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
     serving,
     followers,
     corrupt: replica.corrupt || replica.lostLog,
-    copying: (replica.receiver?.copy ?? null) !== null,
+    copying: (replica.receiver?.snapshot ?? null) !== null,
   };
 }
 
@@ -46,7 +46,7 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
 export class Heartbeat {
   private dueAt = -Infinity;
   private isWanted = false;
-  private toldDiskPressure = false;
+  private reportedDiskPressure = false;
 
   constructor(private readonly context: ReplicaContext) {}
 
@@ -58,23 +58,23 @@ export class Heartbeat {
     // Report a change in disk pressure immediately. Disks tend to fill up together, and a partition must not
     // be moved to another full one.
     const { isHigh } = this.context.diskPressure;
-    if (!isDue && !this.isWanted && isHigh === this.toldDiskPressure) return;
+    if (!isDue && !this.isWanted && isHigh === this.reportedDiskPressure) return;
     this.isWanted = false;
-    this.toldDiskPressure = isHigh;
+    this.reportedDiskPressure = isHigh;
     // Keep a fixed schedule: a late or extra heartbeat does not shift later ones.
     if (isDue) this.dueAt = Math.max(this.dueAt + heartbeatIntervalMs, now + heartbeatIntervalMs / 2);
     for (const [controller, state] of this.context.controllers) this.send(controller, state);
-    this.tellPeers();
+    this.reportToPeers();
     this.context.deleted.clear();
   }
 
   /** Sends the position of the local store to peers, so that they can detect a rollback of its disk. */
-  tellPeers(): void {
-    const { peers, standing } = this.context;
-    const own = standing.ownStore();
+  reportToPeers(): void {
+    const { peers, eligibility } = this.context;
+    const own = eligibility.ownStore();
     for (const [id, peer] of peers) {
-      if (peer.toldPosition >= own.position) continue;
-      peer.toldPosition = own.position;
+      if (peer.sentPosition >= own.position) continue;
+      peer.sentPosition = own.position;
       this.context.send(id, own);
     }
   }
@@ -87,10 +87,10 @@ export class Heartbeat {
   private send(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
     // Report the local store first, because it determines whether the replica reports can be trusted.
-    this.tellOfStore(controller, state);
+    this.reportStore(controller, state);
     const replicas: ReplicaReport[] = [];
     for (const replica of context.replicas.values()) {
-      this.noteCaughtUp(replica);
+      this.updateCaughtUp(replica);
       if (!state.full && state.reported.get(replica.partition) === replica.reportVersion) continue;
       state.reported.set(replica.partition, replica.reportVersion);
       replicas.push(buildReplicaReport(replica));
@@ -122,24 +122,24 @@ export class Heartbeat {
     context.report(controller, { type: 'configuration', storeId, bootCount, rejected });
   }
 
-  private tellOfStore(controller: string, state: ControllerConnectionState): void {
+  private reportStore(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
-    const report = context.standing.report();
-    const beside = report.putAside.map(({ number, bytes }) => `${number}:${bytes}`).join();
-    const { position, home, hasDiskPressure, votes, doubt } = report;
-    const said = `${position} ${home} ${hasDiskPressure} ${beside} ${votes} ${doubt}`;
+    const report = context.eligibility.report();
+    const quarantined = report.quarantined.map(({ number, bytes }) => `${number}:${bytes}`).join();
+    const { position, home, hasDiskPressure, votes, distrustReason } = report;
+    const summary = `${position} ${home} ${hasDiskPressure} ${quarantined} ${votes} ${distrustReason}`;
     // Repeat the report until the local store may vote, because the controller's response may have been lost.
-    if (said === state.toldOfStore && votes) return;
-    state.toldOfStore = said;
+    if (summary === state.lastStoreReport && votes) return;
+    state.lastStoreReport = summary;
     context.report(controller, report);
   }
 
   /** Rechecks whether each follower is caught up. A follower can fall behind without causing any event. */
-  private noteCaughtUp(replica: Replica): void {
+  private updateCaughtUp(replica: Replica): void {
     for (const progress of replica.leader?.peers.values() ?? []) {
       const found = isCaughtUp(replica, progress);
-      if (found === progress.toldCaughtUp) continue;
-      progress.toldCaughtUp = found;
+      if (found === progress.reportedCaughtUp) continue;
+      progress.reportedCaughtUp = found;
       this.context.changed(replica);
     }
   }
@@ -150,7 +150,7 @@ export class Heartbeat {
       .filter((id) => id !== context.self.id)
       .map((id) => {
         const peer = context.peers.get(id);
-        const silentMs = peer === undefined ? 0 : Math.max(0, context.now - peer.heardAt);
+        const silentMs = peer === undefined ? 0 : Math.max(0, context.now - peer.lastSeenAt);
         return { id, connected: peer !== undefined && !peer.distrusted, silentMs };
       });
   }

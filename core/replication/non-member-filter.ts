@@ -10,7 +10,7 @@ import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import type { ReplicaContext, PeerState } from './state/replica-context.js';
 
-const leading = new Set<PeerMessage['type']>([
+const memberOnlyTypes = new Set<PeerMessage['type']>([
   'append',
   'sync',
   'releaseLeases',
@@ -37,10 +37,11 @@ export function isAllowedFromNonMember(
   peer: PeerState,
   message: PeerMessage,
 ): boolean {
-  const isJudgement = message.type === 'compared' && message.doubt !== '';
-  if ((!isJudgement && !leading.has(message.type)) || !isRuleEnabled('non-members-rejected')) return true;
-  context.measured.strangersIgnored += 1;
+  const isDistrust = message.type === 'compared' && message.distrustReason !== '';
+  if ((!isDistrust && !memberOnlyTypes.has(message.type)) || !isRuleEnabled('non-members-rejected'))
+    return true;
+  context.stats.nonMemberRejections += 1;
   const { id, runId } = peer.run;
-  context.logSeldom('not followed: the ring does not name it', { peer: id, runId, message: message.type });
+  context.logThrottled('not followed: the ring does not name it', { peer: id, runId, message: message.type });
   return false;
 }

@@ -18,7 +18,7 @@ export class PeerConnections {
   constructor(
     private readonly context: ReplicaContext,
     private readonly catchUp: FollowerCatchUp,
-    private readonly copies: SnapshotSender,
+    private readonly snapshots: SnapshotSender,
     private readonly heartbeat: Heartbeat,
     private readonly access: PolicyReplicator,
   ) {}
@@ -26,26 +26,26 @@ export class PeerConnections {
   connected(run: PeerBoot): void {
     const { context } = this;
     this.disconnected(run.id);
-    const seen = context.peerMemory.of(run.id, run.storeId);
-    const distrusted = hasImpossibleCount(run, seen);
+    const seen = context.peerBoots.of(run.id, run.storeId);
+    const distrusted = isBootCountOutOfRange(run, seen);
     const isRemembered = distrusted || seen?.runId === run.runId;
-    const told = { isCompared: false, hasCompared: false, toldPosition: -1 };
-    const standing = { distrusted, isMember: isMember(context.ring, run.id) };
+    const comparison = { isCompared: false, hasCompared: false, sentPosition: -1 };
+    const trust = { distrusted, isMember: isMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
     const share = new PeerFlowControl(() => context.queuedTo(run.id));
-    const peer = { run, isRemembered, heardAt: context.now, clock, share, ...told, ...standing };
+    const peer = { run, isRemembered, lastSeenAt: context.now, clock, share, ...comparison, ...trust };
     context.peers.set(run.id, peer);
     context.writesScopedRecords = null;
-    this.heartbeat.tellPeers();
+    this.heartbeat.reportToPeers();
     if (seen !== undefined) {
       const { storeId, bootCount, runId } = seen;
       context.send(run.id, { type: 'remembered', storeId, bootCount, runId });
     }
     if (distrusted) {
       const { id: peer, bootCount } = run;
-      return context.logSeldom('impossible boot count: not listened to', { peer, bootCount });
+      return context.logThrottled('impossible boot count: not listened to', { peer, bootCount });
     }
-    this.access.tellPeer(peer);
+    this.access.announceToPeer(peer);
     context.diskPressure.connected(run.id);
     context.send(run.id, { type: 'ringVersion', version: context.ring?.version ?? 0 });
     for (const replica of context.replicas.values()) {
@@ -63,7 +63,7 @@ export class PeerConnections {
       this.catchUp.disconnected(replica, peer);
       const progress = replica.leader?.peers.get(peer);
       if (replica.leader === null || progress === undefined || progress.state === 'distrusted') continue;
-      this.copies.end(progress);
+      this.snapshots.end(progress);
       progress.state = 'unknown';
       if (isRuleEnabled('lease-ends-with-connection')) progress.leaseUntil = -Infinity;
       progress.nextSeq = progress.matchSeq + 1;
@@ -77,6 +77,6 @@ export class PeerConnections {
  * Returns whether a boot count is implausibly high. Recording it would make every real boot of that local
  * store look like a stale disk.
  */
-function hasImpossibleCount({ bootCount }: PeerBoot, seen: PeerBoot | undefined): boolean {
+function isBootCountOutOfRange({ bootCount }: PeerBoot, seen: PeerBoot | undefined): boolean {
   return bootCount > (seen?.bootCount ?? 0) + maxEpochJump && isRuleEnabled('epoch-in-range');
 }

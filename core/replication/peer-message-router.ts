@@ -18,83 +18,83 @@ export interface PeerMessageHandlers {
   logReceiver: LogReceiver;
   catchUp: FollowerCatchUp;
   logSender: LogSender;
-  logRepair: LogReconciler;
-  copies: SnapshotSender;
+  logReconciler: LogReconciler;
+  snapshots: SnapshotSender;
   handover: Handover;
-  ringChange: RingReconciler;
+  ringReconciler: RingReconciler;
   access: PolicyReplicator;
 }
 
 export class PeerMessageRouter {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly parts: PeerMessageHandlers,
+    private readonly handlers: PeerMessageHandlers,
   ) {}
 
-  take(from: WorkerId, message: PeerMessage): void {
+  route(from: WorkerId, message: PeerMessage): void {
     switch (message.type) {
       case 'append':
-        this.rememberRunOf(from);
+        this.recordBoot(from);
         if (!this.context.isPartition(message.partition)) return;
-        return this.parts.logReceiver.append(from, message);
+        return this.handlers.logReceiver.append(from, message);
       case 'ack':
-        this.rememberRunOf(from);
+        this.recordBoot(from);
         return this.toLeader(from, message);
       default:
-        return this.takeRare(from, message);
+        return this.routeInfrequent(from, message);
     }
   }
 
   /** Handles all messages except `append` and `ack`, which are on the path of every write. */
-  private takeRare(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
+  private routeInfrequent(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
     if ('partition' in message && !this.context.isPartition(message.partition)) return;
     switch (message.type) {
       case 'releaseLeases':
-        return this.parts.logReceiver.releaseLeases(message);
+        return this.handlers.logReceiver.releaseLeases(message);
       case 'lostEntries':
-        return this.parts.logReceiver.lostEntries(message);
+        return this.handlers.logReceiver.lostEntries(message);
       case 'sync':
-        return this.parts.catchUp.sync(from, message);
+        return this.handlers.catchUp.sync(from, message);
       case 'leftOut': {
         const replica = this.context.replicas.get(message.partition);
         if (replica?.leader?.active !== true || replica.leader.epoch !== message.epoch) return;
-        return this.parts.logRepair.compare(from, message, replica);
+        return this.handlers.logReconciler.compare(from, message, replica);
       }
       case 'shared':
-        this.parts.catchUp.shared(from, message);
-        return this.parts.ringChange.shared(from, message);
+        this.handlers.catchUp.shared(from, message);
+        return this.handlers.ringReconciler.shared(from, message);
       case 'copyOffer':
-        return this.parts.catchUp.copyOffer(from, message);
+        return this.handlers.catchUp.copyOffer(from, message);
       case 'copyChunk':
-        return this.parts.catchUp.copyChunk(from, message);
+        return this.handlers.catchUp.copyChunk(from, message);
       case 'copyEnd':
-        return this.parts.catchUp.copyEnd(from, message);
+        return this.handlers.catchUp.copyEnd(from, message);
       case 'refusal':
       case 'report':
       case 'copyPull':
         return this.toLeader(from, message);
       case 'ringVersion': {
-        const { ring, standing } = this.context;
+        const { ring, eligibility } = this.context;
         // An unverified local store may contain the ring of another cluster, so do not propagate it.
-        if (ring === null || ring.version <= message.version || !standing.isConfirmed) return;
+        if (ring === null || ring.version <= message.version || !eligibility.isConfirmed) return;
         return this.context.send(from, { type: 'ring', payload: encodeRing(ring) });
       }
       case 'ring':
-        return this.parts.ringChange.offer(message.payload, 'peer');
+        return this.handlers.ringReconciler.offer(message.payload, 'peer');
       case 'disk':
-        return this.context.diskPressure.told(from, message.full);
+        return this.context.diskPressure.handleAnnouncement(from, message.full);
       case 'remembered':
-        this.context.standing.remembered(from, message);
-        return this.parts.ringChange.reviewAll();
+        this.context.eligibility.remembered(from, message);
+        return this.handlers.ringReconciler.reviewAll();
       case 'accessVersion':
-        return this.parts.access.heard(from, message.version);
+        return this.handlers.access.handleAnnouncement(from, message.version);
       case 'access':
-        return this.parts.access.offer(message, 'peer');
+        return this.handlers.access.offer(message, 'peer');
       case 'ownStore':
         return this.compare(from, message);
       case 'compared':
-        this.context.standing.comparedByPeer(from, message);
-        return this.parts.ringChange.reviewAll();
+        this.context.eligibility.comparedByPeer(from, message);
+        return this.handlers.ringReconciler.reviewAll();
       default:
         return undefined;
     }
@@ -107,13 +107,14 @@ export class PeerMessageRouter {
     const replica = this.context.replicas.get(message.partition);
     const leader = replica?.leader ?? null;
     if (replica === undefined || leader?.epoch !== message.epoch) return;
-    const progress = this.parts.logSender.progressOf(from, leader);
+    const progress = this.handlers.logSender.progressOf(from, leader);
     if (progress === null) return;
-    if (message.type === 'ack') this.parts.logSender.ack(message, replica, leader, progress);
-    else if (message.type === 'refusal') this.parts.logSender.refusal(message, replica, leader, progress);
-    else if (message.type === 'report') this.parts.logRepair.report(message, replica, leader, progress);
-    else this.parts.copies.pull(message, replica, leader, progress);
-    if (leader.pause !== null) this.parts.handover.tellIfCaughtUp(replica, leader, leader.pause);
+    if (message.type === 'ack') this.handlers.logSender.ack(message, replica, leader, progress);
+    else if (message.type === 'refusal') this.handlers.logSender.refusal(message, replica, leader, progress);
+    else if (message.type === 'report')
+      this.handlers.logReconciler.report(message, replica, leader, progress);
+    else this.handlers.snapshots.pull(message, replica, leader, progress);
+    if (leader.pause !== null) this.handlers.handover.reportIfCaughtUp(replica, leader, leader.pause);
   }
 
   /**
@@ -121,26 +122,26 @@ export class PeerMessageRouter {
    * sent for an unknown local store, because this worker cannot confirm that it is up to date.
    */
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
-    const { peerMemory } = this.context;
-    const heard = peerMemory.positionOf(from, storeId);
-    const doubt = heard === undefined ? '' : detectStaleDisk(heard, runs);
+    const { peerBoots } = this.context;
+    const lastKnown = peerBoots.positionOf(from, storeId);
+    const distrustReason = lastKnown === undefined ? '' : detectStaleDisk(lastKnown, runs);
     const bootCount = runs.at(-1)?.bootCount ?? 0;
-    if (doubt === '') peerMemory.heard(from, storeId, { bootCount, runId, position });
+    if (distrustReason === '') peerBoots.recordPosition(from, storeId, { bootCount, runId, position });
     const peer = this.context.peers.get(from);
-    if (heard === undefined || peer === undefined || peer.isCompared) return;
+    if (lastKnown === undefined || peer === undefined || peer.isCompared) return;
     peer.isCompared = true;
-    this.context.send(from, { type: 'compared', storeId, runId, doubt });
+    this.context.send(from, { type: 'compared', storeId, runId, distrustReason });
   }
 
   /**
    * Persists a peer's boot on its first `append` or `ack`. A peer that takes part in replication is not
    * running on a stale disk.
    */
-  private rememberRunOf(from: WorkerId): void {
+  private recordBoot(from: WorkerId): void {
     const peer = this.context.peers.get(from);
     if (peer === undefined || peer.isRemembered) return;
     peer.isRemembered = true;
-    this.context.peerMemory.remember(peer.run);
+    this.context.peerBoots.remember(peer.run);
     this.context.submit({ type: 'peerRun', run: peer.run });
   }
 }

@@ -21,7 +21,7 @@ const resendMs = 1_000;
 
 /** Persists, activates and propagates the access policy. */
 export class PolicyReplicator {
-  private isOn = false;
+  private isEnabled = false;
   private held: SerializedPolicy | null = null;
   /** Latest policy version that is persisted or being persisted. */
   private newest = 0;
@@ -35,48 +35,48 @@ export class PolicyReplicator {
    * offered policies are ignored.
    */
   open(found: SerializedPolicy | null): void {
-    this.isOn = true;
+    this.isEnabled = true;
     this.held = found;
     this.newest = found?.version ?? 0;
   }
 
-  offer(copy: SerializedPolicy, from: 'controller' | 'peer'): void {
+  offer(policy: SerializedPolicy, from: 'controller' | 'peer'): void {
     const { context } = this;
-    if (!this.isOn) return;
-    if (copy.version <= this.newest && isRuleEnabled('policy-version-monotonic')) {
+    if (!this.isEnabled) return;
+    if (policy.version <= this.newest && isRuleEnabled('policy-version-monotonic')) {
       if (from === 'controller') this.compared();
       return;
     }
-    if (!context.isPossible(copy.version, this.newest, from)) return;
-    this.newest = copy.version;
+    if (!context.checkEpochRange(policy.version, this.newest, from)) return;
+    this.newest = policy.version;
     // Copy the body, because the decoded message shares memory with its frame.
-    const { version, hash } = copy;
-    const own = { version, hash, body: copy.body.slice() };
-    context.emit({ type: 'keepAccess', copy: own, done: (isGood) => this.kept(own, isGood) });
+    const { version, hash } = policy;
+    const own = { version, hash, body: policy.body.slice() };
+    context.emit({ type: 'keepAccess', policy: own, done: (isValid) => this.handlePersisted(own, isValid) });
   }
 
-  /** Activates and announces a persisted policy. `isGood` is false if the body does not match its hash. */
-  private kept(copy: SerializedPolicy, isGood: boolean): void {
-    if (!isGood) {
-      if (this.newest === copy.version) this.newest = this.held?.version ?? 0;
+  /** Activates and announces a persisted policy. `isValid` is false if the body does not match its hash. */
+  private handlePersisted(policy: SerializedPolicy, isValid: boolean): void {
+    if (!isValid) {
+      if (this.newest === policy.version) this.newest = this.held?.version ?? 0;
       return;
     }
-    this.held = copy;
+    this.held = policy;
     this.isCompared = true;
-    this.context.emit({ type: 'adoptAccess', copy });
-    for (const peer of this.context.peers.values()) this.tellPeer(peer);
-    for (const controller of this.context.controllers.keys()) this.tellController(controller);
+    this.context.emit({ type: 'adoptAccess', policy });
+    for (const peer of this.context.peers.values()) this.announceToPeer(peer);
+    for (const controller of this.context.controllers.keys()) this.reportToController(controller);
   }
 
   /** Activates the policy found on disk, once it is known that another process has no newer one. */
   private compared(): void {
     if (this.isCompared) return;
     this.isCompared = true;
-    if (this.held !== null) this.context.emit({ type: 'adoptAccess', copy: this.held });
+    if (this.held !== null) this.context.emit({ type: 'adoptAccess', policy: this.held });
   }
 
   tick(): void {
-    if (this.isCompared || !this.isOn) return;
+    if (this.isCompared || !this.isEnabled) return;
     const { members } = this.context.ring ?? {};
     // In a single-worker cluster, no peer can have a newer policy.
     if (members !== undefined && Object.keys(members).length === 1) this.compared();
@@ -86,31 +86,31 @@ export class PolicyReplicator {
    * Sends the policy version to a peer. A worker without a policy sends nothing and waits for an
    * announcement.
    */
-  tellPeer({ run }: PeerState): void {
+  announceToPeer({ run }: PeerState): void {
     if (this.held === null) return;
     this.context.send(run.id, { type: 'accessVersion', version: this.held.version });
   }
 
   /** Handles a peer's announcement of its policy version. Version 0 means that the peer has no policy. */
-  heard(from: WorkerId, version: number): void {
+  handleAnnouncement(from: WorkerId, version: number): void {
     const { context, held } = this;
     const peer = context.peers.get(from);
-    if (!this.isOn || peer === undefined) return;
+    if (!this.isEnabled || peer === undefined) return;
     const own = held?.version ?? 0;
     if (version > this.newest) return context.send(from, { type: 'accessVersion', version: own });
     if (peer.isMember && version <= own) this.compared();
     if (held !== null && version < own) this.send(peer, held);
   }
 
-  private send(peer: PeerState, copy: SerializedPolicy): void {
+  private send(peer: PeerState, policy: SerializedPolicy): void {
     const { now } = this.context;
     const before = this.sent.get(peer);
-    if (before?.version === copy.version && now - before.at < resendMs) return;
-    this.sent.set(peer, { version: copy.version, at: now });
-    this.context.send(peer.run.id, { type: 'access', ...copy });
+    if (before?.version === policy.version && now - before.at < resendMs) return;
+    this.sent.set(peer, { version: policy.version, at: now });
+    this.context.send(peer.run.id, { type: 'access', ...policy });
   }
 
-  tellController(controller: string): void {
+  reportToController(controller: string): void {
     if (this.held === null) return;
     const { storeId, bootCount } = this.context.self;
     const { version, hash } = this.held;

@@ -38,10 +38,10 @@ export class ReplicaComponents {
   readonly rangeReads: RangeReader;
   readonly changeReads: ChangeFeedReader;
   readonly writes: WriteHandler;
-  readonly writeHold: WriteBarrier;
-  readonly copies: SnapshotSender;
+  readonly writeBarrier: WriteBarrier;
+  readonly snapshots: SnapshotSender;
   readonly logSender: LogSender;
-  readonly logRepair: LogReconciler;
+  readonly logReconciler: LogReconciler;
 
   /** Components of the follower and learner roles. */
   readonly catchUp: FollowerCatchUp;
@@ -51,7 +51,7 @@ export class ReplicaComponents {
   readonly leadership: Leadership;
   readonly fencing: Fencing;
   readonly handover: Handover;
-  readonly ringChange: RingReconciler;
+  readonly ringReconciler: RingReconciler;
 
   /** Components that route incoming messages. */
   readonly peerDispatch: PeerMessageRouter;
@@ -63,32 +63,32 @@ export class ReplicaComponents {
     this.clocks = new ClockJumpDetector(context);
     this.heartbeat = new Heartbeat(context);
     this.access = new PolicyReplicator(context);
-    this.copies = new SnapshotSender(context);
+    this.snapshots = new SnapshotSender(context);
     this.reads = new ReadHandler(context);
     this.rangeReads = new RangeReader(context, this.reads);
     this.changeReads = new ChangeFeedReader(context, this.reads);
     this.writes = new WriteHandler(context, this.applier, this.reads);
-    this.writeHold = new WriteBarrier(context, this.reads);
-    this.leadership = new Leadership(context, this.applier, this.copies);
+    this.writeBarrier = new WriteBarrier(context, this.reads);
+    this.leadership = new Leadership(context, this.applier, this.snapshots);
     const stepDown = (replica: Replica, reason: string) => this.leadership.stepDown(replica, reason);
     this.logSender = new LogSender(
       context,
       this.writes,
-      this.copies,
+      this.snapshots,
       (replica, leader) => this.leadership.attemptProgressed(replica, leader),
       stepDown,
     );
-    this.logRepair = new LogReconciler(context, this.copies);
+    this.logReconciler = new LogReconciler(context, this.snapshots);
     this.catchUp = new FollowerCatchUp(context, this.applier);
     this.logReceiver = new LogReceiver(context, this.applier, this.catchUp, stepDown);
     this.fencing = new Fencing(context, this.logReceiver);
     this.handover = new Handover(context);
-    this.ringChange = new RingReconciler(context, this.leadership, new ReplicaRemoval(context));
+    this.ringReconciler = new RingReconciler(context, this.leadership, new ReplicaRemoval(context));
     this.peerDispatch = new PeerMessageRouter(context, this);
     this.peerConnections = new PeerConnections(
       context,
       this.catchUp,
-      this.copies,
+      this.snapshots,
       this.heartbeat,
       this.access,
     );
@@ -97,9 +97,9 @@ export class ReplicaComponents {
       this.fencing,
       this.leadership,
       this.handover,
-      this.ringChange,
+      this.ringReconciler,
       this.heartbeat,
-      this.writeHold,
+      this.writeBarrier,
       this.access,
     );
   }

@@ -52,7 +52,7 @@ export interface ReplicaMachineOptions {
   /** The read mode. Defaults to `lease`. */
   reads?: ReadMode;
   /** The stats to update. Defaults to a new instance. */
-  measurements?: ReplicaStats;
+  stats?: ReplicaStats;
   /**
    * The access policy found on disk, or null if there is none. If omitted, the machine ignores access
    * policies.
@@ -70,7 +70,7 @@ export class ReplicaMachine {
   readonly context: ReplicaContext;
   /** Queue state that must be loaded before a job can be delivered. */
   readonly queues: QueueReader;
-  private readonly parts: ReplicaComponents;
+  private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
 
   constructor(options: ReplicaMachineOptions) {
@@ -81,18 +81,18 @@ export class ReplicaMachine {
       bootCount: recovered.bootCount,
       runId: options.runId,
     };
-    const { clusterId, checksum, measurements } = options;
-    const context = new ReplicaContext(self, clusterId, limits, checksum, measurements, options.position);
+    const { clusterId, checksum, stats } = options;
+    const context = new ReplicaContext(self, clusterId, limits, checksum, stats, options.position);
     this.context = context;
     this.queues = new QueueReader(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
     context.rejectedConfiguration = options.rejectedConfiguration ?? null;
-    this.parts = new ReplicaComponents(context);
-    this.ticks = new ReplicaTimers(this.parts);
-    if (options.heldAccess !== undefined) this.parts.access.open(options.heldAccess);
+    this.components = new ReplicaComponents(context);
+    this.ticks = new ReplicaTimers(this.components);
+    if (options.heldAccess !== undefined) this.components.access.open(options.heldAccess);
     for (const found of recovered.replicas) context.replicas.set(found.partition, recoveredReplica(found));
-    for (const run of recovered.peerRuns) context.peerMemory.remember(run);
+    for (const run of recovered.peerRuns) context.peerBoots.remember(run);
   }
 
   /** Handles the first event. `recovered` must be the value that was passed to the constructor. */
@@ -106,17 +106,17 @@ export class ReplicaMachine {
       if (recovered.leaseMs < context.limits.readLeaseDurationMs) {
         context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
       }
-      context.standing.opened(recovered);
+      context.eligibility.opened(recovered);
       const home = parseDeploymentId(context.self.runId);
       context.addressesKnown =
         (home !== '' && recovered.home === home) || !isRuleEnabled('addresses-match-deployment');
-      if (recovered.ring !== null) this.parts.ringChange.adopt(decodeRing(recovered.ring));
+      if (recovered.ring !== null) this.components.ringReconciler.adopt(decodeRing(recovered.ring));
       for (const { partition, appliedLogTime, tail } of recovered.replicas) {
         const replica = context.replica(partition);
         resetLogTime(context, replica, appliedLogTime);
         resetLogTimeFromEntry(context, replica, tail.at(-1));
       }
-      for (const replica of context.replicas.values()) this.parts.applier.wake(replica);
+      for (const replica of context.replicas.values()) this.components.applier.wake(replica);
     });
   }
 
@@ -129,14 +129,14 @@ export class ReplicaMachine {
 
   /** True while writes are paused for a consistent cut. See {@link waitForWrites}. */
   get holdsWrites(): boolean {
-    return this.context.heldWrites !== null;
+    return this.context.pausedWrites !== null;
   }
 
   /**
    * Calls `run` when writes resume. Returns false if too many are waiting; the write must then be rejected.
    */
   waitForWrites(run: () => void): boolean {
-    return this.parts.writeHold.wait(run);
+    return this.components.writeBarrier.wait(run);
   }
 
   write(
@@ -151,7 +151,7 @@ export class ReplicaMachine {
     const replica = this.context.replicas.get(partition);
     const refusal = checkCanServe(replica, epoch);
     if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-    else this.parts.writes.write(replica, operation, stored, done);
+    else this.components.writes.write(replica, operation, stored, done);
     return this.end();
   }
 
@@ -169,10 +169,10 @@ export class ReplicaMachine {
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    if (replica === undefined || !this.parts.reads.readAsReplica(replica, operation, row, done)) {
+    if (replica === undefined || !this.components.reads.readAsReplica(replica, operation, row, done)) {
       const refusal = checkCanServe(replica, epoch);
       if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-      else this.parts.reads.read(replica, operation, row, done);
+      else this.components.reads.read(replica, operation, row, done);
     }
     return this.end();
   }
@@ -188,10 +188,10 @@ export class ReplicaMachine {
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    if (replica === undefined || !this.parts.rangeReads.readAsReplica(replica, read, table, done)) {
+    if (replica === undefined || !this.components.rangeReads.readAsReplica(replica, read, table, done)) {
       const refusal = checkCanServe(replica, epoch);
       if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-      else this.parts.rangeReads.read(replica, read, table, done);
+      else this.components.rangeReads.read(replica, read, table, done);
     }
     return this.end();
   }
@@ -209,7 +209,7 @@ export class ReplicaMachine {
     const leader = replica?.leader ?? null;
     if (refusal !== null || replica === undefined || leader === null)
       this.refuse(done, refusal ?? unservable);
-    else this.parts.changeReads.read(replica, leader, read, done);
+    else this.components.changeReads.read(replica, leader, read, done);
     return this.end();
   }
 
@@ -218,7 +218,7 @@ export class ReplicaMachine {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined) this.refuse(done, unservable);
-    else this.parts.changeReads.readPast(replica, read, done);
+    else this.components.changeReads.readPast(replica, read, done);
     return this.end();
   }
 
@@ -238,28 +238,28 @@ export class ReplicaMachine {
   /** Returns the cached state of a key, or undefined if the table must be read. */
   known(partition: number, operation: Operation, isRead: boolean): CachedRow | undefined {
     const replica = this.context.replicas.get(partition);
-    return replica === undefined ? undefined : this.parts.reads.known(replica, operation, isRead);
+    return replica === undefined ? undefined : this.components.reads.known(replica, operation, isRead);
   }
 
   peerConnected(at: ClockReading, run: PeerBoot): Effect[] {
-    return this.step(at, () => this.parts.peerConnections.connected(run));
+    return this.step(at, () => this.components.peerConnections.connected(run));
   }
 
   peerDisconnected(at: ClockReading, peer: WorkerId): Effect[] {
-    return this.step(at, () => this.parts.peerConnections.disconnected(peer));
+    return this.step(at, () => this.components.peerConnections.disconnected(peer));
   }
 
   peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): Effect[] {
     if (!this.begin(at)) return [];
     const peer = this.context.peers.get(from);
     if (peer !== undefined) {
-      peer.heardAt = at.now;
+      peer.lastSeenAt = at.now;
       for (const message of messages) {
         if (this.context.stopped) break;
         if (peer.distrusted && message.type !== 'remembered') continue;
         if (!peer.isMember && !isAllowedFromNonMember(this.context, peer, message)) continue;
-        if (message.type === 'append') this.parts.clocks.heard(peer.clock, message.sentAt);
-        this.parts.peerDispatch.take(from, message);
+        if (message.type === 'append') this.components.clocks.observePeerTime(peer.clock, message.sentAt);
+        this.components.peerDispatch.route(from, message);
       }
     }
     return this.end();
@@ -271,13 +271,13 @@ export class ReplicaMachine {
       this.context.controllers.set(controller, {
         reported: new Map(),
         full: true,
-        toldOfStore: '',
+        lastStoreReport: '',
         takesConfiguration: hasCapability(runId, 'cfg'),
         reportedConfiguration: null,
       });
-      this.parts.access.tellController(controller);
-      this.parts.heartbeat.sendSoon();
-      this.parts.heartbeat.tick();
+      this.components.access.reportToController(controller);
+      this.components.heartbeat.sendSoon();
+      this.components.heartbeat.tick();
     });
   }
 
@@ -288,11 +288,11 @@ export class ReplicaMachine {
   }
 
   controllerRequest(at: ClockReading, controller: string, request: ControlRequest): Effect[] {
-    return this.step(at, () => this.parts.controllerRequests.order(controller, request));
+    return this.step(at, () => this.components.controllerRequests.route(controller, request));
   }
 
   checkpointed(at: ClockReading, positions: { partition: number; seq: number }[]): Effect[] {
-    return this.step(at, () => this.parts.applier.checkpointed(positions));
+    return this.step(at, () => this.components.applier.checkpointed(positions));
   }
 
   /**
@@ -301,26 +301,27 @@ export class ReplicaMachine {
    */
   foundCorruption(at: ClockReading, partition: number | null): Effect[] {
     return this.step(at, () => {
-      if (partition === null) return this.context.standing.breaks('the structure of its table is damaged');
+      if (partition === null)
+        return this.context.eligibility.recordDefect('the structure of its table is damaged');
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.corrupt || replica.tableBusy) return;
       replica.corrupt = true;
       this.context.logEvent('table damaged: a copy has to replace it', { partition });
       this.context.changed(replica);
-      this.parts.heartbeat.sendSoon();
+      this.components.heartbeat.sendSoon();
     });
   }
 
   diskMeasured(at: ClockReading, space: DiskSpace): Effect[] {
-    return this.step(at, () => this.parts.applier.measured(space));
+    return this.step(at, () => this.components.applier.handleDiskSpace(space));
   }
 
   /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
   leave(at: ClockReading): Effect[] {
     return this.step(at, () => {
       this.context.leaving = true;
-      this.parts.heartbeat.sendSoon();
-      this.parts.heartbeat.tick();
+      this.components.heartbeat.sendSoon();
+      this.components.heartbeat.tick();
     });
   }
 
@@ -331,9 +332,9 @@ export class ReplicaMachine {
     this.context.dirty = [];
     for (const replica of dirty) {
       replica.isDirty = false;
-      if (replica.leader !== null) this.parts.logSender.flush(replica, replica.leader);
+      if (replica.leader !== null) this.components.logSender.flush(replica, replica.leader);
     }
-    if (this.parts.applier.isFinishing) this.parts.applier.run();
+    if (this.components.applier.isFinishing) this.components.applier.run();
     return this.end();
   }
 
@@ -344,7 +345,7 @@ export class ReplicaMachine {
 
   /** True if some applied entries have not been released from memory yet. */
   get isFinishing(): boolean {
-    return this.parts.applier.isFinishing;
+    return this.components.applier.isFinishing;
   }
 
   tick(at: ClockReading): Effect[] {
@@ -367,7 +368,7 @@ export class ReplicaMachine {
     context.now = at.now;
     context.wall = at.wall;
     this.ticks.wake();
-    this.parts.clocks.compare(at);
+    this.components.clocks.compare(at);
     return true;
   }
 

@@ -9,7 +9,7 @@ import { TickPlan, type TickScope } from './tick-plan.js';
 export class ReplicaTimers {
   private readonly plan = new TickPlan();
 
-  constructor(private readonly parts: ReplicaComponents) {}
+  constructor(private readonly components: ReplicaComponents) {}
 
   /** Records activity, so that the next tick checks every replica. */
   wake(): void {
@@ -18,8 +18,8 @@ export class ReplicaTimers {
 
   /** True if nothing has happened since the last tick and no work is waiting for a retry. */
   get isIdle(): boolean {
-    const { context, applier, writeHold } = this.parts;
-    const isWorking = applier.isFinishing || writeHold.isBusy;
+    const { context, applier, writeBarrier } = this.components;
+    const isWorking = applier.isFinishing || writeBarrier.isBusy;
     return !this.plan.isActive && !context.diskPressure.isHigh && !isWorking;
   }
 
@@ -28,12 +28,12 @@ export class ReplicaTimers {
    * counts as activity.
    */
   scope(now: number): TickScope {
-    return this.plan.begin(now, this.parts.context.limits.readLeaseRenewIntervalMs);
+    return this.plan.begin(now, this.components.context.limits.readLeaseRenewIntervalMs);
   }
 
   tick(scope: TickScope): void {
-    const { context, applier, fencing, heartbeat, logSender, writeHold } = this.parts;
-    writeHold.tick();
+    const { context, applier, fencing, heartbeat, logSender, writeBarrier } = this.components;
+    writeBarrier.tick();
     if (scope.isDue) this.tickReplicas(scope);
     else this.plan.isActive = false;
     if (context.diskPressure.needsProbe && scope.isReview) this.probeDisk();
@@ -41,15 +41,15 @@ export class ReplicaTimers {
     context.diskPressure.tick();
     fencing.settle();
     if (fencing.isWaiting) this.plan.isActive = true;
-    for (const peer of context.peers.values()) logSender.goOn(peer);
+    for (const peer of context.peers.values()) logSender.resumeSending(peer);
     if (scope.isDue) applier.measureLag();
     applier.run();
     heartbeat.tick();
-    this.parts.access.tick();
+    this.components.access.tick();
   }
 
   private tickReplicas({ isReview, renewsLeases }: TickScope): void {
-    const { replicas } = this.parts.context;
+    const { replicas } = this.components.context;
     for (const replica of replicas.values()) {
       if (isReview || !isIdle(replica)) this.tickReplica(replica, isReview);
     }
@@ -58,14 +58,14 @@ export class ReplicaTimers {
       const idle = isIdle(replica);
       if (!idle) isActive = true;
       if (replica.leader !== null && !replica.stalled && (renewsLeases || !idle)) {
-        this.parts.logSender.tick(replica, replica.leader);
+        this.components.logSender.tick(replica, replica.leader);
       }
     }
     this.plan.isActive = isActive;
   }
 
   private tickReplica(replica: Replica, isReview: boolean): void {
-    const { reads, handover, logReceiver, catchUp, ringChange } = this.parts;
+    const { reads, handover, logReceiver, catchUp, ringReconciler } = this.components;
     const { leader } = replica;
     if (leader !== null) {
       reads.expire(leader);
@@ -73,12 +73,12 @@ export class ReplicaTimers {
     }
     logReceiver.tick(replica);
     if (replica.receiver !== null) catchUp.tick(replica);
-    if (replica.unresolved.length > 0 || leader?.active === false || isReview) ringChange.review(replica);
+    if (replica.unresolved.length > 0 || leader?.active === false || isReview) ringReconciler.review(replica);
   }
 
   /** Attempts a small write. Success shows that the disk is writable again. */
   private probeDisk(): void {
-    const { context } = this.parts;
+    const { context } = this.components;
     context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
   }
 }

@@ -23,7 +23,7 @@ export class HashRing {
   readonly #positions: Float64Array;
   readonly #workers: Uint32Array;
   /** For each worker, the number of the last walk that visited it. */
-  readonly #metInWalk: Uint32Array;
+  readonly #lastWalk: Uint32Array;
   #walks = 0;
 
   /** @param ids - Distinct worker IDs. Results identify workers by their index in this list. */
@@ -40,16 +40,16 @@ export class HashRing {
     points.sort((a, b) => positionAt(a) - positionAt(b) || a - b);
     this.#positions = Float64Array.from(points, positionAt);
     this.#workers = points.map((point) => Math.floor(point / pointsPerWorker));
-    this.#metInWalk = new Uint32Array(ids.length);
+    this.#lastWalk = new Uint32Array(ids.length);
   }
 
   /** Returns all workers in clockwise order from the start of the partition's hash range. */
   preference(partition: number, partitionCount: number): WorkerPreference {
-    return new WorkerPreference((length) => this.#firstMet(partition / partitionCount, length));
+    return new WorkerPreference((length) => this.#walk(partition / partitionCount, length));
   }
 
   /** Returns up to `length` distinct workers, walking clockwise from `start`. */
-  #firstMet(start: number, length: number): number[] {
+  #walk(start: number, length: number): number[] {
     this.#walks += 1;
     const order: number[] = [];
     const most = Math.min(length, this.#workerCount);
@@ -57,8 +57,8 @@ export class HashRing {
     let index = this.#firstAtOrAfter(start);
     for (let step = 0; step < count && order.length < most; step += 1) {
       const worker = this.#workers[index] ?? 0;
-      if (this.#metInWalk[worker] !== this.#walks) {
-        this.#metInWalk[worker] = this.#walks;
+      if (this.#lastWalk[worker] !== this.#walks) {
+        this.#lastWalk[worker] = this.#walks;
         order.push(worker);
       }
       index = index + 1 === count ? 0 : index + 1;
@@ -85,7 +85,7 @@ export class HashRing {
 export class WorkerPreference {
   readonly #first: (length: number) => number[];
   #known: number[] = [];
-  #asked = 0;
+  #requested = 0;
 
   /** @param first - Returns the first `length` workers of the order, or all if there are fewer. */
   constructor(first: (length: number) => number[]) {
@@ -93,14 +93,15 @@ export class WorkerPreference {
   }
 
   /** Returns the worker at this zero-based position, or undefined beyond the end. */
-  at(place: number): number | undefined {
-    if (place >= this.#asked) {
+  at(index: number): number | undefined {
+    if (index >= this.#requested) {
       // The last computation returned fewer workers than requested, so the order is complete.
-      if (this.#known.length < this.#asked) return undefined;
-      while (this.#asked <= place) this.#asked = Math.max(firstLength, this.#asked * lengthGrowth);
-      this.#known = this.#first(this.#asked);
+      if (this.#known.length < this.#requested) return undefined;
+      while (this.#requested <= index)
+        this.#requested = Math.max(firstLength, this.#requested * lengthGrowth);
+      this.#known = this.#first(this.#requested);
     }
-    return this.#known[place];
+    return this.#known[index];
   }
 }
 

@@ -82,16 +82,16 @@ export function maxReplicasPerWorker(
 ): number {
   const total = partitionCount * voterCount;
   const workers = zoneSizes.reduce((sum, size) => sum + size, 0);
-  const usual = maxLoadPerWorker(total, workers);
-  if (zoneSizes.length < voterCount) return usual;
-  const roomAt = (load: number) =>
+  const baseBound = maxLoadPerWorker(total, workers);
+  if (zoneSizes.length < voterCount) return baseBound;
+  const capacityAt = (load: number) =>
     zoneSizes.reduce((sum, size) => sum + Math.min(size * load, partitionCount), 0);
   const most = Math.max(
-    usual,
+    baseBound,
     Math.min(partitionCount, Math.ceil((zonesBoundTenths * total) / (10 * workers))),
   );
-  let bound = usual;
-  while (bound < most && roomAt(bound) < total) bound += 1;
+  let bound = baseBound;
+  while (bound < most && capacityAt(bound) < total) bound += 1;
   return bound;
 }
 
@@ -220,7 +220,7 @@ class PlacementPlan {
     for (const giver of this.#byLoad().reverse()) {
       if (this.#assignment.load(giver) <= this.#assignment.load(taker) + 1) return false;
       const fitting = (partition: number) => this.#assignment.mayHold(taker, partition, giver);
-      const partition = this.#givable(giver).find(fitting);
+      const partition = this.#movablePartitions(giver).find(fitting);
       if (partition === undefined) continue;
       this.#assignment.replace(partition, giver, taker);
       return true;
@@ -234,11 +234,11 @@ class PlacementPlan {
     const loadMax = this.#loadMax;
     assignment.forgetExhausted();
     for (const worker of this.#byLoad().reverse()) {
-      let zonesHaveRoom = true;
+      let zonesHaveCapacity = true;
       while (assignment.load(worker) > loadMax) {
-        const givable = this.#givable(worker);
-        zonesHaveRoom &&= givable.some((partition) => assignment.placeStrictly(partition, worker));
-        if (!zonesHaveRoom) assignment.place(givable[0] ?? 0, worker);
+        const givable = this.#movablePartitions(worker);
+        zonesHaveCapacity &&= givable.some((partition) => assignment.placeStrictly(partition, worker));
+        if (!zonesHaveCapacity) assignment.place(givable[0] ?? 0, worker);
       }
     }
   }
@@ -246,7 +246,7 @@ class PlacementPlan {
   /**
    * Returns a worker's partitions, those that it does not lead first, since moving them needs no handover.
    */
-  #givable(giver: number): number[] {
+  #movablePartitions(giver: number): number[] {
     const held = this.#assignment.held(giver).sort((a, b) => a - b);
     const leads = (partition: number) => this.#currentPrimaries[partition] === giver;
     return [...held.filter((partition) => !leads(partition)), ...held.filter(leads)];

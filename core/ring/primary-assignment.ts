@@ -48,7 +48,7 @@ export class PrimaryAssignment {
    */
   choose(partition: number, alreadyVoters: readonly number[]): void {
     const voters = this.#votersOf(partition);
-    const settled = voters.filter((worker) => alreadyVoters.includes(worker) && this.#hasRoom(worker));
+    const settled = voters.filter((worker) => alreadyVoters.includes(worker) && this.#hasCapacity(worker));
     const candidates = settled.length > 0 ? settled : voters;
     const chosen = candidates.reduce((best, worker) => (this.load(worker) < this.load(best) ? worker : best));
     this.primaries[partition] = chosen;
@@ -70,7 +70,7 @@ export class PrimaryAssignment {
     return this.#loads[worker] ?? 0;
   }
 
-  #hasRoom(worker: number): boolean {
+  #hasCapacity(worker: number): boolean {
     return this.load(worker) < this.#limits.loadMax;
   }
 
@@ -79,7 +79,7 @@ export class PrimaryAssignment {
       worker,
       (holder) =>
         this.#partitionsLedBy(holder).flatMap((partition) => this.#toOtherVoters(partition, holder)),
-      (other) => this.#hasRoom(other),
+      (other) => this.#hasCapacity(other),
     );
     assert(shed, 'the replicas are spread well enough for the primaries to be', { worker });
   }
@@ -109,7 +109,7 @@ export class PrimaryAssignment {
         if (reachedBy.has(other)) continue;
         reachedBy.set(other, change);
         if (isEnd(other)) {
-          this.#carryOut(other, reachedBy);
+          this.#applyPath(other, reachedBy);
           return true;
         }
         queue.push(other);
@@ -118,7 +118,7 @@ export class PrimaryAssignment {
     return false;
   }
 
-  #carryOut(end: number, reachedBy: ReadonlyMap<number, Change | undefined>): void {
+  #applyPath(end: number, reachedBy: ReadonlyMap<number, Change | undefined>): void {
     let worker = end;
     for (let change = reachedBy.get(worker); change !== undefined; change = reachedBy.get(worker)) {
       this.primaries[change.partition] = change.to;

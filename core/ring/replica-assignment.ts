@@ -122,7 +122,7 @@ export class ReplicaAssignment {
    * is none.
    */
   placeDirectly(partition: number, leaving: number): boolean {
-    const direct = this.#withRoom(partition, leaving);
+    const direct = this.#findWorker(partition, leaving);
     if (direct === undefined) return false;
     this.replace(partition, leaving, direct);
     return true;
@@ -140,7 +140,7 @@ export class ReplicaAssignment {
    */
   place(partition: number, leaving: number): void {
     if (this.placeStrictly(partition, leaving)) return;
-    const direct = this.#withRoomInFullZone(partition, leaving);
+    const direct = this.#findWorkerIgnoringZones(partition, leaving);
     if (direct !== undefined) {
       this.replace(partition, leaving, direct);
       return;
@@ -151,7 +151,7 @@ export class ReplicaAssignment {
   }
 
   /** Returns the most preferred eligible worker below `loadTarget`, or failing that, below `loadMax`. */
-  #withRoom(partition: number, leaving: number): number | undefined {
+  #findWorker(partition: number, leaving: number): number | undefined {
     let fallback: number | undefined;
     const order = this.#preferenceOf(partition);
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
@@ -167,7 +167,7 @@ export class ReplicaAssignment {
    * Selects a worker regardless of the zone limit. It prefers the zone with the fewest replicas of the
    * partition, then workers below `loadTarget`, then the ring's order.
    */
-  #withRoomInFullZone(partition: number, leaving: number): number | undefined {
+  #findWorkerIgnoringZones(partition: number, leaving: number): number | undefined {
     let best: number | undefined;
     let bestRank = Infinity;
     const order = this.#preferenceOf(partition);
@@ -198,7 +198,7 @@ export class ReplicaAssignment {
     for (const worker of queue) {
       const end = this.#spread(worker, leaving, search, queue, rule !== 'free');
       if (end === undefined) continue;
-      this.#passOn(end, leaving, search);
+      this.#applyChain(end, leaving, search);
       return true;
     }
     if (rule === 'strict') for (const worker of queue) this.#exhausted[worker] = 1;
@@ -247,7 +247,7 @@ export class ReplicaAssignment {
   }
 
   /** Applies the chain starting from its end, so that no worker ever exceeds its limit. */
-  #passOn(end: number, leaving: number, search: Search): void {
+  #applyChain(end: number, leaving: number, search: Search): void {
     let to = end;
     for (;;) {
       const from = search.from[to] ?? noWorker;

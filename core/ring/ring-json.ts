@@ -54,7 +54,7 @@ export function parseRing(text: string): RingRecord {
 /** Validates a parsed JSON value as a ring. @throws RingJsonError */
 export function parseRingJson(document: unknown): RingRecord {
   const formatVersion = dataFormatOf(document);
-  const fields = fieldsOf(document, 'ring', [
+  const fields = parseFields(document, 'ring', [
     'formatVersion',
     'clusterId',
     'version',
@@ -67,12 +67,12 @@ export function parseRingJson(document: unknown): RingRecord {
   const record: RingRecord = {
     formatVersion,
     clusterId: identifier(fields.clusterId, 'clusterId'),
-    version: whole(fields.version, 'version', 2 * epochsMax),
-    epochCounter: whole(fields.epochCounter, 'epochCounter', 2 * epochsMax),
-    partitionCount: whole(fields.partitionCount, 'partitionCount', partitionsMax),
-    replicationFactor: whole(fields.replicationFactor, 'replicationFactor', replicasMax),
-    members: membersOf(fields.members),
-    partitions: listOf(fields.partitions, 'partitions', partitionsMax, partitionOf),
+    version: parseInteger(fields.version, 'version', 2 * epochsMax),
+    epochCounter: parseInteger(fields.epochCounter, 'epochCounter', 2 * epochsMax),
+    partitionCount: parseInteger(fields.partitionCount, 'partitionCount', partitionsMax),
+    replicationFactor: parseInteger(fields.replicationFactor, 'replicationFactor', replicasMax),
+    members: parseMembers(fields.members),
+    partitions: parseList(fields.partitions, 'partitions', partitionsMax, parsePartition),
   };
   const { partitionCount, partitions, epochCounter } = record;
   require(Number.isInteger(Math.log2(partitionCount)), 'partitionCount is not a power of two');
@@ -100,111 +100,111 @@ function dataFormatOf(document: unknown): number {
   return format;
 }
 
-function require(fine: boolean, problem: string): asserts fine {
-  if (!fine) throw new RingJsonError(problem);
+function require(condition: boolean, problem: string): asserts condition {
+  if (!condition) throw new RingJsonError(problem);
 }
 
-function fieldsOf(value: unknown, place: string, names: readonly string[]): Record<string, unknown> {
-  require(typeof value === 'object' && value !== null && !Array.isArray(value), `${place} is not an object`);
+function parseFields(value: unknown, path: string, names: readonly string[]): Record<string, unknown> {
+  require(typeof value === 'object' && value !== null && !Array.isArray(value), `${path} is not an object`);
   const fields = value as Record<string, unknown>;
-  for (const name of names) require(Object.hasOwn(fields, name), `${place} lacks ${name}`);
+  for (const name of names) require(Object.hasOwn(fields, name), `${path} lacks ${name}`);
   // Reject unknown fields, because they would be lost when this process writes the ring again.
-  for (const name of Object.keys(fields)) require(names.includes(name), `${place} has an unknown ${name}`);
+  for (const name of Object.keys(fields)) require(names.includes(name), `${path} has an unknown ${name}`);
   return fields;
 }
 
-function listOf<T>(
+function parseList<T>(
   value: unknown,
-  place: string,
+  path: string,
   countMax: number,
-  item: (value: unknown, place: string) => T,
+  item: (value: unknown, path: string) => T,
 ): T[] {
-  require(Array.isArray(value) && value.length <= countMax, `${place} is not a list of at most ${countMax}`);
-  return value.map((element, index) => item(element, `${place}[${index}]`));
+  require(Array.isArray(value) && value.length <= countMax, `${path} is not a list of at most ${countMax}`);
+  return value.map((element, index) => item(element, `${path}[${index}]`));
 }
 
-function whole(value: unknown, place: string, max = Number.MAX_SAFE_INTEGER): number {
+function parseInteger(value: unknown, path: string, max = Number.MAX_SAFE_INTEGER): number {
   require(typeof value === 'number' &&
     Number.isSafeInteger(value) &&
     value >= 0 &&
-    value <= max, `${place} is not a whole number from 0 to ${max}`);
+    value <= max, `${path} is not a whole number from 0 to ${max}`);
   return value;
 }
 
-function printable(value: unknown, place: string, lengthMax: number): string {
+function printable(value: unknown, path: string, lengthMax: number): string {
   require(typeof value === 'string' &&
     value.length <= lengthMax &&
-    /^[ -~]*$/.test(value), `${place} is not printable ASCII of at most ${lengthMax} characters`);
+    /^[ -~]*$/.test(value), `${path} is not printable ASCII of at most ${lengthMax} characters`);
   return value;
 }
 
-function identifier(value: unknown, place: string): string {
-  return printable(value, place, 128);
+function identifier(value: unknown, path: string): string {
+  return printable(value, path, 128);
 }
 
 /** Rejects names that every object inherits, since a lookup in `members` would find them. */
-function workerId(value: unknown, place: string): WorkerId {
-  const id = identifier(value, place);
-  require(!(id in Object.prototype), `${place} is a reserved name`);
+function workerId(value: unknown, path: string): WorkerId {
+  const id = identifier(value, path);
+  require(!(id in Object.prototype), `${path} is a reserved name`);
   return id;
 }
 
-function membersOf(value: unknown): Record<WorkerId, Member> {
+function parseMembers(value: unknown): Record<WorkerId, Member> {
   require(typeof value === 'object' && value !== null && !Array.isArray(value), 'members is not an object');
   const entries = Object.entries(value);
   require(entries.length <= membersMax, `members are more than ${membersMax}`);
   return Object.fromEntries(
     entries.map(([id, member]) => [
       workerId(id, 'a member’s id'),
-      memberOf(member, `members.${id.slice(0, 128)}`),
+      parseMember(member, `members.${id.slice(0, 128)}`),
     ]),
   );
 }
 
-function memberOf(value: unknown, place: string): Member {
-  const fields = fieldsOf(value, place, ['host', 'peerPort', 'clientPort', 'zone', 'state']);
+function parseMember(value: unknown, path: string): Member {
+  const fields = parseFields(value, path, ['host', 'peerPort', 'clientPort', 'zone', 'state']);
   const { state } = fields;
-  require(state === 'active' || state === 'draining', `${place}.state is neither active nor draining`);
+  require(state === 'active' || state === 'draining', `${path}.state is neither active nor draining`);
   return {
-    host: printable(fields.host, `${place}.host`, 255),
-    peerPort: whole(fields.peerPort, `${place}.peerPort`, 65_535),
-    clientPort: whole(fields.clientPort, `${place}.clientPort`, 65_535),
-    zone: identifier(fields.zone, `${place}.zone`),
+    host: printable(fields.host, `${path}.host`, 255),
+    peerPort: parseInteger(fields.peerPort, `${path}.peerPort`, 65_535),
+    clientPort: parseInteger(fields.clientPort, `${path}.clientPort`, 65_535),
+    zone: identifier(fields.zone, `${path}.zone`),
     state,
   };
 }
 
-function identityOf(value: unknown, place: string): ReplicaIdentity {
-  const fields = fieldsOf(value, place, ['id', 'storeId']);
+function parseIdentity(value: unknown, path: string): ReplicaIdentity {
+  const fields = parseFields(value, path, ['id', 'storeId']);
   return {
-    id: workerId(fields.id, `${place}.id`),
-    storeId: identifier(fields.storeId, `${place}.storeId`),
+    id: workerId(fields.id, `${path}.id`),
+    storeId: identifier(fields.storeId, `${path}.storeId`),
   };
 }
 
-function primaryOf(value: unknown, place: string): PrimaryIdentity {
-  const { bootCount, ...rest } = fieldsOf(value, place, ['id', 'storeId', 'bootCount']);
-  return { ...identityOf(rest, place), bootCount: whole(bootCount, `${place}.bootCount`) };
+function parsePrimary(value: unknown, path: string): PrimaryIdentity {
+  const { bootCount, ...rest } = parseFields(value, path, ['id', 'storeId', 'bootCount']);
+  return { ...parseIdentity(rest, path), bootCount: parseInteger(bootCount, `${path}.bootCount`) };
 }
 
-function partitionOf(value: unknown, place: string): PartitionRecord {
-  const fields = fieldsOf(value, place, ['epoch', 'attempt', 'primary', 'voters', 'learners']);
+function parsePartition(value: unknown, path: string): PartitionRecord {
+  const fields = parseFields(value, path, ['epoch', 'attempt', 'primary', 'voters', 'learners']);
   const record = {
-    epoch: whole(fields.epoch, `${place}.epoch`),
-    attempt: whole(fields.attempt, `${place}.attempt`),
-    primary: primaryOf(fields.primary, `${place}.primary`),
-    voters: listOf(fields.voters, `${place}.voters`, replicasMax, identityOf),
-    learners: listOf(fields.learners, `${place}.learners`, replicasMax, identityOf),
+    epoch: parseInteger(fields.epoch, `${path}.epoch`),
+    attempt: parseInteger(fields.attempt, `${path}.attempt`),
+    primary: parsePrimary(fields.primary, `${path}.primary`),
+    voters: parseList(fields.voters, `${path}.voters`, replicasMax, parseIdentity),
+    learners: parseList(fields.learners, `${path}.learners`, replicasMax, parseIdentity),
   };
   // A worker that lost its disk can be a learner with its new store while the old store is still a voter.
   const stores = [...record.voters, ...record.learners].map(({ id, storeId }) => `${id} ${storeId}`);
   const ids = record.voters.map(({ id }) => id);
   const once = new Set(stores).size === stores.length && new Set(ids).size === ids.length;
-  require(once, `${place} names a worker twice`);
-  require(record.attempt >= record.epoch, `${place}.attempt is below its epoch`);
+  require(once, `${path} names a worker twice`);
+  require(record.attempt >= record.epoch, `${path}.attempt is below its epoch`);
   // Epoch 0 only lists the intended voters. It is not a configuration and has no primary yet.
   const { primary, voters, epoch } = record;
   const leads = voters.some(({ id, storeId }) => id === primary.id && storeId === primary.storeId);
-  require(epoch === 0 || leads, `${place}.primary is not among its voters`);
+  require(epoch === 0 || leads, `${path}.primary is not among its voters`);
   return record;
 }

@@ -50,17 +50,17 @@ export function parseRingMetadata(value: unknown): RingMetadata | null {
   if (!Array.isArray(homes) || !Array.isArray(stores) || !Array.isArray(losses)) return null;
   if (homes.length > homesMax || stores.length > storesMax || losses.length > maxRecordedDataLosses)
     return null;
-  const areTexts = homes.every((home) => typeof home === 'string');
-  if (!areTexts || !stores.every(isKnownStore) || !losses.every(isLoss)) return null;
-  const notes = { life, epochsAbove, homes, stores };
-  return losses.length > 0 ? { ...notes, losses } : notes;
+  const areStrings = homes.every((home) => typeof home === 'string');
+  if (!areStrings || !stores.every(isKnownStore) || !losses.every(isLoss)) return null;
+  const metadata = { life, epochsAbove, homes, stores };
+  return losses.length > 0 ? { ...metadata, losses } : metadata;
 }
 
 function isKnownStore(value: unknown): value is KnownLocalStore {
   if (typeof value !== 'object' || value === null) return false;
   const { id, storeId, runId, bootCount, position } = value as Record<string, unknown>;
-  const areTexts = [id, storeId, runId].every((field) => typeof field === 'string');
-  return areTexts && Number.isSafeInteger(bootCount) && Number.isSafeInteger(position);
+  const areStrings = [id, storeId, runId].every((field) => typeof field === 'string');
+  return areStrings && Number.isSafeInteger(bootCount) && Number.isSafeInteger(position);
 }
 
 function isLoss(value: unknown): value is ConfirmedDataLoss {

@@ -61,15 +61,15 @@ export class LatencyHistory {
   /** Returns the counts of the retained slots from number `since` onward, in order. */
   from(since: number, wallMs: number): SlotCounts[] {
     const newest = timeSlotAt(wallMs);
-    const told: SlotCounts[] = [];
+    const slots: SlotCounts[] = [];
     for (let slot = Math.max(since, newest - slotsMax + 1); slot <= newest; slot += 1) {
       const row = slot % slotsMax;
       if (this.slots[row] !== slot) continue;
       const counts = this.writes.subarray(row * bucketCount, (row + 1) * bucketCount);
       const pairs = [...counts.entries()].filter(([, writes]) => writes > 0);
-      told.push({ slot, failed: this.failures[row] ?? 0, counts: pairs });
+      slots.push({ slot, failed: this.failures[row] ?? 0, counts: pairs });
     }
-    return told;
+    return slots;
   }
 
   private rowOf(wallMs: number): number {

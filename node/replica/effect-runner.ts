@@ -90,7 +90,7 @@ export class EffectRunner {
         return options.observe({ message: effect.message, fields: effect.fields });
       case 'stop':
         this.ended = true;
-        return options.stop(effect.reason, effect.isKept);
+        return options.stop(effect.reason, effect.isRetained);
       default:
         return this.executeOnDisk(effect);
     }
@@ -127,10 +127,10 @@ export class EffectRunner {
       case 'drop':
         return table.drop(effect.partition, () => resume(effect.done));
       case 'keepAccess':
-        return this.options.access?.save(effect.copy, (isGood) => resume(() => effect.done(isGood)));
+        return this.options.access?.save(effect.policy, (isGood) => resume(() => effect.done(isGood)));
       case 'adoptAccess':
-        return this.options.access?.adopt(effect.copy);
-      case 'deletePutAside':
+        return this.options.access?.adopt(effect.policy);
+      case 'deleteQuarantined':
         return this.options.deleteQuarantined(effect.number);
     }
   }

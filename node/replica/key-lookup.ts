@@ -136,7 +136,7 @@ export class KeyLookup {
       if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
-    if (operation.mayHaveTies !== true) return rows;
+    if (operation.mayHaveDependents !== true) return rows;
     const keys = transaction.operations.map(({ key }) => key);
     const markers = this.dependentsMarkers(partition, keys);
     if (markers === 'corrupt') return markers;

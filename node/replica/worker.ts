@@ -74,7 +74,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.stats = new ReplicaStats(options.timesWrites ?? true);
     this.machine = new ReplicaMachine({
       ...options,
-      measurements: this.stats,
+      stats: this.stats,
       position: () => options.log.position,
       heldAccess: options.access?.stored,
     });
@@ -160,7 +160,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   get snapshotsBeingSent(): number {
-    return this.machine.context.copiesSent;
+    return this.machine.context.activeTransfers;
   }
 
   ring(): RingRecord | null {
@@ -173,7 +173,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
   /** Totals of the quarantined local stores in the data directory. */
   get quarantine(): QuarantineTotals {
-    return quarantineTotals(this.machine.context.diskPressure.putAside);
+    return quarantineTotals(this.machine.context.diskPressure.quarantined);
   }
 
   diskMeasured(space: DiskSpace): void {
@@ -189,8 +189,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * the most recently seen local store is used.
    */
   recordedBoot(peer: WorkerId, storeId = ''): PeerBoot | null {
-    const { peerMemory } = this.machine.context;
-    return (storeId === '' ? peerMemory.latest(peer) : peerMemory.of(peer, storeId)) ?? null;
+    const { peerBoots } = this.machine.context;
+    return (storeId === '' ? peerBoots.latest(peer) : peerBoots.of(peer, storeId)) ?? null;
   }
 
   write(
@@ -208,7 +208,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (version === 'corrupt') return done(corrupt);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
-    if (operation.type === 'delete' && operation.mayHaveTies === true) {
+    if (operation.type === 'delete' && operation.mayHaveDependents === true) {
       const markers = this.lookup.dependentsMarkers(partition, [operation.key]);
       if (markers === 'corrupt') return done(corrupt);
       stored.rows = markers;
@@ -353,7 +353,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
   private run(effects: Effect[]): void {
     if (!this.effects.run(effects)) return;
-    if (this.stats.isAnswering) this.stats.answered(this.options.clock.now());
+    if (this.stats.isAnswering) this.stats.recordResponses(this.options.clock.now());
     this.notifyRingChange();
   }
 

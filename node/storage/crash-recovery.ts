@@ -81,15 +81,16 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
   bringForward(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
 }
 
-function finishCopy(table: TableFile, { partition, copyNumber, baseSeq }: LogSummary): void {
-  if ((table.replica(partition)?.copyNumber ?? 0) !== copyNumber) {
+function finishCopy(table: TableFile, { partition, snapshotNumber, baseSeq }: LogSummary): void {
+  if ((table.replica(partition)?.snapshotNumber ?? 0) !== snapshotNumber) {
     const stage = table.stageOf(partition);
-    if (stage?.number !== copyNumber || !stage.complete) {
-      if (isRuleEnabled('snapshot-before-log')) throw lost(partition, `the table lacks copy ${copyNumber}`);
-      const empty = { number: copyNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
-      if (stage?.number !== copyNumber) table.stage(partition, empty);
+    if (stage?.number !== snapshotNumber || !stage.complete) {
+      if (isRuleEnabled('snapshot-before-log'))
+        throw lost(partition, `the table lacks copy ${snapshotNumber}`);
+      const empty = { number: snapshotNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
+      if (stage?.number !== snapshotNumber) table.stage(partition, empty);
     }
-    orFull(table.installCopy(partition, copyNumber));
+    orFull(table.installCopy(partition, snapshotNumber));
   }
   table.dropStage(partition);
 }

@@ -20,7 +20,7 @@ export function watchDiskSpace(
     // List first, so that space freed by deleting a store is never reported while that store is still listed.
     const putAside = await listQuarantinedStores(folder);
     const { bavail, blocks, bsize } = await statfs(folder);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, putAside };
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, quarantined: putAside };
   };
   const measure = async () => {
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.

@@ -44,9 +44,9 @@ function asideFiles(names: readonly string[]): AsideFile[] {
 export async function listQuarantinedStores(folder: string): Promise<QuarantinedStore[]> {
   const found = new Map<number, QuarantinedStore>();
   for (const { name, word, number } of asideFiles(await readdir(folder))) {
-    const store = found.get(number) ?? { number, bytes: 0, isKept: false };
+    const store = found.get(number) ?? { number, bytes: 0, isRetained: false };
     const { size } = await stat(path.join(folder, name)).catch(() => ({ size: 0 }));
-    found.set(number, { number, bytes: store.bytes + size, isKept: store.isKept || word === 'kept' });
+    found.set(number, { number, bytes: store.bytes + size, isRetained: store.isRetained || word === 'kept' });
   }
   return [...found.values()].sort((a, b) => a.number - b.number);
 }

@@ -53,7 +53,8 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
     });
     if (caller === null) throw new KvorumError('unauthenticated', `No backup was started. ${requirement}`);
     const permissions = new Permissions(caller.rules.map(compileRule));
-    if (permissions.lacking([{ verb: 'read', keys: keyPatternRange('*') }]) === null) return caller.subject;
+    if (permissions.findMissing([{ verb: 'read', keys: keyPatternRange('*') }]) === null)
+      return caller.subject;
     throw new KvorumError('forbidden', `No backup was started. ${requirement} You are ${caller.subject}.`);
   };
 }

@@ -128,7 +128,7 @@ export class BackupRunner {
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
     this.run = new BackupMachine(
-      { ...destination, ...times, release, clusterId, life, mark, encryption },
+      { ...destination, ...times, release, clusterId, life, cut: mark, encryption },
       record.partitionCount,
       now,
     );
@@ -137,9 +137,12 @@ export class BackupRunner {
     return { id };
   }
 
-  private destinationOf(target: TargetSpec): { target: string; folder: string } {
+  private destinationOf(target: TargetSpec): { target: string; directory: string } {
     const { clusterId, deploymentId, view } = this.options;
-    return { target: toAsciiJson(target), folder: timelineDirectory(clusterId, view().life, deploymentId) };
+    return {
+      target: toAsciiJson(target),
+      directory: timelineDirectory(clusterId, view().life, deploymentId),
+    };
   }
 
   /**
@@ -187,9 +190,9 @@ export class BackupRunner {
   }
 
   private execute(commands: readonly AddressedBackupCommand[]): void {
-    for (const { worker, order: command } of commands) this.options.send(worker, command);
+    for (const { worker, command } of commands) this.options.send(worker, command);
     const { run } = this;
-    if (run?.isOver !== true) return;
+    if (run?.isFinished !== true) return;
     this.run = null;
     const progress = run.progress();
     const { id, phase, reason, bytes, begunAtMs, endedAtMs } = progress;
@@ -202,9 +205,9 @@ export class BackupRunner {
   handleReport(worker: WorkerId, report: BackupReport): void {
     if (report.type === 'surveyed') return this.finishListing(report);
     const { clock } = this.options;
-    this.run?.reported(worker, report, clock.now(), clock.wall());
+    this.run?.handleReport(worker, report, clock.now(), clock.wall());
     // Record a finished backup immediately instead of at the next tick.
-    if (this.run?.isOver === true) this.execute(this.run.cancel('', clock.wall()));
+    if (this.run?.isFinished === true) this.execute(this.run.cancel('', clock.wall()));
   }
 
   private finishListing(listing: BackupListing): void {

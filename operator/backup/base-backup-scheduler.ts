@@ -55,7 +55,7 @@ export class BaseBackupScheduler {
    */
   tick(now: number, keepMs: number): void {
     const { backups, stats } = this.options;
-    const { sinceMs, markedMs } = this.archive;
+    const { sinceMs, latestRestorePointMs: markedMs } = this.archive;
     if (sinceMs === 0 || stats.fromMs < sinceMs) stats.fromMs = 0;
     if (stats.fromMs > 0) stats.latestPointMs = Math.max(stats.latestPointMs, markedMs);
     // The backup in progress will be the latest base, so the target is listed when it completes.
@@ -127,7 +127,7 @@ export class BaseBackupScheduler {
 
   private handleListing(found: readonly BackupSummary[], keepMs: number): void {
     const { stats, clock } = this.options;
-    const { sinceMs, markedMs } = this.archive;
+    const { sinceMs, latestRestorePointMs: markedMs } = this.archive;
     const successful = found.flatMap(({ id, outcome, markMs }) =>
       outcome === 'good' ? [{ id, atMs: markMs ?? 0 }] : [],
     );

@@ -113,11 +113,11 @@ export class LogArchiveRunner {
     const archive = new LogArchive({
       run: this.nextSessionId(),
       target,
-      folder,
+      directory: folder,
       release,
       branch,
       everyMs,
-      mark,
+      cut: mark,
     });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
@@ -130,12 +130,12 @@ export class LogArchiveRunner {
   }
 
   private execute(commands: ReturnType<LogArchive['tick']>): void {
-    for (const { worker, order: command } of commands) this.options.send(worker, command);
+    for (const { worker, command } of commands) this.options.send(worker, command);
   }
 
   private updateStats(running: RunningArchive): void {
     const { stats, log } = this.options;
-    const { markedMs, lossCount, reason } = running.archive;
+    const { latestRestorePointMs: markedMs, lossCount, reason } = running.archive;
     stats.markedMs = markedMs;
     stats.problem = reason;
     if (lossCount > running.losses) {
@@ -157,7 +157,7 @@ export class LogArchiveRunner {
     const leaving = connected.filter((input) => input.leaving).length;
     const areAllLeaving = leaving > 0 && leaving === connected.length;
     const isIdle = !running.archive.hasPendingRequest && !running.isFinal;
-    if (leaving > running.leaving || (areAllLeaving && isIdle)) running.archive.requestMark();
+    if (leaving > running.leaving || (areAllLeaving && isIdle)) running.archive.requestRestorePoint();
     running.leaving = leaving;
   }
 
@@ -170,7 +170,7 @@ export class LogArchiveRunner {
   finish(): 'pending' | 'written' | 'impossible' {
     const { running } = this;
     if (running === null) return 'impossible';
-    if (!running.isFinal) running.archive.requestMark();
+    if (!running.isFinal) running.archive.requestRestorePoint();
     running.isFinal = true;
     if (!running.archive.hasPendingRequest) return 'written';
     return this.options
@@ -186,7 +186,7 @@ export class LogArchiveRunner {
     if (report.type === 'stored') stats.bytes += report.bytes;
     if (report.type === 'unusableBase') this.running?.bases.handleUnusableBase(report);
     if (report.type === 'broken') this.running?.bases.handleFileLoss();
-    this.running?.archive.reported(worker, report, clock.now(), toSelectionInput(view()));
+    this.running?.archive.handleReport(worker, report, clock.now(), toSelectionInput(view()));
   }
 
   handleDisconnect(worker: WorkerId): void {

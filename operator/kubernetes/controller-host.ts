@@ -74,7 +74,7 @@ export class ControllerHost {
   private running: RunningController | null = null;
   private count = 0;
   /** The current `spec.acceptDataLoss` of the KvorumCluster. */
-  private acceptedLoss = '';
+  private confirmedLossToken = '';
   private access: SerializedPolicy | null = null;
 
   constructor(private readonly options: ControllerHostOptions) {}
@@ -83,7 +83,7 @@ export class ControllerHost {
    * Starts or replaces the controller as needed, and updates its log archive settings and expected workers.
    */
   ensure(cluster: KvorumCluster, expected: ExpectedWorker[]): void {
-    this.acceptedLoss = cluster.spec.acceptDataLoss;
+    this.confirmedLossToken = cluster.spec.acceptDataLoss;
     const limits = limitsOfCluster(cluster.spec, this.options.limits);
     const { replicationFactor, restore } = cluster.spec;
     const key = JSON.stringify([cluster.uid, limits, replicationFactor, restore]);
@@ -206,7 +206,7 @@ export class ControllerHost {
       limits,
       partitionCount: cluster.spec.partitions,
       replicationFactor: cluster.spec.replicationFactor,
-      acceptedLoss: () => this.acceptedLoss,
+      confirmedLossToken: () => this.confirmedLossToken,
       restore: cluster.spec.restore?.spec ?? '',
       release: packageVersion(),
       clock: timers,

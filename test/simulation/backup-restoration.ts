@@ -25,7 +25,7 @@ import type { LogView, StorageImage } from './storage/storage-engine.js';
 import type { WorkerNode, WorkerRun } from './worker-node.js';
 
 const lookEveryMs = 20;
-const copyNumber = 1;
+const snapshotNumber = 1;
 
 interface MadeStore {
   order: RestoreCommand;
@@ -206,11 +206,13 @@ export class BackupRestoration extends Restoration {
       const { handle } = source.openCopy(partition);
       const { rows, last } = source.readCopy(handle, Infinity);
       source.closeCopy(handle);
-      target.stage(partition, { number: copyNumber, atSeq, chunk: 0, rows, last });
+      target.stage(partition, { number: snapshotNumber, atSeq, chunk: 0, rows, last });
       const epochStarts = [{ epoch, firstSeq: 1 }];
-      const copy = { number: copyNumber, atSeq };
-      target.execute([{ type: 'sync', partition, epoch, cutTo: atSeq, epochStarts, entries: [], copy }]);
-      target.installCopy(partition, copyNumber);
+      const copy = { number: snapshotNumber, atSeq };
+      target.execute([
+        { type: 'sync', partition, epoch, cutTo: atSeq, epochStarts, entries: [], snapshot: copy },
+      ]);
+      target.installCopy(partition, snapshotNumber);
       logs.push({ partition, view: target.logView(partition) });
     }
     const made = { order, storeId: target.storeId, image: target.image(), logs };

@@ -68,7 +68,7 @@ export class ControllerRun implements Endpoint {
       limits: profile.limits,
       partitionCount: profile.partitions,
       replicationFactor: profile.replicationFactor,
-      acceptedLoss: () => world.disaster.code,
+      confirmedLossToken: () => world.disaster.code,
       restore: world.restoration.wanted(),
       clock: node.machine,
       ringStore: world.ringStore.port(this.process),
@@ -177,9 +177,9 @@ export class ControllerRun implements Endpoint {
     }
   }
 
-  private heardOfStore({ storeId, votes, doubt, position }: WorkerReportOf<'store'>): void {
+  private heardOfStore({ storeId, votes, distrustReason, position }: WorkerReportOf<'store'>): void {
     if (votes) this.toldPositions.set(storeId, position);
-    if (doubt !== '') this.doubted.add(storeId);
+    if (distrustReason !== '') this.doubted.add(storeId);
   }
 
   private flush(): void {

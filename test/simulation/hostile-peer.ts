@@ -46,11 +46,11 @@ export class HostilePeer {
       epoch: replica?.log.syncedEpoch ?? 0,
       seq: (replica?.log.lastSeq ?? 0) + ahead,
     };
-    const doubt = 'it is an older image';
+    const distrustReason = 'it is an older image';
     const words: PeerMessage[] = [
       { type: 'ring', payload: encodeRing(forged(ring, epoch)) },
       { type: 'remembered', ...newer },
-      { type: 'compared', storeId, runId: run.identity.runId, doubt },
+      { type: 'compared', storeId, runId: run.identity.runId, distrustReason },
       { type: 'lostEntries', ...beyond },
       emptyAppend(partition, epoch),
     ];
@@ -65,7 +65,7 @@ export class HostilePeer {
       if (!run.process.alive) return;
       // A worker that obeyed has reported its log by now. Tell it to truncate that log.
       const epochStarts = [{ epoch, firstSeq: 1 }];
-      const positions = { cutTo: 0, previousSeq: 0, copyNumber: 0 };
+      const positions = { cutTo: 0, previousSeq: 0, snapshotNumber: 0 };
       say([{ type: 'sync', partition, epoch, ...positions, entries: [], last: true, epochStarts }]);
       run.process.enter(() => run.worker.peerDisconnected(stranger));
     });

@@ -167,20 +167,20 @@ export class World {
     this.scheduler.trace(`${who.padEnd(6)} ${text}`);
   }
 
-  setWish(node: WorkerNode, wish: 'stay' | 'restart' | 'remove'): void {
-    node.wish = wish;
+  setWish(node: WorkerNode, desiredState: 'stay' | 'restart' | 'remove'): void {
+    node.wish = desiredState;
     this.wishes += 1;
   }
 
   expectedWorkers(): ExpectedWorker[] {
-    return this.nodes.map(({ id, zone, wish }, index) => ({
+    return this.nodes.map(({ id, zone, wish: desiredState }, index) => ({
       id,
       host: id,
       peerPort: 7_000 + index,
       clientPort: 8_000 + index,
       zone,
       ready: null,
-      wish,
+      desiredState,
     }));
   }
 

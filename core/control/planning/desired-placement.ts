@@ -15,9 +15,10 @@ import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.
  * Returns whether a worker may host replicas: it is expected to stay, has reported its local store, and has
  * not been down for `replacementDelayMs` or longer.
  */
-export function canHostReplicas(facts: WorkerRecord, replacementDelayMs: number, now: number): boolean {
-  if (facts.expected === null || facts.expected.wish === 'remove' || facts.storeId === '') return false;
-  return facts.deadAt === null || now - facts.deadAt < replacementDelayMs;
+export function canHostReplicas(worker: WorkerRecord, replacementDelayMs: number, now: number): boolean {
+  if (worker.expected === null || worker.expected.desiredState === 'remove' || worker.storeId === '')
+    return false;
+  return worker.deadAt === null || now - worker.deadAt < replacementDelayMs;
 }
 
 export class DesiredPlacement {
@@ -34,11 +35,11 @@ export class DesiredPlacement {
     now: number,
   ): readonly PartitionPlacement[] | null {
     const members: PlacementMember[] = [];
-    for (const facts of workers.all()) {
-      if (!canRead(record, facts)) continue;
-      const named = facts.expected !== null && this.isNamedUnheard(record, facts, now);
-      if (named || canHostReplicas(facts, this.replacementDelayMs, now)) {
-        members.push({ id: facts.id, zone: facts.expected?.zone ?? '' });
+    for (const worker of workers.all()) {
+      if (!canRead(record, worker)) continue;
+      const named = worker.expected !== null && this.isUnreportedVoter(record, worker, now);
+      if (named || canHostReplicas(worker, this.replacementDelayMs, now)) {
+        members.push({ id: worker.id, zone: worker.expected?.zone ?? '' });
       }
     }
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -53,7 +54,7 @@ export class DesiredPlacement {
             members,
             partitionCount,
             replicationFactor,
-            current: record.partitions.map(currentHolders),
+            current: record.partitions.map(currentVoters),
           });
     return this.placement;
   }
@@ -62,25 +63,25 @@ export class DesiredPlacement {
    * Returns whether a worker is a voter in the ring but has not reported yet. It stays eligible meanwhile,
    * because a controller that has just started has not received every worker's heartbeat.
    */
-  private isNamedUnheard(record: RingRecord, facts: WorkerRecord, now: number): boolean {
-    if (facts.storeId !== '' || facts.expected?.wish === 'remove') return false;
-    if (facts.deadAt !== null && now - facts.deadAt >= this.replacementDelayMs) return false;
-    return record.members[facts.id] !== undefined && record.partitions.some((p) => names(p, facts.id));
+  private isUnreportedVoter(record: RingRecord, worker: WorkerRecord, now: number): boolean {
+    if (worker.storeId !== '' || worker.expected?.desiredState === 'remove') return false;
+    if (worker.deadAt !== null && now - worker.deadAt >= this.replacementDelayMs) return false;
+    return record.members[worker.id] !== undefined && record.partitions.some((p) => hasVoter(p, worker.id));
   }
 }
 
 /** Returns false for a worker that cannot read the ring's data format, and true until it has reported. */
-function canRead({ formatVersion }: RingRecord, facts: WorkerRecord): boolean {
+function canRead({ formatVersion }: RingRecord, worker: WorkerRecord): boolean {
   if (!isRuleEnabled('placement-needs-format-support')) return true;
-  return facts.runId === '' || supportsDataFormat(facts, formatVersion);
+  return worker.runId === '' || supportsDataFormat(worker, formatVersion);
 }
 
-function names(record: PartitionRecord, id: WorkerId): boolean {
+function hasVoter(record: PartitionRecord, id: WorkerId): boolean {
   return record.voters.some((voter) => voter.id === id);
 }
 
 /** Returns the workers that vote for the partition, primary first. */
-function currentHolders(record: PartitionRecord): WorkerId[] {
+function currentVoters(record: PartitionRecord): WorkerId[] {
   const others = record.voters.map((voter) => voter.id).filter((id) => id !== record.primary.id);
   const primary = record.primary.id === '' ? [] : [record.primary.id];
   return [...new Set([...primary, ...others])];

@@ -18,7 +18,7 @@ export class DesiredTopology implements ClusterTopology {
 
   constructor(
     private readonly chosen: ConfiguredTopology,
-    private readonly document: Pick<RingUpdater, 'record'>,
+    private readonly updater: Pick<RingUpdater, 'record'>,
     private readonly workers: WorkerDirectory,
   ) {
     this.clusterId = chosen.clusterId;
@@ -30,11 +30,11 @@ export class DesiredTopology implements ClusterTopology {
   get replicationFactor(): number {
     const staying = this.workers
       .all()
-      .filter(({ expected }) => expected !== null && expected.wish !== 'remove');
+      .filter(({ expected }) => expected !== null && expected.desiredState !== 'remove');
     return desiredReplicationFactor({
       chosen: this.chosen.replicationFactor,
       workers: staying.length,
-      before: this.document.record?.replicationFactor ?? 0,
+      before: this.updater.record?.replicationFactor ?? 0,
     });
   }
 }

@@ -30,39 +30,39 @@ export interface FailoverState {
   /** Returns whether the pending attempt is this controller's own failed one, which needs no grace period. */
   isOwnAttempt(partition: number, attempt: number): boolean;
   /** Returns whether the partition is in backoff after a recent failure. */
-  isResting(partition: number): boolean;
-  leftOut(partition: number): ReadonlySet<WorkerId>;
+  isInBackoff(partition: number): boolean;
+  excluded(partition: number): ReadonlySet<WorkerId>;
   /** Grace period in which another controller's attempt is not interfered with. */
   graceMs: number;
   /** The latest ring version that was sent to the workers. */
   publishedVersion: number;
 }
 
-const cutOffMs = 1_000;
+const partitionedMs = 1_000;
 /** Maximum time to wait for a primary that its followers can reach but the controller cannot. */
-const awaitedMs = 5_000;
+const primaryWaitMs = 5_000;
 
-export function planFailovers(view: PlannerInput, memory: FailoverState): FailoverPlan {
-  const needs: FailoverPlan = { tasks: [], withoutQuorum: new Map() };
+export function planFailovers(view: PlannerInput, state: FailoverState): FailoverPlan {
+  const plan: FailoverPlan = { tasks: [], withoutQuorum: new Map() };
   const loads = countPrimariesPerWorker(view);
   view.record.partitions.forEach((record, partition) => {
     if (view.isBusy(partition)) return;
-    const cause = failoverCause(view, partition, record, memory);
+    const cause = failoverCause(view, partition, record, state);
     if (cause === null) return;
     const replacement = hasQuorum(view, record) ? null : planEmergencyReplacement(view, partition, record);
     if (replacement === null && !hasQuorum(view, record) && record.epoch > 0) {
-      needs.withoutQuorum.set(partition, cause.reason);
+      plan.withoutQuorum.set(partition, cause.reason);
       return;
     }
-    if (memory.isResting(partition) || isAnothersBusiness(view, partition, record, memory)) return;
-    if (isAwaited(view, record)) return;
-    const task = failoverTask(view, partition, record, { ...cause, replacement }, memory, loads);
+    if (state.isInBackoff(partition) || isForeignAttemptPending(view, partition, record, state)) return;
+    if (shouldWaitForPrimary(view, record)) return;
+    const task = failoverTask(view, partition, record, { ...cause, replacement }, state, loads);
     if (task === null) return;
-    needs.tasks.push(task);
+    plan.tasks.push(task);
     const leader = task.preferred[0];
     if (leader !== undefined) loads.set(leader, (loads.get(leader) ?? 0) + 1);
   });
-  return needs;
+  return plan;
 }
 
 interface Cause {
@@ -76,7 +76,7 @@ function failoverCause(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverState,
+  state: FailoverState,
 ): Cause | null {
   if (record.epoch === 0)
     return { reason: 'it has no configuration yet', leaveOut: false, keepPrimary: false };
@@ -93,14 +93,14 @@ function failoverCause(
   if (record.attempt > record.epoch || isPromisedHigher(view, partition, record)) {
     return { reason: 'an attempt was left unfinished', leaveOut: false, keepPrimary: true };
   }
-  if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= cutOffMs) {
+  if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs) {
     return {
       reason: `its primary ${primary.id} does not reach the others`,
       leaveOut: true,
       keepPrimary: false,
     };
   }
-  return idleCause(view, partition, record, memory);
+  return idleCause(view, partition, record, state);
 }
 
 /** Detects a primary that is up and has the current ring, but can no longer lead in its epoch. */
@@ -108,11 +108,11 @@ function idleCause(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverState,
+  state: FailoverState,
 ): Cause | null {
   const primary = view.workers.get(record.primary.id);
   if (primary?.liveness !== 'alive' || !primary.complete) return null;
-  if (primary.ringVersion < memory.publishedVersion || primary.replicas.get(partition)?.serving === true) {
+  if (primary.ringVersion < state.publishedVersion || primary.replicas.get(partition)?.serving === true) {
     return null;
   }
   if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
@@ -125,22 +125,22 @@ function idleCause(
 
 function isPromisedHigher(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
   return record.voters.some((voter) => {
-    const facts = view.workers.get(voter.id);
-    if (facts === undefined || !isWorkerUp(facts, voter)) return false;
-    return (facts.replicas.get(partition)?.promisedEpoch ?? 0) > record.epoch;
+    const worker = view.workers.get(voter.id);
+    if (worker === undefined || !isWorkerUp(worker, voter)) return false;
+    return (worker.replicas.get(partition)?.promisedEpoch ?? 0) > record.epoch;
   });
 }
 
 /** Returns whether another controller's pending attempt is still within its grace period. */
-function isAnothersBusiness(
+function isForeignAttemptPending(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  memory: FailoverState,
+  state: FailoverState,
 ): boolean {
   const unfinished = record.attempt > record.epoch || isPromisedHigher(view, partition, record);
-  if (!unfinished || memory.isOwnAttempt(partition, record.attempt)) return false;
-  return view.lastsMs(`attempt ${partition} ${record.attempt}`) < memory.graceMs;
+  if (!unfinished || state.isOwnAttempt(partition, record.attempt)) return false;
+  return view.lastsMs(`attempt ${partition} ${record.attempt}`) < state.graceMs;
 }
 
 /**
@@ -151,14 +151,14 @@ function isAnothersBusiness(
  * and too few followers have since reported the primary as disconnected. It does not apply once a
  * reconfiguration is pending, and the delay is always limited.
  */
-function isAwaited(view: PlannerInput, record: PartitionRecord): boolean {
-  const facts = view.workers.get(record.primary.id);
-  if (facts?.lostBy !== 'silence' || facts.liveness !== 'dead') return false;
+function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): boolean {
+  const worker = view.workers.get(record.primary.id);
+  if (worker?.lostBy !== 'silence' || worker.liveness !== 'dead') return false;
   if (record.attempt > record.epoch) return false;
   const quorum = commitQuorum(record.voters.length);
-  const { hear, deny } = countPrimaryReachability(view, record);
-  if (view.now < facts.awaitedUntil) return record.voters.length - deny >= quorum;
-  return view.now - (facts.deadAt ?? -Infinity) < awaitedMs && 1 + hear >= quorum;
+  const { connected: hear, disconnected: deny } = countPrimaryReachability(view, record);
+  if (view.now < worker.graceUntil) return record.voters.length - deny >= quorum;
+  return view.now - (worker.deadAt ?? -Infinity) < primaryWaitMs && 1 + hear >= quorum;
 }
 
 function failoverTask(
@@ -166,7 +166,7 @@ function failoverTask(
   partition: number,
   record: PartitionRecord,
   cause: Cause & Pick<ReconfigurationTask, 'replacement'>,
-  memory: FailoverState,
+  state: FailoverState,
   loads: ReadonlyMap<WorkerId, number>,
 ): ReconfigurationTask | null {
   let initialMembers = null;
@@ -174,14 +174,14 @@ function failoverTask(
     initialMembers = initialMembersOf(view, partition, record);
     if (initialMembers === null) return null;
   }
-  const leftOut = new Set(memory.leftOut(partition));
-  if (cause.leaveOut) leftOut.add(record.primary.id);
+  const excluded = new Set(state.excluded(partition));
+  if (cause.leaveOut) excluded.add(record.primary.id);
   const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
   const keep = cause.keepPrimary && !isCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;
   const kind = record.epoch === 0 ? 'first' : 'failover';
   const { reason, replacement } = cause;
-  return { partition, kind, reason, preferred, replacement, pauseFor: null, leftOut, initialMembers };
+  return { partition, kind, reason, preferred, replacement, pauseFor: null, excluded, initialMembers };
 }
 
 /**
@@ -191,9 +191,9 @@ function failoverTask(
 function initialMembersOf(view: PlannerInput, partition: number, record: PartitionRecord) {
   if (isDataLossConfirmed(record)) return null;
   const initialMembers = (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
-    const facts = view.workers.get(id);
-    if (facts?.liveness !== 'alive' || facts.storeId === '') return [];
-    return [{ id, storeId: facts.storeId }];
+    const worker = view.workers.get(id);
+    if (worker?.liveness !== 'alive' || worker.storeId === '') return [];
+    return [{ id, storeId: worker.storeId }];
   });
   return initialMembers.length >= view.record.replicationFactor ? initialMembers : null;
 }

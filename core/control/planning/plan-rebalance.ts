@@ -37,21 +37,21 @@ const balancingMovesMax = 8;
  */
 const diskFullMs = 1_000;
 /** Longer delay after a disk becomes full, for load-balancing handovers, which are not urgent. */
-const diskFullRestMs = 30_000;
+const diskFullBalanceDelayMs = 30_000;
 
 export function planHandovers(
   view: PlannerInput,
-  isResting: (partition: number) => boolean,
+  isInBackoff: (partition: number) => boolean,
 ): ReconfigurationTask[] {
   const urgent: ReconfigurationTask[] = [];
   const balancing: ReconfigurationTask[] = [];
   const loads = countPrimariesPerWorker(view);
   view.record.partitions.forEach((record, partition) => {
     if (record.epoch === 0 || record.attempt > record.epoch || view.isBusy(partition)) return;
-    if (isResting(partition)) return;
+    if (isInBackoff(partition)) return;
     const report = servingPrimaryReport(view, partition);
     if (report === null) return;
-    const reason = whyAway(view, partition, record);
+    const reason = handoverReason(view, partition, record);
     if (reason !== '') {
       const target = bestTarget(view, partition, record, report, loads);
       if (target === null || urgent.length >= maxConcurrentHandovers) return;
@@ -67,16 +67,16 @@ export function planHandovers(
 }
 
 /** Returns the reason why the primary must hand over, or '' if it need not. */
-function whyAway(view: PlannerInput, partition: number, record: PartitionRecord): string {
+function handoverReason(view: PlannerInput, partition: number, record: PartitionRecord): string {
   const { id } = record.primary;
-  const facts = view.workers.get(id);
-  if (facts === undefined) return '';
-  if (facts.leaving) return `${id} is stopping`;
-  if (facts.expected === null) return `${id} is not wanted any more`;
-  if (facts.expected.wish === 'restart') return `${id} is to restart`;
-  if (facts.expected.wish === 'remove' && isRuleEnabled('leader-stays-voter'))
+  const worker = view.workers.get(id);
+  if (worker === undefined) return '';
+  if (worker.leaving) return `${id} is stopping`;
+  if (worker.expected === null) return `${id} is not wanted any more`;
+  if (worker.expected.desiredState === 'restart') return `${id} is to restart`;
+  if (worker.expected.desiredState === 'remove' && isRuleEnabled('leader-stays-voter'))
     return `${id} is to be removed`;
-  if (isFullAlone(view, record)) return `the disk of ${id} takes no writes`;
+  if (isOnlyPrimaryFull(view, record)) return `the disk of ${id} takes no writes`;
   if (isCorrupt(view, partition, id)) return `its table at ${id} is damaged`;
   const desired = view.desired?.[partition]?.voters;
   const isLastSurplus =
@@ -89,22 +89,22 @@ function whyAway(view: PlannerInput, partition: number, record: PartitionRecord)
 }
 
 /** Returns whether the primary's disk is full while a quorum of other voters has space to accept writes. */
-function isFullAlone(view: PlannerInput, { primary, voters }: PartitionRecord): boolean {
-  const facts = view.workers.get(primary.id);
-  if (facts?.diskFull !== true || view.now - facts.diskFullSince < diskFullMs) return false;
-  return votersWithRoom(view, voters) >= commitQuorum(voters.length);
+function isOnlyPrimaryFull(view: PlannerInput, { primary, voters }: PartitionRecord): boolean {
+  const worker = view.workers.get(primary.id);
+  if (worker?.diskFull !== true || view.now - worker.diskFullSince < diskFullMs) return false;
+  return countVotersWithSpace(view, voters) >= commitQuorum(voters.length);
 }
 
 /** Returns whether the worker's disk became full recently, in which case others may follow. */
 function isNewlyFull(view: PlannerInput, id: WorkerId): boolean {
-  const facts = view.workers.get(id);
-  return facts?.diskFull === true && view.now - facts.diskFullSince < diskFullRestMs;
+  const worker = view.workers.get(id);
+  return worker?.diskFull === true && view.now - worker.diskFullSince < diskFullBalanceDelayMs;
 }
 
-function votersWithRoom(view: PlannerInput, voters: readonly ReplicaIdentity[]): number {
+function countVotersWithSpace(view: PlannerInput, voters: readonly ReplicaIdentity[]): number {
   return voters.filter((voter) => {
-    const facts = view.workers.get(voter.id);
-    return isWorkerUp(facts, voter) && facts?.diskFull === false;
+    const worker = view.workers.get(voter.id);
+    return isWorkerUp(worker, voter) && worker?.diskFull === false;
   }).length;
 }
 
@@ -139,7 +139,7 @@ function balanceTarget(
   if (desired === undefined || desired.primary === record.primary.id) return null;
   if (record.learners.length > 0 || !isHealthy(view, partition)) return null;
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
-  if (votersWithRoom(view, record.voters) < commitQuorum(record.voters.length)) return null;
+  if (countVotersWithSpace(view, record.voters) < commitQuorum(record.voters.length)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);
   return target !== undefined && isEligibleForRole(view.workers.get(target.id)) ? target : null;
 }
@@ -157,7 +157,7 @@ function moveTask(
     preferred: [target.id, record.primary.id],
     replacement: null,
     pauseFor: { id: target.id, storeId: target.storeId },
-    leftOut: new Set(),
+    excluded: new Set(),
     initialMembers: null,
   };
 }

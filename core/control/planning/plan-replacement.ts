@@ -29,7 +29,7 @@ export interface ReplacementPlan {
 }
 
 /** Time after which a learner whose worker is down is removed. */
-const learnerAwayMs = 5_000;
+const learnerDownMs = 5_000;
 
 /**
  * Plans the next learner changes and replacement tasks.
@@ -38,62 +38,65 @@ const learnerAwayMs = 5_000;
  */
 export function planReplacements(
   view: PlannerInput,
-  isResting: (partition: number) => boolean,
+  isInBackoff: (partition: number) => boolean,
   pending: number,
 ): ReplacementPlan {
   const plan: ReplacementPlan = { changes: [], tasks: [] };
   const { partitions } = view.record;
-  let copies = pending + partitions.filter((record) => record.learners.length > 0).length;
-  const needy: { partition: number; record: PartitionRecord; need: Need }[] = [];
+  let transfers = pending + partitions.filter((record) => record.learners.length > 0).length;
+  const pendingChanges: { partition: number; record: PartitionRecord; need: VoterChange }[] = [];
   partitions.forEach((record, partition) => {
     if (record.epoch === 0 || record.attempt > record.epoch || view.isBusy(partition)) return;
     if (record.learners.length > 0) {
-      if (!isResting(partition)) followLearners(view, partition, record, plan);
+      if (!isInBackoff(partition)) planLearners(view, partition, record, plan);
       return;
     }
-    const need = needOf(view, partition, record);
-    if (need !== null && !isResting(partition)) needy.push({ partition, record, need });
+    const need = nextVoterChange(view, partition, record);
+    if (need !== null && !isInBackoff(partition)) pendingChanges.push({ partition, record, need });
   });
   // Partitions that have lost a voter come first.
-  for (const { partition, record, need } of needy.sort((a, b) => urgency(a.need) - urgency(b.need))) {
+  for (const { partition, record, need } of pendingChanges.sort(
+    (a, b) => urgency(a.need) - urgency(b.need),
+  )) {
     if (need.joining === null) {
       plan.tasks.push(replacementTask(view, partition, record, need));
-    } else if (copies < view.limits.maxConcurrentTransfers) {
-      copies += 1;
+    } else if (transfers < view.limits.maxConcurrentTransfers) {
+      transfers += 1;
       plan.changes.push({ partition, learner: need.joining, action: 'add', reason: need.reason });
     }
   }
   return plan;
 }
 
-interface Need {
+interface VoterChange {
   reason: string;
   lost: boolean;
   leaving: ReplicaIdentity | null;
   joining: ReplicaIdentity | null;
 }
 
-function urgency(need: Need): number {
+function urgency(need: VoterChange): number {
   return need.lost ? 0 : 1;
 }
 
 /** Returns why a voter will not return with the same identity, or '' if it still may. */
 export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): string {
-  const facts = view.workers.get(voter.id);
-  if (facts === undefined) return `${voter.id} is unknown`;
-  if (facts.storeId !== '' && facts.storeId !== voter.storeId && facts.liveness === 'alive') {
+  const worker = view.workers.get(voter.id);
+  if (worker === undefined) return `${voter.id} is unknown`;
+  if (worker.storeId !== '' && worker.storeId !== voter.storeId && worker.liveness === 'alive') {
     return `${voter.id} has another store`;
   }
-  if (facts.doubt !== '' && facts.storeId === voter.storeId) return `the store of ${voter.id} has no vote`;
+  if (worker.distrustReason !== '' && worker.storeId === voter.storeId)
+    return `the store of ${voter.id} has no vote`;
   const { replacementDelayMs } = view.limits;
-  if (facts.deadAt !== null && view.now - facts.deadAt >= replacementDelayMs) {
+  if (worker.deadAt !== null && view.now - worker.deadAt >= replacementDelayMs) {
     return `${voter.id} has been down for longer than the replacement delay`;
   }
   return '';
 }
 
 /** Returns the next change of a partition's voters, or null if none is needed or possible at the moment. */
-function needOf(view: PlannerInput, partition: number, record: PartitionRecord): Need | null {
+function nextVoterChange(view: PlannerInput, partition: number, record: PartitionRecord): VoterChange | null {
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || servingPrimaryReport(view, partition) === null) return null;
   const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
@@ -160,18 +163,23 @@ function joiningWorker(
   // Prefer rebuilding on the worker that lost its store, so that nothing else has to move.
   const ordered = candidates.sort((a, b) => Number(b === lost?.id) - Number(a === lost?.id));
   for (const id of ordered) {
-    const facts = view.workers.get(id);
+    const worker = view.workers.get(id);
     // Only verified stores may join: once listed in the ring, any store is treated as part of this cluster.
-    if (facts === undefined || facts.storeId === '' || !isWorkerStable(facts) || !isLocalStoreVerified(facts))
+    if (
+      worker === undefined ||
+      worker.storeId === '' ||
+      !isWorkerStable(worker) ||
+      !isLocalStoreVerified(worker)
+    )
       continue;
-    if (facts.retirement !== '') continue;
-    const joining = { id, storeId: facts.storeId };
+    if (worker.retirement !== '') continue;
+    const joining = { id, storeId: worker.storeId };
     if (!hasIdentity(record.voters, joining)) return joining;
   }
   return null;
 }
 
-function followLearners(
+function planLearners(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
@@ -179,15 +187,15 @@ function followLearners(
 ): void {
   const report = servingPrimaryReport(view, partition);
   // Without a quorum, the change would not pause writes. Wait if a new controller merely lacks heartbeats.
-  if (!hasQuorum(view, record) && isUnheard(view, record)) return;
+  if (!hasQuorum(view, record) && hasNotReported(view, record)) return;
   for (const learner of record.learners) {
-    const useless = whyUseless(view, partition, record, learner);
-    if (useless !== '') {
-      plan.changes.push({ partition, learner, action: 'drop', reason: useless });
+    const dropReason = learnerDropReason(view, partition, record, learner);
+    if (dropReason !== '') {
+      plan.changes.push({ partition, learner, action: 'drop', reason: dropReason });
       return;
     }
     if (report === null || !isCaughtUp(report, learner)) continue;
-    const { leaving, reason } = whoLeavesFor(view, partition, record, learner);
+    const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
     plan.tasks.push(
       replacementTask(view, partition, record, { reason, lost: false, leaving, joining: learner }),
     );
@@ -196,7 +204,7 @@ function followLearners(
 }
 
 /** Selects the voter that a learner replaces. `leaving` is null if the partition has too few voters. */
-function whoLeavesFor(
+function selectReplacedVoter(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
@@ -211,26 +219,26 @@ function whoLeavesFor(
   return { leaving: leavingVoter(view, record, desired), reason: 'placement' };
 }
 
-function isUnheard(view: PlannerInput, record: PartitionRecord): boolean {
+function hasNotReported(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.some((voter) => view.workers.get(voter.id)?.liveness === 'unknown');
 }
 
-function whyUseless(
+function learnerDropReason(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
   learner: ReplicaIdentity,
 ): string {
-  const facts = view.workers.get(learner.id);
+  const worker = view.workers.get(learner.id);
   if (hasIdentity(record.voters, learner)) return 'it is a voter';
-  if (facts === undefined) return 'it is unknown';
-  if (facts.storeId !== '' && facts.storeId !== learner.storeId) return 'it has another store';
-  if (facts.retirement !== '') return 'its store is being replaced';
-  if (facts.deadAt !== null && view.now - facts.deadAt >= learnerAwayMs) return 'it is away';
+  if (worker === undefined) return 'it is unknown';
+  if (worker.storeId !== '' && worker.storeId !== learner.storeId) return 'it has another store';
+  if (worker.retirement !== '') return 'its store is being replaced';
+  if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'it is away';
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
-  const { leaving } = whoLeavesFor(view, partition, record, learner);
+  const { leaving } = selectReplacedVoter(view, partition, record, learner);
   const full = record.voters.length >= view.record.replicationFactor;
   // If the primary has to leave, keep the learner while the primary hands over.
   const waits = !desired.includes(record.primary.id);
@@ -241,7 +249,7 @@ function replacementTask(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  need: Need,
+  need: VoterChange,
 ): ReconfigurationTask {
   const { id, storeId } = record.primary;
   return {
@@ -251,7 +259,7 @@ function replacementTask(
     preferred: [id],
     replacement: { leaving: need.leaving, joining: need.joining },
     pauseFor: shouldPauseWrites(view, partition) ? (need.joining ?? { id, storeId }) : null,
-    leftOut: new Set(),
+    excluded: new Set(),
     initialMembers: null,
   };
 }

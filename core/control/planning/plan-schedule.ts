@@ -15,7 +15,7 @@ export class PlanSchedule {
 
   constructor(private readonly heartbeatIntervalMs: number) {}
 
-  planAtOnce(): void {
+  planImmediately(): void {
     this.isUrgent = true;
   }
 

@@ -19,41 +19,43 @@ import { isWorkerUp, isLocalStoreVerified, type WorkerRecord } from '../workers/
 
 export interface StorageCleanupCommand {
   worker: WorkerId;
-  request: ControlRequestOf<'remove' | 'compared' | 'giveUp' | 'deletePutAside'>;
+  request: ControlRequestOf<'remove' | 'compared' | 'giveUp' | 'deleteQuarantined'>;
 }
 
 export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] {
-  return [...revocation(view), ...deletions(view)];
+  return [...planRevocation(view), ...planDeletions(view)];
 }
 
 /**
  * Revokes the vote of a retiring store that no partition needs, after which it is quarantined like any store
  * without a vote. Only one is selected, because each may be dispensable only while the others vote.
  */
-function revocation(view: PlannerInput): StorageCleanupCommand[] {
-  const facts = view.workers
+function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
+  const worker = view.workers
     .all()
     .filter((one) => one.retirement !== '' && one.liveness === 'alive' && isLocalStoreVerified(one))
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .find((one) => isDispensable(view, one));
-  if (facts === undefined) return [];
-  const { id, storeId, runId, retirement: doubt } = facts;
-  const request = { storeId, runId, doubt, isOfAnotherCluster: false, losses: [] };
+  if (worker === undefined) return [];
+  const { id, storeId, runId, retirement: distrustReason } = worker;
+  const request = { storeId, runId, distrustReason, isOfAnotherCluster: false, losses: [] };
   return [{ worker: id, request: { type: 'compared', ...request } }];
 }
 
-function deletions(view: PlannerInput): StorageCleanupCommand[] {
-  return view.workers.all().flatMap((facts) => {
-    if (facts.liveness !== 'alive' || facts.store === null) return [];
+function planDeletions(view: PlannerInput): StorageCleanupCommand[] {
+  return view.workers.all().flatMap((worker) => {
+    if (worker.liveness !== 'alive' || worker.store === null) return [];
     // The store has not been verified yet.
-    if (facts.doubt === '' && !isLocalStoreVerified(facts)) return [];
+    if (worker.distrustReason === '' && !isLocalStoreVerified(worker)) return [];
     const requests =
-      facts.doubt === '' ? [removal(view, facts), deletion(view, facts)] : [givingUp(view, facts)];
-    return requests.flatMap((request) => (request === null ? [] : [{ worker: facts.id, request }]));
+      worker.distrustReason === ''
+        ? [planReplicaRemoval(view, worker), planQuarantineDeletion(view, worker)]
+        : [planQuarantine(view, worker)];
+    return requests.flatMap((request) => (request === null ? [] : [{ worker: worker.id, request }]));
   });
 }
 
-function removal(
+function planReplicaRemoval(
   view: PlannerInput,
   { id, storeId, runId, replicas }: WorkerRecord,
 ): StorageCleanupCommand['request'] | null {
@@ -64,20 +66,22 @@ function removal(
     const identity = { id, storeId };
     const isNamed = hasIdentity(record.voters, identity) || hasIdentity(record.learners, identity);
     const hasEnded = record.attempt === record.epoch && promisedEpoch <= record.epoch;
-    if (isNamed || !hasEnded || !isWholeWithout(view, partition, record, identity)) return [];
+    if (isNamed || !hasEnded || !hasSyncedQuorumWithout(view, partition, record, identity)) return [];
     return [{ partition, epoch: record.epoch }];
   });
   return items.length === 0 ? null : { type: 'remove', storeId, runId, items };
 }
 
-function givingUp(view: PlannerInput, facts: WorkerRecord): StorageCleanupCommand['request'] | null {
-  const { storeId, runId, doubt } = facts;
-  return isDispensable(view, facts) ? { type: 'giveUp', storeId, runId, reason: doubt } : null;
+function planQuarantine(view: PlannerInput, worker: WorkerRecord): StorageCleanupCommand['request'] | null {
+  const { storeId, runId, distrustReason } = worker;
+  return isDispensable(view, worker) ? { type: 'giveUp', storeId, runId, reason: distrustReason } : null;
 }
 
 /** Checks all partitions, because an outdated ring may omit some that the store belongs to. */
 function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
-  return view.record.partitions.every((record, partition) => isWholeWithout(view, partition, record, store));
+  return view.record.partitions.every((record, partition) =>
+    hasSyncedQuorumWithout(view, partition, record, store),
+  );
 }
 
 /**
@@ -85,25 +89,28 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
  * replicas are not counted, because they may be waiting for exactly that space. A store that may have unique
  * data is never deleted, and after a confirmed data loss that applies to all of them.
  */
-function deletion(
+function planQuarantineDeletion(
   view: PlannerInput,
   { id, storeId, runId, store }: WorkerRecord,
 ): StorageCleanupCommand['request'] | null {
-  const oldest = store?.report.putAside.find(({ isKept }) => !isKept);
+  const oldest = store?.report.quarantined.find(({ isRetained: isKept }) => !isKept);
   if (oldest === undefined || view.hasLoss) return null;
   const isSpare = view.record.partitions.every((record, partition) => {
     const own = record.voters.find((voter) => voter.id === id) ?? { id, storeId };
-    return servingPrimaryReport(view, partition) !== null && isWholeWithout(view, partition, record, own);
+    return (
+      servingPrimaryReport(view, partition) !== null && hasSyncedQuorumWithout(view, partition, record, own)
+    );
   });
-  const mayGo = (store?.report.hasDiskPressure === true && isSpare) || !isRuleEnabled('quarantine-retained');
-  return mayGo ? { type: 'deletePutAside', storeId, runId, number: oldest.number } : null;
+  const canDelete =
+    (store?.report.hasDiskPressure === true && isSpare) || !isRuleEnabled('quarantine-retained');
+  return canDelete ? { type: 'deleteQuarantined', storeId, runId, number: oldest.number } : null;
 }
 
 /**
  * Returns whether a fence quorum of the other voters is up and synced in the ring's configuration or a later
  * attempt. It intersects every commit quorum, so together these voters have every committed write.
  */
-function isWholeWithout(
+function hasSyncedQuorumWithout(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
@@ -114,12 +121,12 @@ function isWholeWithout(
   // After a confirmed loss, any remaining store may have the most data.
   if (isDataLossConfirmed(record)) return false;
   const synced = voters.filter((voter) => {
-    const facts = view.workers.get(voter.id);
+    const worker = view.workers.get(voter.id);
     // Require compared voters, which would reveal a stale ring that omits voters added since.
-    const isCounted = isWorkerUp(facts, voter) && facts?.complete === true && facts.compared;
+    const isCounted = isWorkerUp(worker, voter) && worker?.complete === true && worker.compared;
     if (sameIdentity(voter, without) || !isCounted) return false;
     // A corrupt replica does not count.
-    const replica = facts.replicas.get(partition);
+    const replica = worker.replicas.get(partition);
     return (replica?.syncedEpoch ?? 0) >= epoch && replica?.corrupt !== true;
   });
   return synced.length >= fenceQuorum(voters.length);

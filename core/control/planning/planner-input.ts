@@ -39,7 +39,7 @@ export interface PlannerInput {
    * Returns why the partition is unavailable although enough of its workers are up. Returns '' if it is
    * available or merely failing over.
    */
-  unservedBecause(partition: number): string;
+  unavailableReason(partition: number): string;
   /** Returns whether the partition's last failover failed because stores had lost acknowledged writes. */
   hasLostData(partition: number): boolean;
   /** Returns how long the condition `key` has held, that is, has been queried in every consecutive pass. */
@@ -70,10 +70,10 @@ export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean 
 /** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
 export function servingPrimaryReport(view: PlannerInput, partition: number): ReplicaReport | null {
   const record = view.record.partitions[partition];
-  const facts = record === undefined ? undefined : view.workers.get(record.primary.id);
-  if (record === undefined || !isWorkerUp(facts, record.primary)) return null;
-  if (facts?.bootCount !== record.primary.bootCount) return null;
-  const report = facts.replicas.get(partition);
+  const worker = record === undefined ? undefined : view.workers.get(record.primary.id);
+  if (record === undefined || !isWorkerUp(worker, record.primary)) return null;
+  if (worker?.bootCount !== record.primary.bootCount) return null;
+  const report = worker.replicas.get(partition);
   return report?.serving === true && report.syncedEpoch === record.epoch ? report : null;
 }
 

@@ -28,51 +28,51 @@ export class Planner {
   /** Whether the controller is shutting down, and starts no work that can wait for the next one. */
   finishing = false;
 
-  constructor(private readonly parts: ControllerComponents) {
-    this.desired = new DesiredPlacement(parts.limits.replacementDelayMs);
+  constructor(private readonly components: ControllerComponents) {
+    this.desired = new DesiredPlacement(components.limits.replacementDelayMs);
   }
 
   plan(record: RingRecord, now: number): void {
-    const { edits, formats, stores, document, retries, requests, watch, reconfigurations } = this.parts;
+    const { edits, formats, stores, updater, retries, requests, health, reconfigurations } = this.components;
     edits.updateMembers(record);
-    stores.compare(record, document.knownSince);
-    if (stores.isDue(now)) edits.keepNotes();
-    if (formats.isDue(record, now)) edits.allowNewestFormat();
+    stores.compare(record, updater.knownSince);
+    if (stores.isDue(now)) edits.saveMetadata();
+    if (formats.isDue(record, now)) edits.enableLatestFormat();
     const view = this.view(record, now);
-    const needs = planFailovers(view, {
+    const failovers = planFailovers(view, {
       isOwnAttempt: (partition, attempt) => retries.isOwnAttempt(partition, attempt),
-      isResting: (partition) => retries.isResting('failover', partition, now),
-      leftOut: (partition) => retries.leftOut(partition),
+      isInBackoff: (partition) => retries.isInBackoff('failover', partition, now),
+      excluded: (partition) => retries.excluded(partition),
       graceMs: retries.graceMs,
       publishedVersion: requests.publishedVersion,
     });
-    watch.look(view, needs.withoutQuorum);
+    health.update(view, failovers.withoutQuorum);
     edits.acceptLoss(view);
-    this.start(needs.tasks, record, now);
+    this.start(failovers.tasks, record, now);
     this.improvedAt ??= now;
     if (!this.finishing && !hasFailoverPriority(reconfigurations.batches, this.improvedAt, now))
       this.improve(view, record, now);
     this.conditions.sweep();
-    this.parts.schedule.isQuiet =
+    this.components.schedule.isQuiet =
       reconfigurations.batches.length === 0 &&
       this.conditions.isEmpty &&
       view.workers.all().every(isWorkerStable);
-    view.workers.forget((id) => record.members[id] !== undefined);
+    view.workers.prune((id) => record.members[id] !== undefined);
   }
 
   /** Starts the changes that move the placement towards the desired one. Failovers were started earlier. */
   private improve(view: PlannerInput, record: RingRecord, now: number): void {
-    const { edits, requests, retries, reconfigurations } = this.parts;
+    const { edits, requests, retries, reconfigurations } = this.components;
     this.improvedAt = now;
     for (const { worker, request } of planStorageCleanup(view)) requests.send(worker, request);
-    const isResting = (partition: number) =>
-      retries.isResting('move', partition, now) || edits.isChanging(partition);
-    const replacements = planReplacements(view, isResting, edits.count);
+    const isInBackoff = (partition: number) =>
+      retries.isInBackoff('move', partition, now) || edits.isChanging(partition);
+    const replacements = planReplacements(view, isInBackoff, edits.count);
     for (const change of replacements.changes) edits.changeLearner(record, change);
     const mayBegin = (kind: ReconfigurationTask['kind']) =>
       !isReconfigurationActive(reconfigurations.batches, kind) &&
       reconfigurations.batches.length < maxConcurrentBatches;
-    if (mayBegin('move')) this.start(planHandovers(view, isResting), record, now);
+    if (mayBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
     if (mayBegin('replace')) {
       const startable = replacements.tasks.filter((task) => canStartTask(view, task));
       this.start(startable.slice(0, replacementsMax), record, now);
@@ -80,28 +80,28 @@ export class Planner {
   }
 
   private start(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
-    const { document, measured, reconfigurations, schedule, workers } = this.parts;
+    const { updater, stats, reconfigurations, schedule, workers } = this.components;
     const free = reconfigurations.startable(tasks);
     const [first] = free;
     if (first === undefined) return;
     const { kind, reason } = first;
-    if (!document.epochs.isFree(record.epochCounter, kind === 'move' || kind === 'replace')) {
-      schedule.planAtOnce();
+    if (!updater.epochs.canAllocate(record.epochCounter, kind === 'move' || kind === 'replace')) {
+      schedule.planImmediately();
       return;
     }
-    this.parts.logEvent('reconfiguration begins', {
+    this.components.logEvent('reconfiguration begins', {
       event: 'reconfiguration_started',
       kind,
       partitions: free.length,
       reason,
     });
-    measured.tasksBegan(free, record, workers, now);
+    stats.tasksStarted(free, record, workers, now);
     reconfigurations.begin(free, record, now);
   }
 
   view(record: RingRecord, now: number): PlannerInput {
-    const { document, limits, reconfigurations, retries, stores, watch, workers } = this.parts;
-    const { othersChanges } = document;
+    const { updater, limits, reconfigurations, retries, stores, health, workers } = this.components;
+    const { othersChanges } = updater;
     return {
       now,
       limits,
@@ -111,11 +111,11 @@ export class Planner {
       unsettled: now - othersChanges.at < othersPauseMs,
       hasLoss: stores.hasLoss,
       moveFailures: (partition) => retries.moveFailures(partition),
-      isBusy: (partition) => reconfigurations.isAtWorkOn(partition),
-      isSettling: (partition) => watch.isSettling(partition, now),
-      isAboutToServe: (partition) => watch.isAboutToServe(partition, now),
-      unservedBecause: (partition) => watch.unservedBecause(partition, now),
-      hasLostData: (partition) => watch.hasLostData(partition),
+      isBusy: (partition) => reconfigurations.isReconfiguring(partition),
+      isSettling: (partition) => health.isSettling(partition, now),
+      isAboutToServe: (partition) => health.isAboutToServe(partition, now),
+      unavailableReason: (partition) => health.unavailableReason(partition, now),
+      hasLostData: (partition) => health.hasLostData(partition),
       lastsMs: (key) => this.conditions.lastsMs(key, now),
     };
   }

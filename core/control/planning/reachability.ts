@@ -9,18 +9,20 @@ import { isWorkerUp } from '../workers/worker-directory.js';
 /**
  * Returns whether `from` reports a connection to `to`. Unknown counts as connected, so it triggers nothing.
  */
-function sees(view: PlannerInput, from: WorkerId, to: WorkerId): boolean {
+function reportsConnection(view: PlannerInput, from: WorkerId, to: WorkerId): boolean {
   return view.workers.get(from)?.peers.get(to)?.connected ?? true;
 }
 
-function joined(view: PlannerInput, a: WorkerId, b: WorkerId): boolean {
-  return sees(view, a, b) && sees(view, b, a);
+function areConnected(view: PlannerInput, a: WorkerId, b: WorkerId): boolean {
+  return reportsConnection(view, a, b) && reportsConnection(view, b, a);
 }
 
 /** Returns whether the primary is connected to enough live followers to commit. */
 export function reachesQuorum(view: PlannerInput, record: PartitionRecord): boolean {
   const { id: primary } = record.primary;
-  const reached = liveVoters(view, record).filter(({ id }) => id !== primary && joined(view, primary, id));
+  const reached = liveVoters(view, record).filter(
+    ({ id }) => id !== primary && areConnected(view, primary, id),
+  );
   return 1 + reached.length >= commitQuorum(record.voters.length);
 }
 
@@ -33,7 +35,7 @@ export function isPrimaryPartitioned(view: PlannerInput, partition: number): boo
   const quorum = commitQuorum(record.voters.length);
   const others = liveVoters(view, record).flatMap(({ id }) => (id === record.primary.id ? [] : [id]));
   return others.some(
-    (leader) => 1 + others.filter((id) => id !== leader && joined(view, leader, id)).length >= quorum,
+    (leader) => 1 + others.filter((id) => id !== leader && areConnected(view, leader, id)).length >= quorum,
   );
 }
 
@@ -42,9 +44,9 @@ export interface PrimaryReachability {
    * Number of followers that recently reported a live connection to the primary. An unresponsive primary
    * would have made it time out.
    */
-  hear: number;
+  connected: number;
   /** Number of followers that recently reported no connection to the primary. */
-  deny: number;
+  disconnected: number;
 }
 
 /**
@@ -55,13 +57,13 @@ export function countPrimaryReachability(
   view: PlannerInput,
   { primary, voters }: PartitionRecord,
 ): PrimaryReachability {
-  const found = { hear: 0, deny: 0 };
+  const found = { connected: 0, disconnected: 0 };
   for (const voter of voters) {
-    const facts = view.workers.get(voter.id);
-    if (voter.id === primary.id || facts?.connected !== true || !isWorkerUp(facts, voter)) continue;
-    if (view.now - facts.peersAt > view.limits.heartbeatTimeoutMs) continue;
-    if (facts.peers.get(primary.id)?.connected === true) found.hear += 1;
-    else found.deny += 1;
+    const worker = view.workers.get(voter.id);
+    if (voter.id === primary.id || worker?.connected !== true || !isWorkerUp(worker, voter)) continue;
+    if (view.now - worker.peersAt > view.limits.heartbeatTimeoutMs) continue;
+    if (worker.peers.get(primary.id)?.connected === true) found.connected += 1;
+    else found.disconnected += 1;
   }
   return found;
 }

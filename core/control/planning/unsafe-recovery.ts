@@ -45,30 +45,34 @@ export interface UnconfirmedDataLoss {
   code: string;
   partitions: LostPartition[];
   /** Unreachable workers, whose disks may still have the missing data. */
-  away: WorkerId[];
+  unreachable: WorkerId[];
   /** Workers whose disk was replaced. */
   replaced: WorkerId[];
   /** Workers with a stale disk, which has less data than it once had. */
-  older: WorkerId[];
+  stale: WorkerId[];
   /** Workers whose disk belongs to another cluster. */
-  strangers: WorkerId[];
+  foreign: WorkerId[];
 }
 
 /** Returns the data loss to offer for confirmation, or null if there is none. */
 export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss | null {
   const partitions = lostPartitions(view);
   if (partitions.length === 0) return null;
-  const away = new Set<WorkerId>();
+  const unreachable = new Set<WorkerId>();
   const replaced = new Set<WorkerId>();
-  const older = new Set<WorkerId>();
+  const stale = new Set<WorkerId>();
   for (const voter of partitions.flatMap(({ record }) => record.voters)) {
-    const facts = view.workers.get(voter.id);
-    if (facts?.liveness !== 'alive') away.add(voter.id);
-    else if (facts.storeId !== voter.storeId) replaced.add(voter.id);
-    else if (facts.doubt !== '') older.add(voter.id);
+    const worker = view.workers.get(voter.id);
+    if (worker?.liveness !== 'alive') unreachable.add(voter.id);
+    else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
+    else if (worker.distrustReason !== '') stale.add(voter.id);
   }
-  const names = { away: [...away].sort(), replaced: [...replaced].sort(), older: [...older].sort() };
-  return { code: dataLossToken(view.workers, partitions), partitions, ...names, strangers: [] };
+  const names = {
+    unreachable: [...unreachable].sort(),
+    replaced: [...replaced].sort(),
+    stale: [...stale].sort(),
+  };
+  return { code: dataLossToken(view.workers, partitions), partitions, ...names, foreign: [] };
 }
 
 /**
@@ -80,7 +84,7 @@ function lostPartitions(view: PlannerInput): LostPartition[] {
   const { partitions } = view.record;
   let lost = new Set([...partitions.keys()].filter((partition) => isLost(view, partition)));
   for (;;) {
-    const offered = [...lost].flatMap((partition) => remainsOf(view, partition, lost) ?? []);
+    const offered = [...lost].flatMap((partition) => planPartitionRecovery(view, partition, lost) ?? []);
     if (offered.length === lost.size) return offered;
     lost = new Set(offered.map(({ partition }) => partition));
   }
@@ -93,8 +97,8 @@ function lostPartitions(view: PlannerInput): LostPartition[] {
 function isLost(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || (record.epoch === 0 && !isDataLossConfirmed(record))) return false;
-  if (view.unservedBecause(partition) === '') return false;
-  const answering = record.voters.filter((voter) => isKnown(view.workers.get(voter.id), voter));
+  if (view.unavailableReason(partition) === '') return false;
+  const answering = record.voters.filter((voter) => hasReported(view.workers.get(voter.id), voter));
   const others = record.voters.filter((voter) => !answering.includes(voter));
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
   const trusted = answering.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
@@ -104,32 +108,39 @@ function isLost(view: PlannerInput, partition: number): boolean {
 }
 
 /** Deduplicates by worker, because each worker has only one vote. */
-function distinct(remains: readonly Remains[]): ReplicaIdentity[] {
-  const stores = new Map(remains.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
+function distinct(survivors: readonly Survivor[]): ReplicaIdentity[] {
+  const stores = new Map(survivors.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
   return [...stores.values()];
 }
 
 /** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
-function isKnown(facts: WorkerRecord | undefined, { storeId }: ReplicaIdentity): facts is WorkerRecord {
+function hasReported(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): worker is WorkerRecord {
   return (
-    facts?.storeId === storeId && facts.liveness === 'alive' && facts.complete && !facts.isOfAnotherCluster
+    worker?.storeId === storeId &&
+    worker.liveness === 'alive' &&
+    worker.complete &&
+    !worker.isOfAnotherCluster
   );
 }
 
-function remainsOf(view: PlannerInput, partition: number, lost: ReadonlySet<number>): LostPartition | null {
+function planPartitionRecovery(
+  view: PlannerInput,
+  partition: number,
+  lost: ReadonlySet<number>,
+): LostPartition | null {
   const record = view.record.partitions[partition];
   if (record === undefined) return null;
-  const remains = remainsAmong(view, partition, record.voters);
+  const survivors = listSurvivors(view, partition, record.voters);
   // A former or prospective voter may have data that no current voter has.
-  const others = remainsAmong(view, partition, membersBeside(view, record));
-  const [best] = remains;
-  remains.unshift(...others.filter((other) => best === undefined || byContent(other, best) < 0));
+  const others = listSurvivors(view, partition, listNonVoters(view, record));
+  const [best] = survivors;
+  survivors.unshift(...others.filter((other) => best === undefined || byContent(other, best) < 0));
   // A stale disk may vote again only if no unaffected partition would have to trust it too.
-  const usable = remains.filter(
-    ({ voter, doubt }) => doubt === '' || isNeededByNoOther(view.record, voter, lost),
+  const usable = survivors.filter(
+    ({ voter, distrustReason }) => distrustReason === '' || isNeededByNoOther(view.record, voter, lost),
   );
   // Never discard data that a reachable disk has: the most up-to-date replica must be among the voters.
-  const [most] = remains;
+  const [most] = survivors;
   const isKept = usable.some(
     ({ syncedEpoch, lastSeq }) => syncedEpoch === most?.syncedEpoch && lastSeq === most.lastSeq,
   );
@@ -140,34 +151,40 @@ function remainsOf(view: PlannerInput, partition: number, lost: ReadonlySet<numb
   return fresh.length === 0 ? null : { partition, record, voters: fresh, isEmpty: true };
 }
 
-interface Remains extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
+interface Survivor extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
   voter: ReplicaIdentity;
-  doubt: string;
+  distrustReason: string;
 }
 
 /**
  * Orders by descending (`syncedEpoch`, `lastSeq`). The greater replica has all committed entries of the
  * other.
  */
-function byContent(a: Remains, b: Remains): number {
+function byContent(a: Survivor, b: Survivor): number {
   return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
 }
 
-function remainsAmong(view: PlannerInput, partition: number, stores: readonly ReplicaIdentity[]): Remains[] {
-  const remains = stores.flatMap((voter) => {
-    const facts = view.workers.get(voter.id);
-    const replica = isKnown(facts, voter) ? facts.replicas.get(partition) : undefined;
+function listSurvivors(
+  view: PlannerInput,
+  partition: number,
+  stores: readonly ReplicaIdentity[],
+): Survivor[] {
+  const survivors = stores.flatMap((voter) => {
+    const worker = view.workers.get(voter.id);
+    const replica = hasReported(worker, voter) ? worker.replicas.get(partition) : undefined;
     if (replica === undefined || (replica.syncedEpoch === 0 && replica.lastSeq === 0)) return [];
     const { syncedEpoch, lastSeq } = replica;
-    return [{ voter, doubt: facts?.doubt ?? '', syncedEpoch, lastSeq }];
+    return [{ voter, distrustReason: worker?.distrustReason ?? '', syncedEpoch, lastSeq }];
   });
-  return remains.sort(byContent);
+  return survivors.sort(byContent);
 }
 
 /** Returns the stores of this cluster that are not voters, excluding any that may be from another cluster. */
-function membersBeside(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
-  return view.workers.all().filter((facts) => {
-    return facts.doubt === '' && hostsAnyReplica(view.record, facts) && !hasIdentity(voters, facts);
+function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
+  return view.workers.all().filter((worker) => {
+    return (
+      worker.distrustReason === '' && hostsAnyReplica(view.record, worker) && !hasIdentity(voters, worker)
+    );
   });
 }
 
@@ -183,9 +200,9 @@ function isNeededByNoOther(
 
 function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
-    const facts = view.workers.get(id);
-    return isEligibleForRole(facts) && facts?.doubt === '' && facts.storeId !== ''
-      ? [{ id, storeId: facts.storeId }]
+    const worker = view.workers.get(id);
+    return isEligibleForRole(worker) && worker?.distrustReason === '' && worker.storeId !== ''
+      ? [{ id, storeId: worker.storeId }]
       : [];
   });
 }
@@ -199,7 +216,7 @@ export function dataLossToken(
   partitions: readonly LostPartition[],
   ...others: string[]
 ): string {
-  const facts = partitions.map(({ partition, record, voters }) => {
+  const lines = partitions.map(({ partition, record, voters }) => {
     const stores = (list: readonly ReplicaIdentity[]) =>
       list.map(({ id, storeId }) => {
         const found = workers.get(id);
@@ -208,7 +225,7 @@ export function dataLossToken(
       });
     return [partition, record.epoch, ...stores(record.voters), '|', ...stores(voters)].join(' ');
   });
-  const text = [...facts, ...others].join('\n');
+  const text = [...lines, ...others].join('\n');
   const { high } = hashKey(Uint8Array.from(text, (character) => character.charCodeAt(0)));
   const digits = high.toString(16).padStart(8, '0');
   return `${digits.slice(0, 4)}-${digits.slice(4)}`;

@@ -13,14 +13,14 @@ export class ActiveReconfigurations {
 
   constructor(private readonly dependencies: ReconfigurationDependencies) {}
 
-  isAtWorkOn(partition: number): boolean {
-    return this.batches.some((batch) => batch.isAtWorkOn(partition));
+  isReconfiguring(partition: number): boolean {
+    return this.batches.some((batch) => batch.isReconfiguring(partition));
   }
 
   /** Returns the tasks that can start now, as one batch. */
   startable(tasks: readonly ReconfigurationTask[]): ReconfigurationTask[] {
     if (this.batches.length >= 2 * maxConcurrentBatches) return [];
-    return tasks.filter((task) => !this.isAtWorkOn(task.partition)).slice(0, batchItemsMax);
+    return tasks.filter((task) => !this.isReconfiguring(task.partition)).slice(0, batchItemsMax);
   }
 
   begin(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
@@ -29,7 +29,7 @@ export class ActiveReconfigurations {
     batch.tick(now);
   }
 
-  answered(worker: WorkerId, report: WorkerReport, now: number): void {
+  handleResponse(worker: WorkerId, report: WorkerReport, now: number): void {
     for (const batch of this.batches) {
       if (report.type === 'fenced') batch.fenced(worker, report, now);
       else if (report.type === 'leading') batch.leading(worker, report, now);

@@ -32,35 +32,35 @@ export interface LeaderSelectionInput {
   epoch: number;
   /** The configuration that was fenced. */
   record: PartitionRecord;
-  answers: readonly FenceResponse[];
+  responses: readonly FenceResponse[];
   /**
    * Workers that failed to sync their peers in an earlier attempt. They are not chosen if there is a quorum
    * without them.
    */
-  leftOut: ReadonlySet<WorkerId>;
+  excluded: ReadonlySet<WorkerId>;
   /** Tie-breaker among equally up-to-date replicas, most preferred first. */
   preferred: readonly WorkerId[];
 }
 
 export type LeaderSelection =
-  | { type: 'chosen'; answer: FenceResponse }
+  | { type: 'chosen'; response: FenceResponse }
   | { type: 'noQuorum'; present: number; needed: number; absences: string; lostData: boolean }
   /** Local stores have lost committed entries, so an administrator must intervene. */
   | { type: 'lostCommitted'; lastSeq: number; commitSeq: number };
 
-export function selectLeader(facts: LeaderSelectionInput): LeaderSelection {
-  const { record, leftOut } = facts;
-  const counted = eligibleResponses(facts);
+export function selectLeader(input: LeaderSelectionInput): LeaderSelection {
+  const { record, excluded } = input;
+  const counted = eligibleResponses(input);
   const quorum = isRuleEnabled('fence-before-selection') ? requiredResponseCount(record) : 1;
   if (counted.length < quorum) {
-    const lostData = facts.answers.some((answer) => hasLostData(answer, facts));
-    return { type: 'noQuorum', present: counted.length, needed: quorum, absences: absences(facts), lostData };
+    const lostData = input.responses.some((response) => hasLostData(response, input));
+    return { type: 'noQuorum', present: counted.length, needed: quorum, absences: absences(input), lostData };
   }
-  const others = counted.filter((answer) => !leftOut.has(answer.id));
+  const others = counted.filter((response) => !excluded.has(response.id));
   const candidates = others.length >= quorum ? others : counted;
-  const chosen = greatest(candidates, facts);
-  const named = facts.answers.filter((answer) => isNamed(answer, record));
-  const commitSeq = Math.max(...named.map((answer) => answer.commitSeq));
+  const chosen = greatest(candidates, input);
+  const listed = input.responses.filter((response) => isListed(response, record));
+  const commitSeq = Math.max(...listed.map((response) => response.commitSeq));
   if (
     chosen.lastSeq < commitSeq &&
     !isDataLossConfirmed(record) &&
@@ -68,7 +68,7 @@ export function selectLeader(facts: LeaderSelectionInput): LeaderSelection {
   ) {
     return { type: 'lostCommitted', lastSeq: chosen.lastSeq, commitSeq };
   }
-  return { type: 'chosen', answer: chosen };
+  return { type: 'chosen', response: chosen };
 }
 
 /** Returns a human-readable explanation of why no leader was chosen. */
@@ -88,59 +88,61 @@ export function requiredResponseCount(record: PartitionRecord): number {
 }
 
 /** Returns the responses that count towards the quorum. */
-export function eligibleResponses(facts: LeaderSelectionInput): FenceResponse[] {
-  return facts.answers.filter((answer) => whyNotCounted(answer, facts) === '');
+export function eligibleResponses(input: LeaderSelectionInput): FenceResponse[] {
+  return input.responses.filter((response) => ineligibleReason(response, input) === '');
 }
 
 /** Returns a human-readable list of the voters that do not count towards the quorum, with the reasons. */
-function absences(facts: LeaderSelectionInput): string {
-  const reasons = facts.record.voters.flatMap(({ id }) => {
-    const answer = facts.answers.find((found) => found.id === id);
-    const reason = answer === undefined ? 'no answer' : whyNotCounted(answer, facts);
+function absences(input: LeaderSelectionInput): string {
+  const reasons = input.record.voters.flatMap(({ id }) => {
+    const response = input.responses.find((found) => found.id === id);
+    const reason = response === undefined ? 'no answer' : ineligibleReason(response, input);
     return reason === '' ? [] : [`${id}: ${reason}`];
   });
   return reasons.join('; ');
 }
 
-function whyNotCounted(answer: FenceResponse, facts: LeaderSelectionInput): string {
-  if (!isNamed(answer, facts.record)) return 'another store';
-  if (answer.promisedEpoch !== facts.epoch) return `promised epoch ${answer.promisedEpoch} instead`;
-  return lossIn(answer, facts);
+function ineligibleReason(response: FenceResponse, input: LeaderSelectionInput): string {
+  if (!isListed(response, input.record)) return 'another store';
+  if (response.promisedEpoch !== input.epoch) return `promised epoch ${response.promisedEpoch} instead`;
+  return describeDataLoss(response, input);
 }
 
-function hasLostData(answer: FenceResponse, facts: LeaderSelectionInput): boolean {
-  return isNamed(answer, facts.record) && lossIn(answer, facts) !== '';
+function hasLostData(response: FenceResponse, input: LeaderSelectionInput): boolean {
+  return isListed(response, input.record) && describeDataLoss(response, input) !== '';
 }
 
 /**
  * Describes the data loss detected on the responding store. Returns '' if there is none or it was confirmed.
  */
-function lossIn(answer: FenceResponse, { answers, record }: LeaderSelectionInput): string {
+function describeDataLoss(response: FenceResponse, { responses, record }: LeaderSelectionInput): string {
   if (isDataLossConfirmed(record)) return '';
-  const named = answers.filter((other) => isNamed(other, record));
-  if (isOlderImage(answer, named)) return 'its disk is an older image';
-  if (isRuleEnabled('lost-acks-detected') && lostAcks(answer, named))
+  const listed = responses.filter((other) => isListed(other, record));
+  if (isStaleDisk(response, listed)) return 'its disk is an older image';
+  if (isRuleEnabled('lost-acks-detected') && hasLostAcks(response, listed))
     return 'its disk lost what it had acknowledged';
   return '';
 }
 
-function isNamed(answer: FenceResponse, record: PartitionRecord): boolean {
+function isListed(response: FenceResponse, record: PartitionRecord): boolean {
   const idCounts = !isRuleEnabled('fence-store-ids') || !isRuleEnabled('store-id-in-record');
   const counted = isRuleEnabled('voters-only') ? record.voters : [...record.voters, ...record.learners];
-  return counted.some((voter) => voter.id === answer.id && (voter.storeId === answer.storeId || idCounts));
+  return counted.some(
+    (voter) => voter.id === response.id && (voter.storeId === response.storeId || idCounts),
+  );
 }
 
 /** Detects a stale disk: a peer knows a later boot of this store, or a different boot with the same count. */
-function isOlderImage(answer: FenceResponse, others: readonly FenceResponse[]): boolean {
+function isStaleDisk(response: FenceResponse, others: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
   return others.some((other) =>
     other.peerRuns.some(
       (run) =>
-        other.id !== answer.id &&
-        run.id === answer.id &&
-        run.storeId === answer.storeId &&
-        (run.bootCount > answer.bootCount ||
-          (run.bootCount === answer.bootCount && run.runId !== answer.runId)),
+        other.id !== response.id &&
+        run.id === response.id &&
+        run.storeId === response.storeId &&
+        (run.bootCount > response.bootCount ||
+          (run.bootCount === response.bootCount && run.runId !== response.runId)),
     ),
   );
 }
@@ -150,31 +152,32 @@ function isOlderImage(answer: FenceResponse, others: readonly FenceResponse[]): 
  * the log is never truncated within it, so on a correct disk (`syncedEpoch`, `lastSeq`) never falls below an
  * acknowledged position.
  */
-function lostAcks(answer: FenceResponse, others: readonly FenceResponse[]): boolean {
+function hasLostAcks(response: FenceResponse, others: readonly FenceResponse[]): boolean {
   return others.some((other) =>
     other.acks.some(
       (ack) =>
-        other.id !== answer.id &&
-        ack.id === answer.id &&
-        ack.storeId === answer.storeId &&
-        (answer.syncedEpoch < ack.epoch || (answer.syncedEpoch === ack.epoch && answer.lastSeq < ack.seq)),
+        other.id !== response.id &&
+        ack.id === response.id &&
+        ack.storeId === response.storeId &&
+        (response.syncedEpoch < ack.epoch ||
+          (response.syncedEpoch === ack.epoch && response.lastSeq < ack.seq)),
     ),
   );
 }
 
-function greatest(answers: readonly FenceResponse[], facts: LeaderSelectionInput): FenceResponse {
-  const ranked = [...answers].sort(
+function greatest(responses: readonly FenceResponse[], input: LeaderSelectionInput): FenceResponse {
+  const ranked = [...responses].sort(
     (a, b) =>
       (isRuleEnabled('select-greatest-synced') ? b.syncedEpoch - a.syncedEpoch : 0) ||
       b.lastSeq - a.lastSeq ||
-      rank(a, facts) - rank(b, facts),
+      rank(a, input) - rank(b, input),
   );
   const [first] = ranked;
   assert(first !== undefined, 'a choice has candidates');
   return first;
 }
 
-function rank(answer: FenceResponse, facts: LeaderSelectionInput): number {
-  const place = facts.preferred.indexOf(answer.id);
-  return (facts.leftOut.has(answer.id) ? 1_000 : 0) + (place < 0 ? 500 : place);
+function rank(response: FenceResponse, input: LeaderSelectionInput): number {
+  const place = input.preferred.indexOf(response.id);
+  return (input.excluded.has(response.id) ? 1_000 : 0) + (place < 0 ? 500 : place);
 }

@@ -25,9 +25,9 @@ export interface PartitionReconfiguration {
   state: ReconfigurationState;
   /** The configuration being replaced, as of the ring version that allocated the epoch. */
   base: PartitionRecord;
-  answers: Map<WorkerId, FenceResponse>;
+  responses: Map<WorkerId, FenceResponse>;
   /** Workers that have responded to the fence, even if their response omitted this partition. */
-  answered: Set<WorkerId>;
+  responded: Set<WorkerId>;
   quorumAt: number | null;
   chosen: FenceResponse | null;
   voters: ReplicaIdentity[];
@@ -49,8 +49,8 @@ export function createPartitionReconfiguration(
     task,
     state: task.pauseFor === null ? 'allocating' : 'pausing',
     base,
-    answers: new Map(),
-    answered: new Set(),
+    responses: new Map(),
+    responded: new Set(),
     quorumAt: null,
     chosen: null,
     voters: [],
@@ -99,14 +99,14 @@ export function nextVoters(item: PartitionReconfiguration, chosen: ReplicaIdenti
 /** Records the leader's sync progress, and returns whether it has advanced. */
 export function recordSyncProgress(
   item: PartitionReconfiguration,
-  answer: { synced: readonly ReplicaIdentity[]; progress: number },
+  response: { synced: readonly ReplicaIdentity[]; progress: number },
 ): boolean {
   const before = item.synced.length;
-  for (const identity of answer.synced) {
+  for (const identity of response.synced) {
     if (isVoterOf(item.voters, identity) && !hasIdentity(item.synced, identity)) item.synced.push(identity);
   }
-  const further = answer.progress > item.progress || item.synced.length > before;
-  item.progress = Math.max(item.progress, answer.progress);
+  const further = response.progress > item.progress || item.synced.length > before;
+  item.progress = Math.max(item.progress, response.progress);
   return further;
 }
 

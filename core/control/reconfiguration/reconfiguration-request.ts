@@ -35,11 +35,11 @@ export function buildFenceRequests(
   stores: { isCompared(identity: ReplicaIdentity): boolean },
 ): AddressedRequest[] {
   const byWorker = new Map<WorkerId, ControlRequestOf<'fence'>>();
-  for (const { task, base, answers } of items) {
+  for (const { task, base, responses } of items) {
     const fenced = isRuleEnabled('voters-only') ? base.voters : [...base.voters, ...base.learners];
     for (const voter of fenced) {
       const { id } = voter;
-      if (answers.has(id) || !stores.isCompared(voter)) continue;
+      if (responses.has(id) || !stores.isCompared(voter)) continue;
       const request = byWorker.get(id) ?? { type: 'fence', ...head, partitions: [] };
       request.partitions.push(task.partition);
       byWorker.set(id, request);

@@ -42,11 +42,11 @@ import type { RingChangeOutcome, RingUpdater } from '../ring/ring-updater.js';
 /** The controller services that a reconfiguration uses. */
 export interface ReconfigurationDependencies {
   limits: Limits;
-  document: RingUpdater;
+  updater: RingUpdater;
   /** Sends a request, directly or relayed by another worker. */
   send(worker: WorkerId, request: ControlRequest): void;
   /** Returns whether the worker is believed to be alive with this local store. */
-  present(identity: ReplicaIdentity): boolean;
+  isUp(identity: ReplicaIdentity): boolean;
   isCompared(identity: ReplicaIdentity): boolean;
   /** Returns the boot count that the worker last reported. */
   bootCountOf(worker: WorkerId): number;
@@ -95,7 +95,7 @@ export class Reconfiguration {
     return this.list()[0]?.task.kind ?? null;
   }
 
-  isAtWorkOn(partition: number): boolean {
+  isReconfiguring(partition: number): boolean {
     const item = this.items.get(partition);
     return item !== undefined && !isReconfigurationFinished(item);
   }
@@ -105,10 +105,10 @@ export class Reconfiguration {
   }
 
   tick(now: number): void {
-    this.giveUpPause(now);
+    this.expirePause(now);
     this.allocate();
     this.chooseReady(now);
-    this.giveUpLate(now);
+    this.expireSteps(now);
     this.sendFences(now);
     this.sendLeads(now);
     this.commitReady(now);
@@ -128,20 +128,20 @@ export class Reconfiguration {
 
   writesPaused(worker: WorkerId, report: WorkerReportOf<'writesPaused'>, now: number): void {
     if (report.requestId !== this.pauseId) return;
-    for (const answer of report.items) {
-      const item = this.items.get(answer.partition);
+    for (const response of report.items) {
+      const item = this.items.get(response.partition);
       if (item?.state !== 'pausing' || item.base.primary.id !== worker) continue;
-      if (answer.epoch !== item.base.epoch) continue;
-      if (answer.refused === '') {
+      if (response.epoch !== item.base.epoch) continue;
+      if (response.refused === '') {
         item.state = 'allocating';
         this.pausedSince ??= now;
-      } else this.fail(item, `the primary did not hold: ${answer.refused}`, now);
+      } else this.fail(item, `the primary did not hold: ${response.refused}`, now);
     }
     this.tick(now);
   }
 
   /** Fails partitions that are slow to pause, because clients of the already paused ones are waiting. */
-  private giveUpPause(now: number): void {
+  private expirePause(now: number): void {
     const late =
       this.pausedSince !== null &&
       now - this.pausedSince >= this.dependencies.limits.reconfigurationBatchWaitMs;
@@ -159,10 +159,10 @@ export class Reconfiguration {
     if (items.length === 0) return;
     this.allocating = true;
     let tried = 0;
-    this.dependencies.document.queue({
+    this.dependencies.updater.queue({
       allocates: true,
       apply: (record) => {
-        tried = this.dependencies.document.epochs.next(record.epochCounter);
+        tried = this.dependencies.updater.epochs.next(record.epochCounter);
         return withAllocatedEpoch(record, items, tried);
       },
       done: (outcome, record, now) => this.allocated(outcome, tried, record, now),
@@ -179,7 +179,7 @@ export class Reconfiguration {
       } else if (outcome === 'swapped') {
         item.base = current;
         item.state = 'fencing';
-        item.deadline = now + this.stretched(item, this.dependencies.limits.fenceTimeoutMs);
+        item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.fenceTimeoutMs);
       } else if (outcome === 'void' || this.allocations >= allocationsMax) {
         this.fail(item, 'no epoch could be allocated', now);
       }
@@ -193,7 +193,7 @@ export class Reconfiguration {
 
   private sendFences(now: number): void {
     const items = this.inState('fencing');
-    const { record } = this.dependencies.document;
+    const { record } = this.dependencies.updater;
     if (items.length === 0 || record === null || now - this.fencesSentAt < resendMs) return;
     this.fencesSentAt = now;
     // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
@@ -206,55 +206,55 @@ export class Reconfiguration {
   fenced(worker: WorkerId, report: WorkerReportOf<'fenced'>, now: number): void {
     if (report.epoch !== this.epoch || report.requestId !== this.fenceId) return;
     if (report.refused !== '') {
-      this.dependencies.document.reload(now);
+      this.dependencies.updater.reload(now);
       return;
     }
     const { storeId, bootCount, runId, peerRuns } = report;
     for (const { partition, ...position } of report.items) {
       const item = this.items.get(partition);
       if (item?.state !== 'fencing') continue;
-      item.answers.set(worker, { id: worker, storeId, bootCount, runId, peerRuns, ...position });
+      item.responses.set(worker, { id: worker, storeId, bootCount, runId, peerRuns, ...position });
     }
-    for (const item of this.inState('fencing')) item.answered.add(worker);
+    for (const item of this.inState('fencing')) item.responded.add(worker);
     this.tick(now);
   }
 
   /** Chooses a leader once all live voters have responded, or a quorum has and the others are late. */
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
-      const answers = [...item.answers.values()];
-      const facts = { epoch: this.epoch, record: item.base, answers, ...item.task };
-      const counted = eligibleResponses(facts);
+      const responses = [...item.responses.values()];
+      const input = { epoch: this.epoch, record: item.base, responses, ...item.task };
+      const counted = eligibleResponses(input);
       if (counted.length >= requiredResponseCount(item.base)) item.quorumAt ??= now;
-      const missing = item.base.voters.filter((voter) => !item.answered.has(voter.id));
+      const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       const late = this.isLate(item, now);
-      const complete = missing.every((voter) => !this.dependencies.present(voter));
-      const hasty = !isRuleEnabled('fence-before-selection') && answers.length > 0;
+      const complete = missing.every((voter) => !this.dependencies.isUp(voter));
+      const hasty = !isRuleEnabled('fence-before-selection') && responses.length > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0) {
-        this.choose(item, facts, now);
+        this.choose(item, input, now);
       }
     }
   }
 
   /** Returns whether to stop waiting for more voters. A planned change keeps waiting for its live target. */
   private isLate(item: PartitionReconfiguration, now: number): boolean {
-    const { quorumAt, task, base, answered } = item;
+    const { quorumAt, task, base, responded: handleResponse } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
       return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
     return (
-      !planned || desired === undefined || answered.has(desired.id) || !this.dependencies.present(desired)
+      !planned || desired === undefined || handleResponse.has(desired.id) || !this.dependencies.isUp(desired)
     );
   }
 
   private choose(
     item: PartitionReconfiguration,
-    facts: Parameters<typeof selectLeader>[0],
+    input: Parameters<typeof selectLeader>[0],
     now: number,
   ): void {
-    const choice = selectLeader(facts);
-    if (choice.type === 'chosen') return this.startSync(item, choice.answer, now);
+    const choice = selectLeader(input);
+    if (choice.type === 'chosen') return this.startSync(item, choice.response, now);
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
     this.fail(item, explainNoLeader(choice), now);
   }
@@ -264,7 +264,7 @@ export class Reconfiguration {
     item.voters = nextVoters(item, chosen);
     item.leaderBootCount = chosen.bootCount;
     item.state = isRuleEnabled('sync-before-commit') ? 'syncing' : 'ready';
-    this.giveTime(item, now);
+    this.extendDeadline(item, now);
     this.leadDue = true;
   }
 
@@ -281,12 +281,12 @@ export class Reconfiguration {
 
   leading(worker: WorkerId, report: WorkerReportOf<'leading'>, now: number): void {
     if (report.epoch !== this.epoch) return;
-    for (const answer of report.items) {
-      const item = this.items.get(answer.partition);
+    for (const response of report.items) {
+      const item = this.items.get(response.partition);
       if (item?.state !== 'syncing' || item.chosen?.id !== worker) continue;
       if (item.chosen.storeId !== report.storeId || report.bootCount < item.leaderBootCount) continue;
-      if (answer.refused !== '') {
-        this.fail(item, `the chosen replica does not lead: ${answer.refused}`, now);
+      if (response.refused !== '') {
+        this.fail(item, `the chosen replica does not lead: ${response.refused}`, now);
         continue;
       }
       if (report.bootCount > item.leaderBootCount) {
@@ -294,44 +294,44 @@ export class Reconfiguration {
         item.synced = [];
         item.progress = 0;
       }
-      this.noteProgress(item, answer, now);
+      this.recordProgress(item, response, now);
     }
     this.tick(now);
   }
 
-  private noteProgress(
+  private recordProgress(
     item: PartitionReconfiguration,
-    answer: WorkerReportOf<'leading'>['items'][number],
+    response: WorkerReportOf<'leading'>['items'][number],
     now: number,
   ): void {
     const syncedBefore = item.synced.length;
-    if (recordSyncProgress(item, answer)) this.giveTime(item, now);
-    if (item.synced.length > syncedBefore) this.giveTimeToOthersOf(item, now);
+    if (recordSyncProgress(item, response)) this.extendDeadline(item, now);
+    if (item.synced.length > syncedBefore) this.extendLeaderDeadlines(item, now);
     if (isMajoritySynced(item)) {
       item.state = 'ready';
       this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
     }
   }
 
-  private giveTime(item: PartitionReconfiguration, now: number): void {
-    item.deadline = now + this.stretched(item, this.dependencies.limits.syncStallTimeoutMs);
+  private extendDeadline(item: PartitionReconfiguration, now: number): void {
+    item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.syncStallTimeoutMs);
   }
 
   /** Extends the deadlines of the leader's other partitions, which it syncs sequentially as disks allow. */
-  private giveTimeToOthersOf({ chosen }: PartitionReconfiguration, now: number): void {
+  private extendLeaderDeadlines({ chosen }: PartitionReconfiguration, now: number): void {
     for (const other of this.inState('syncing')) {
-      if (other.chosen?.id === chosen?.id) this.giveTime(other, now);
+      if (other.chosen?.id === chosen?.id) this.extendDeadline(other, now);
     }
   }
 
-  private giveUpLate(now: number): void {
+  private expireSteps(now: number): void {
     for (const item of this.inState('fencing')) {
       if (now < item.deadline) continue;
-      const answers = [...item.answers.values()];
-      this.choose(item, { epoch: this.epoch, record: item.base, answers, ...item.task }, now);
+      const responses = [...item.responses.values()];
+      this.choose(item, { epoch: this.epoch, record: item.base, responses, ...item.task }, now);
     }
     for (const item of this.inState('syncing')) {
-      const gone = item.chosen !== null && !this.dependencies.present(item.chosen);
+      const gone = item.chosen !== null && !this.dependencies.isUp(item.chosen);
       if (now >= item.deadline || gone)
         this.fail(item, 'the chosen replica did not bring a majority in sync in time', now);
     }
@@ -350,7 +350,7 @@ export class Reconfiguration {
   }
 
   private queueCommit(items: PartitionReconfiguration[]): void {
-    this.dependencies.document.queue({
+    this.dependencies.updater.queue({
       apply: (record) => withCommittedConfigurations(record, items, this.epoch, this.dependencies),
       done: (outcome, record, now) => this.committed(outcome, items, record, now),
     });
@@ -408,18 +408,18 @@ export class Reconfiguration {
   private choosesAgain(item: PartitionReconfiguration, now: number): boolean {
     if (isRuleEnabled('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null)
       return false;
-    const leftOut = new Set([...item.task.leftOut, item.chosen.id]);
-    if (leftOut.size > 1) return false;
-    item.task = { ...item.task, leftOut };
+    const excluded = new Set([...item.task.excluded, item.chosen.id]);
+    if (excluded.size > 1) return false;
+    item.task = { ...item.task, excluded };
     Object.assign(item, { state: 'fencing', chosen: null, synced: [], progress: 0 });
-    item.deadline = now + this.stretched(item, this.dependencies.limits.fenceTimeoutMs);
-    item.answers.clear();
-    item.answered.clear();
+    item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.fenceTimeoutMs);
+    item.responses.clear();
+    item.responded.clear();
     item.quorumAt = null;
     return true;
   }
 
-  private stretched(item: PartitionReconfiguration, durationMs: number): number {
+  private scaleTimeout(item: PartitionReconfiguration, durationMs: number): number {
     return durationMs * this.dependencies.timeoutFactor(item.task.partition);
   }
 

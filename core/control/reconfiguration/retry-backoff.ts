@@ -7,13 +7,13 @@ import type { ReconfigurationTask, ReconfigurationOutcome } from '../reconfigura
 
 type Lane = 'failover' | 'move';
 
-interface Rest {
+interface Backoff {
   failures: number;
   until: number;
 }
 
-const firstRestMs = { failover: 100, move: 1_000 } as const;
-const longestRestMs = { failover: 5_000, move: 30_000 } as const;
+const initialBackoffMs = { failover: 100, move: 1_000 } as const;
+const maxBackoffMs = { failover: 5_000, move: 30_000 } as const;
 const timeoutFactorMax = 8;
 const graceMs = 1_500;
 const graceSpreadMs = 1_000;
@@ -28,8 +28,8 @@ export class RetryBackoff {
    * controllers, so that two of them do not preempt each other forever.
    */
   readonly graceMs: number;
-  private readonly rests = { failover: new Map<number, Rest>(), move: new Map<number, Rest>() };
-  private readonly left = new Map<number, ReadonlySet<WorkerId>>();
+  private readonly backoffs = { failover: new Map<number, Backoff>(), move: new Map<number, Backoff>() };
+  private readonly excludedLeaders = new Map<number, ReadonlySet<WorkerId>>();
   private readonly ownAttempts = new Map<number, number>();
   /** The last epoch allocated before this controller started, or null until the ring has been read. */
   private inherited: number | null = null;
@@ -44,13 +44,13 @@ export class RetryBackoff {
     this.graceMs = graceMs + (hash % graceSpreadMs);
   }
 
-  isResting(lane: Lane, partition: number, now: number): boolean {
-    return now < (this.rests[lane].get(partition)?.until ?? -Infinity);
+  isInBackoff(lane: Lane, partition: number, now: number): boolean {
+    return now < (this.backoffs[lane].get(partition)?.until ?? -Infinity);
   }
 
   /** Returns the number of consecutive failed planned changes of the partition. */
   moveFailures(partition: number): number {
-    return this.rests.move.get(partition)?.failures ?? 0;
+    return this.backoffs.move.get(partition)?.failures ?? 0;
   }
 
   /**
@@ -58,7 +58,7 @@ export class RetryBackoff {
    * failure doubles it, up to `timeoutFactorMax`.
    */
   timeoutFactor(partition: number): number {
-    const { failover, move } = this.rests;
+    const { failover, move } = this.backoffs;
     let failures = (failover.get(partition)?.failures ?? 0) + (move.get(partition)?.failures ?? 0);
     // The previous controller's number of attempts is unknown, but it made at least one.
     if (this.inheritedOpen.has(partition)) failures += 1;
@@ -82,8 +82,8 @@ export class RetryBackoff {
     return attempt <= (this.inherited ?? -1) || this.ownAttempts.get(partition) === attempt;
   }
 
-  leftOut(partition: number): ReadonlySet<WorkerId> {
-    return this.left.get(partition) ?? new Set();
+  excluded(partition: number): ReadonlySet<WorkerId> {
+    return this.excludedLeaders.get(partition) ?? new Set();
   }
 
   taskEnded(outcome: ReconfigurationOutcome, now: number): void {
@@ -91,22 +91,22 @@ export class RetryBackoff {
     const { partition } = task;
     if (done) {
       this.inheritedOpen.delete(partition);
-      this.rests.failover.delete(partition);
-      this.left.delete(partition);
+      this.backoffs.failover.delete(partition);
+      this.excludedLeaders.delete(partition);
       this.ownAttempts.delete(partition);
     } else {
       if (epoch > 0) this.ownAttempts.set(partition, epoch);
-      if (failedLeader === null) this.left.delete(partition);
-      else this.left.set(partition, new Set([failedLeader]));
+      if (failedLeader === null) this.excludedLeaders.delete(partition);
+      else this.excludedLeaders.set(partition, new Set([failedLeader]));
     }
     if (done && laneOf(task) === 'failover') return;
-    if (achieved) this.rests.move.delete(partition);
-    else this.rest(laneOf(task), partition, now);
+    if (achieved) this.backoffs.move.delete(partition);
+    else this.backOff(laneOf(task), partition, now);
   }
 
-  private rest(lane: Lane, partition: number, now: number): void {
-    const failures = (this.rests[lane].get(partition)?.failures ?? 0) + 1;
-    const restMs = Math.min(longestRestMs[lane], firstRestMs[lane] * 2 ** (failures - 1));
-    this.rests[lane].set(partition, { failures, until: now + restMs });
+  private backOff(lane: Lane, partition: number, now: number): void {
+    const failures = (this.backoffs[lane].get(partition)?.failures ?? 0) + 1;
+    const backoffMs = Math.min(maxBackoffMs[lane], initialBackoffMs[lane] * 2 ** (failures - 1));
+    this.backoffs[lane].set(partition, { failures, until: now + backoffMs });
   }
 }

@@ -35,8 +35,8 @@ type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 export function initialEpochCounter(least: number, wall: number, behindMax: number): number {
   const clock = wallClockToEpoch(wall);
   if (clock === 0 || !isRuleEnabled('epochs-follow-clock')) return least;
-  const turns = Math.max(0, Math.ceil((least - behindMax - clock) / epochWrapSize));
-  const raised = clock + turns * epochWrapSize;
+  const wraps = Math.max(0, Math.ceil((least - behindMax - clock) / epochWrapSize));
+  const raised = clock + wraps * epochWrapSize;
   return raised < epochsMax ? Math.max(least, raised) : least;
 }
 
@@ -53,30 +53,30 @@ export class EpochClock {
   /**
    * The epoch at which this controller started counting, and when. `from` is the ring's counter at that time.
    */
-  private begun: { from: number; epoch: number; now: number } | null = null;
-  private readonly doubtedTellers = new Set<WorkerId>();
+  private start: { from: number; epoch: number; now: number } | null = null;
+  private readonly implausibleReporters = new Set<WorkerId>();
   private now = 0;
   private wall = 0;
 
   /** Updates the monotonic and wall-clock time. Call it before any other method. */
-  tell(now: number, wall: number): void {
+  setTime(now: number, wall: number): void {
     this.now = now;
     this.wall = wall;
   }
 
   /** Restarts counting, after another controller changed the ring or a stale copy replaced it. */
-  beginAnew(): void {
-    this.begun = null;
+  restart(): void {
+    this.start = null;
   }
 
   /** Returns the epoch for the next attempt, given the ring's epoch counter. */
   next(counter: number): number {
-    return Math.max(counter, this.beginning(counter).epoch) + 1;
+    return Math.max(counter, this.ensureStarted(counter).epoch) + 1;
   }
 
   /** Returns whether an epoch may be allocated now. Failovers may run further ahead than planned changes. */
-  isFree(counter: number, isPlanned: boolean): boolean {
-    const { epoch, now } = this.beginning(counter);
+  canAllocate(counter: number, isPlanned: boolean): boolean {
+    const { epoch, now } = this.ensureStarted(counter);
     const passed = ((this.now - now) / 1_000) * epochsPerSecond;
     return this.next(counter) - epoch <= passed + (isPlanned ? plannedLeadMax : maxEpochsAheadOfClock);
   }
@@ -96,7 +96,7 @@ export class EpochClock {
    * a different ring, which proves that the persisted one is an outdated copy.
    */
   isSkipped(epoch: number): boolean {
-    return this.begun !== null && epoch > this.begun.from && epoch <= this.begun.epoch;
+    return this.start !== null && epoch > this.start.from && epoch <= this.start.epoch;
   }
 
   /**
@@ -104,16 +104,16 @@ export class EpochClock {
    * raise all counters. If several workers report implausible values, they are accepted, because the
    * controller's own clock may be wrong.
    */
-  isBelievable(worker: WorkerId, highest: number, known: Counters | null): boolean {
+  isPlausible(worker: WorkerId, highest: number, known: Counters | null): boolean {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);
     if (isEpochInRange(highest, counted, known === null ? 0 : this.wall)) return true;
-    this.doubtedTellers.add(worker);
-    return highest < epochsMax && this.doubtedTellers.size > 1;
+    this.implausibleReporters.add(worker);
+    return highest < epochsMax && this.implausibleReporters.size > 1;
   }
 
-  private beginning(counter: number): { epoch: number; now: number } {
+  private ensureStarted(counter: number): { epoch: number; now: number } {
     const epoch = initialEpochCounter(counter, this.wall, maxEpochsAheadOfClock);
-    this.begun ??= { from: counter, epoch, now: this.now };
-    return this.begun;
+    this.start ??= { from: counter, epoch, now: this.now };
+    return this.start;
   }
 }

@@ -16,7 +16,7 @@ export function supportsDataFormat({ runId }: WorkerRecord, format: number): boo
 
 /** Returns the latest data format that all of the given workers read. */
 export function commonDataFormat(workers: readonly WorkerRecord[]): number {
-  const isCommon = (format: number) => workers.every((facts) => supportsDataFormat(facts, format));
+  const isCommon = (format: number) => workers.every((worker) => supportsDataFormat(worker, format));
   let format = latestFormat();
   while (!isCommon(format)) format -= 1;
   return format;
@@ -28,17 +28,17 @@ export function allSupportLatestFormat(
   workers: WorkerDirectory,
 ): boolean {
   if (!isRuleEnabled('format-gate-needs-all-workers')) return true;
-  const expected = workers.all().filter((facts) => facts.expected !== null);
+  const expected = workers.all().filter((worker) => worker.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
   return [...ids].every((id) => {
-    const facts = workers.get(id);
-    return facts?.liveness === 'alive' && supportsDataFormat(facts, latestFormat());
+    const worker = workers.get(id);
+    return worker?.liveness === 'alive' && supportsDataFormat(worker, latestFormat());
   });
 }
 
 /** Returns whether a worker has reported that it does not read the latest format. */
-function isUnable(facts: WorkerRecord): boolean {
-  return facts.runId !== '' && !supportsDataFormat(facts, latestFormat());
+function isUnable(worker: WorkerRecord): boolean {
+  return worker.runId !== '' && !supportsDataFormat(worker, latestFormat());
 }
 
 export class FormatGate {

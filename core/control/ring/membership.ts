@@ -7,9 +7,9 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-export function findMember(expectation: ExpectedWorker): Member {
-  const { host, peerPort, clientPort, zone, wish } = expectation;
-  return { host, peerPort, clientPort, zone, state: wish === 'remove' ? 'draining' : 'active' };
+export function toMember(expectation: ExpectedWorker): Member {
+  const { host, peerPort, clientPort, zone, desiredState } = expectation;
+  return { host, peerPort, clientPort, zone, state: desiredState === 'remove' ? 'draining' : 'active' };
 }
 
 /**
@@ -41,12 +41,12 @@ function sameMember(a: Member | undefined, b: Member): boolean {
 
 /** Returns whether the ring has the current address of every expected worker. */
 export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
-  const expected = workers.all().flatMap((facts) => (facts.expected === null ? [] : [facts.expected]));
-  const isThere = ({ id, host, peerPort }: ExpectedWorker) => {
+  const expected = workers.all().flatMap((worker) => (worker.expected === null ? [] : [worker.expected]));
+  const isCurrent = ({ id, host, peerPort }: ExpectedWorker) => {
     const member = record.members[id];
     return member?.host === host && member.peerPort === peerPort;
   };
-  return expected.length > 0 && expected.every(isThere);
+  return expected.length > 0 && expected.every(isCurrent);
 }
 
 /**
@@ -58,14 +58,14 @@ export function withMembers(
   workers: WorkerDirectory,
   replicationFactor: number,
 ): RingRecord | null {
-  if (workers.all().every((facts) => facts.expected === null)) return null;
+  if (workers.all().every((worker) => worker.expected === null)) return null;
   const members: Record<WorkerId, Member> = {};
   let changed = record.replicationFactor !== replicationFactor;
-  for (const facts of workers.all()) {
-    if (facts.expected === null) continue;
-    const member = findMember(facts.expected);
-    changed ||= !sameMember(record.members[facts.id], member);
-    members[facts.id] = member;
+  for (const worker of workers.all()) {
+    if (worker.expected === null) continue;
+    const member = toMember(worker.expected);
+    changed ||= !sameMember(record.members[worker.id], member);
+    members[worker.id] = member;
   }
   let named: Set<WorkerId> | null = null;
   for (const [id, member] of Object.entries(record.members)) {
@@ -85,9 +85,9 @@ export function withMembers(
  * Returns whether a worker that has just made contact counts as recovered. That excludes the time before the
  * first ring, and workers that are new to both the ring and this controller.
  */
-export function hasRecovered(facts: WorkerRecord, record: RingRecord | null): boolean {
-  if (facts.deadAt === null || record === null) return false;
-  return facts.missed || replicaHostingWorkers(record).has(facts.id);
+export function hasRecovered(worker: WorkerRecord, record: RingRecord | null): boolean {
+  if (worker.deadAt === null || record === null) return false;
+  return worker.missed || replicaHostingWorkers(record).has(worker.id);
 }
 
 /** Returns the workers that are a voter or learner of any partition. */

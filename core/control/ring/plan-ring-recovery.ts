@@ -41,7 +41,7 @@ export interface RingRecoveryResponse extends ReplicaIdentity {
   /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
   home: string;
   /** Whether the store may be a stale disk, which has lost some of its promises. */
-  isDoubted: boolean;
+  isDistrusted: boolean;
   replicas: ReadonlyMap<number, ReportedReplica>;
 }
 
@@ -66,12 +66,12 @@ export interface RingRecoveryPlan {
   /** Workers whose stores belong to a different ring. */
   others: readonly RingRecoveryResponse[];
   /** Partitions that may have had a later configuration, unknown to the responding workers. */
-  doubtful: number[];
+  uncertain: number[];
 }
 
 /** Selects the ring to adopt, and determines whose responses are still needed. */
 export function planRingRecovery({ holders, expected, home, outdated }: RingRecoveryInput): RingRecoveryPlan {
-  const unheard = expected.filter((id) => !holders.some((holder) => holder.id === id));
+  const unreported = expected.filter((id) => !holders.some((holder) => holder.id === id));
   const isElsewhere = (holder: RingRecoveryResponse) =>
     home !== '' && holder.home !== '' && holder.home !== home;
   const isMoved = holders.some(isElsewhere) && !holders.some((holder) => home !== '' && holder.home === home);
@@ -85,16 +85,16 @@ export function planRingRecovery({ holders, expected, home, outdated }: RingReco
     const ring = withNewest(candidate, known);
     const own = counted.filter((holder) => holder.ring !== null && isRelated(holder.ring, ring));
     const others = holders.filter((holder) => holder.ring !== null && !own.includes(holder));
-    const isUsual = own.length > others.length + unheard.length && !(isMoved && unheard.length > 0);
-    const missing = [...new Set([...unheard, ...lostVoters(ring, counted)])];
-    const doubtful = doubtfulPartitions(ring, counted, expected);
+    const hasMajority = own.length > others.length + unreported.length && !(isMoved && unreported.length > 0);
+    const missing = [...new Set([...unreported, ...lostVoters(ring, counted)])];
+    const uncertain = listUncertainPartitions(ring, counted, expected);
     const rest = counted.filter((holder) => !others.includes(holder));
-    const found = { ring, missing, homes, doubtful, holders: rest, others };
-    if (isUsual && (missing.length === 0 || doubtful.length === 0)) return { ...found, missing: [] };
+    const found = { ring, missing, homes, uncertain, holders: rest, others };
+    if (hasMajority && (missing.length === 0 || uncertain.length === 0)) return { ...found, missing: [] };
     if (missing.length === 0) found.missing = others.map(({ id }) => id);
     if (best === null || found.holders.length > best.holders.length) best = found;
   }
-  return best ?? { ring: null, missing: unheard, homes, doubtful: [], holders: [], others: [] };
+  return best ?? { ring: null, missing: unreported, homes, uncertain: [], holders: [], others: [] };
 }
 
 function lostVoters({ partitions }: RingRecord, holders: readonly RingRecoveryResponse[]): WorkerId[] {
@@ -132,7 +132,7 @@ function withNewest(ring: RingRecord, known: readonly RingRecord[]): RingRecord 
   return { ...ring, partitions };
 }
 
-function doubtfulPartitions(
+function listUncertainPartitions(
   ring: RingRecord,
   holders: readonly RingRecoveryResponse[],
   expected: readonly WorkerId[],
@@ -141,16 +141,16 @@ function doubtfulPartitions(
   const workers = new Set([...expected, ...Object.keys(ring.members), ...named.map(({ id }) => id)]);
   const isCertain = (record: PartitionRecord, partition: number) => {
     const { epoch, voters } = record;
-    const calm = holders.filter(({ replicas, isDoubted }) => {
+    const unpromised = holders.filter(({ replicas, isDistrusted }) => {
       const promised = replicas.get(partition)?.promisedEpoch ?? 0;
-      return !isDoubted && (promised <= epoch || !isRuleEnabled('ring-recovery-checks-promises'));
+      return !isDistrusted && (promised <= epoch || !isRuleEnabled('ring-recovery-checks-promises'));
     });
     if (epoch === 0) return false;
-    const agreeing = voters.filter((voter) => hasIdentity(calm, voter));
+    const agreeing = voters.filter((voter) => hasIdentity(unpromised, voter));
     if (agreeing.length >= commitQuorum(voters.length)) return true;
     return (
-      hasKeptItsVoters(record, ring, { calm, workers }) ||
-      isNobodySyncedAbove(record, ring, { holders, workers, partition })
+      hasKeptItsVoters(record, ring, { unpromised, workers }) ||
+      hasNoLaterSync(record, ring, { holders, workers, partition })
     );
   };
   return [...ring.partitions.keys()].filter((partition) => {
@@ -167,30 +167,32 @@ function doubtfulPartitions(
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
   ring: RingRecord,
-  { calm, workers }: { calm: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId> },
+  { unpromised, workers }: { unpromised: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId> },
 ): boolean {
   if (voters.length % 2 === 0 || voters.length > ring.replicationFactor) return false;
   const others = [...workers].filter((id) => !voters.some((voter) => voter.id === id));
-  return others.every((id) => calm.some((holder) => holder.id === id && hostsAnyReplica(ring, holder)));
+  return others.every((id) => unpromised.some((holder) => holder.id === id && hostsAnyReplica(ring, holder)));
 }
 
 /**
  * Returns whether no replica is synced in a later epoch and at most one disk is missing. A stale or wiped
  * store has lost its synced epoch, so it counts as missing.
  */
-function isNobodySyncedAbove(
+function hasNoLaterSync(
   { epoch, voters }: PartitionRecord,
   ring: RingRecord,
   known: { holders: readonly RingRecoveryResponse[]; workers: ReadonlySet<WorkerId>; partition: number },
 ): boolean {
   const { holders, workers, partition } = known;
   if (voters.length < 2 || ring.replicationFactor < 2) return false;
-  const remembering = holders.filter((holder) => {
+  const intact = holders.filter((holder) => {
     return (
-      !holder.isDoubted && hostsAnyReplica(ring, holder) && holder.replicas.get(partition)?.corrupt !== true
+      !holder.isDistrusted &&
+      hostsAnyReplica(ring, holder) &&
+      holder.replicas.get(partition)?.corrupt !== true
     );
   });
-  if (remembering.length < workers.size - 1) return false;
+  if (intact.length < workers.size - 1) return false;
   return holders.every(({ replicas }) => {
     const synced = replicas.get(partition)?.syncedEpoch ?? 0;
     return synced <= epoch || !isRuleEnabled('ring-recovery-checks-synced-epochs');

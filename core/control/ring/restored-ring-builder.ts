@@ -32,81 +32,85 @@ import { commonDataFormat } from './format-gate.js';
 import { buildInitialRing, type ClusterTopology } from './ring-bootstrap.js';
 
 export type RestoreStep =
-  { type: 'wait'; awaited: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
+  { type: 'wait'; waitingFor: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
 
 interface Plan {
   backup: FoundBackup;
   epoch: number;
   /** The planned ring. It lists the workers, but not yet their new stores. */
   ring: RingRecord;
-  orders: ReadonlyMap<WorkerId, RestoreCommand>;
+  commands: ReadonlyMap<WorkerId, RestoreCommand>;
   /** Comma-separated IDs of the workers that the plan was computed for. */
   workers: string;
 }
 
-interface Answer extends RestoreReport {
+interface WorkerResponse extends RestoreReport {
   /** ID of the worker boot that sent the response. */
   runId: string;
 }
 
-const askEveryMs = 1_000;
+const requestIntervalMs = 1_000;
 /** Tolerance by which the controller's clock may be behind the backup's completion time. */
 const clockSlackMs = 60_000;
 /** A restore that started longer ago is restarted, because the original cluster may have run on since. */
 const epochsPerDay = 86_400 * epochsPerSecond;
 
 export class RestoredRingBuilder {
-  private readonly answers = new Map<WorkerId, Answer>();
+  private readonly responses = new Map<WorkerId, WorkerResponse>();
   private plan: Plan | null = null;
-  private askedAt = -Infinity;
+  private requestedAt = -Infinity;
   private requestId = 0;
 
   constructor(
     /** The restore source: a `RestoreSpec` as JSON. */
     private readonly wanted: string,
-    private readonly shape: ClusterTopology,
+    private readonly topology: ClusterTopology,
     private readonly workers: WorkerDirectory,
     private readonly emit: EffectEmitter,
   ) {}
 
-  answered(worker: WorkerId, report: RestoreReport): void {
+  handleResponse(worker: WorkerId, report: RestoreReport): void {
     const runId = this.workers.get(worker)?.runId ?? '';
-    this.answers.set(worker, { ...report, runId });
+    this.responses.set(worker, { ...report, runId });
   }
 
   /** Advances the restore. Call it while there is no persisted ring and no worker has data. */
   step(now: number, wall: number): RestoreStep {
-    const expected = this.workers.all().filter((facts) => facts.expected !== null);
-    const silent = expected.filter((facts) => !facts.complete || facts.liveness !== 'alive');
-    if (expected.length === 0 || silent.length > 0) return wait(`${namesOf(silent)} to say what they hold`);
-    this.ask(expected, now);
-    const answers = expected.flatMap((facts) => this.answerOf(facts) ?? []);
-    const failures = expected.map((facts) => ({ id: facts.id, text: this.answerOf(facts)?.failed ?? '' }));
+    const expected = this.workers.all().filter((worker) => worker.expected !== null);
+    const unreported = expected.filter((worker) => !worker.complete || worker.liveness !== 'alive');
+    if (expected.length === 0 || unreported.length > 0)
+      return wait(`${namesOf(unreported)} to say what they hold`);
+    this.sendRequests(expected, now);
+    const responses = expected.flatMap((worker) => this.responseOf(worker) ?? []);
+    const failures = expected.map((worker) => ({
+      id: worker.id,
+      text: this.responseOf(worker)?.failed ?? '',
+    }));
     const failure =
       failures.find(({ text }) => isPermanentFailure(text)) ?? failures.find(({ text }) => text !== '');
     if (failure !== undefined) {
-      const awaited = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
-      return { type: 'wait', awaited, failure: parseRestoreFailure(failure.text) };
+      const waitingFor = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
+      return { type: 'wait', waitingFor, failure: parseRestoreFailure(failure.text) };
     }
-    if (answers.length < expected.length || answers.some(({ found }) => found === null))
+    if (responses.length < expected.length || responses.some(({ found }) => found === null))
       return wait('the workers to find the backup that is to be restored');
-    const plan = this.planFor(expected, answers, wall);
+    const plan = this.planFor(expected, responses, wall);
     if (typeof plan === 'string') return wait(plan);
     if (this.plan !== plan) {
       this.plan = plan;
-      this.askedAt = -Infinity;
-      this.ask(expected, now);
+      this.requestedAt = -Infinity;
+      this.sendRequests(expected, now);
     }
     return this.proceed(plan, expected);
   }
 
-  private ask(workers: readonly WorkerRecord[], now: number): void {
-    if (now - this.askedAt < askEveryMs) return;
-    this.askedAt = now;
+  private sendRequests(workers: readonly WorkerRecord[], now: number): void {
+    if (now - this.requestedAt < requestIntervalMs) return;
+    this.requestedAt = now;
     this.requestId += 1;
     const { requestId, wanted } = this;
     for (const { id } of workers) {
-      const order = this.plan?.orders.get(id) ?? null;
+      const order = this.plan?.commands.get(id) ?? null;
       this.emit({
         type: 'send',
         worker: id,
@@ -117,9 +121,9 @@ export class RestoredRingBuilder {
   }
 
   /** Returns the worker's latest response, or null if its current boot has not responded. */
-  private answerOf({ id, runId }: WorkerRecord): Answer | null {
-    const answer = this.answers.get(id);
-    return answer?.runId === runId ? answer : null;
+  private responseOf({ id, runId }: WorkerRecord): WorkerResponse | null {
+    const response = this.responses.get(id);
+    return response?.runId === runId ? response : null;
   }
 
   /**
@@ -129,47 +133,47 @@ export class RestoredRingBuilder {
    */
   private planFor(
     expected: readonly WorkerRecord[],
-    answers: readonly Answer[],
+    responses: readonly WorkerResponse[],
     wall: number,
   ): Plan | string {
     const workers = expected.map(({ id }) => id).join();
     const recently = wallClockToEpoch(wall) - epochsPerDay;
-    const begun = answers
+    const started = responses
       .filter(({ made }) => made !== null && made.epoch > recently)
       .sort((a, b) => (b.made?.epoch ?? 0) - (a.made?.epoch ?? 0))[0];
-    const isNewest = (begun?.made?.epoch ?? 0) <= (this.plan?.epoch ?? 0);
+    const isNewest = (started?.made?.epoch ?? 0) <= (this.plan?.epoch ?? 0);
     if (this.plan?.workers === workers && isNewest) return this.plan;
-    const backup = (begun ?? answers[0])?.found ?? null;
+    const backup = (started ?? responses[0])?.found ?? null;
     if (backup === null) return 'the workers to find the backup that is to be restored';
     if (wall < backup.endedAtMs - clockSlackMs) {
       return `a clock that is right: that of the controller shows a time before the backup was made`;
     }
-    const epoch = begun?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
-    const { clusterId, replicationFactor } = this.shape;
-    const shape = { clusterId, replicationFactor, partitionCount: backup.partitionCount };
-    const ring = buildInitialRing(shape, { version: epoch, epoch }, expected, expected);
-    const orders = new Map<WorkerId, RestoreCommand>();
+    const epoch = started?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
+    const { clusterId, replicationFactor } = this.topology;
+    const topology = { clusterId, replicationFactor, partitionCount: backup.partitionCount };
+    const ring = buildInitialRing(topology, { version: epoch, epoch }, expected, expected);
+    const commands = new Map<WorkerId, RestoreCommand>();
     for (const { id } of expected) {
       const partitions = ring.partitions.flatMap(({ voters }, partition) =>
         voters.some((voter) => voter.id === id) ? [partition] : [],
       );
-      orders.set(id, { folder: backup.folder, epoch, partitions });
+      commands.set(id, { folder: backup.folder, epoch, partitions });
     }
-    return { backup, epoch, ring, orders, workers };
+    return { backup, epoch, ring, commands, workers };
   }
 
   private proceed(plan: Plan, expected: readonly WorkerRecord[]): RestoreStep {
     const stores = new Map<WorkerId, string>();
     let loaded = 0;
     let wanted = 0;
-    for (const facts of expected) {
-      const order = plan.orders.get(facts.id);
-      const { made = null, found = null } = this.answerOf(facts) ?? {};
+    for (const worker of expected) {
+      const order = plan.commands.get(worker.id);
+      const { made = null, found = null } = this.responseOf(worker) ?? {};
       wanted += order?.partitions.length ?? 0;
       if (order === undefined || made === null || !isSameRestoreCommand(order, made)) continue;
       if (found?.folder !== order.folder) continue;
       loaded += made.loaded;
-      if (made.storeId !== '') stores.set(facts.id, made.storeId);
+      if (made.storeId !== '') stores.set(worker.id, made.storeId);
     }
     if (!isRuleEnabled('restored-before-ring')) {
       for (const { id, storeId } of expected) if (!stores.has(id)) stores.set(id, storeId);
@@ -177,17 +181,20 @@ export class RestoredRingBuilder {
     if (stores.size < expected.length) {
       const share = Math.floor((100 * loaded) / Math.max(1, wanted));
       return wait(
-        `the backup of ${parseRecoveryPoint(plan.backup.folder).folder.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
+        `the backup of ${parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
       );
     }
-    return { type: 'create', record: { ...ringOf(plan, stores), formatVersion: commonDataFormat(expected) } };
+    return {
+      type: 'create',
+      record: { ...buildRestoredRing(plan, stores), formatVersion: commonDataFormat(expected) },
+    };
   }
 }
 
 /**
  * Builds the ring as if all stores had been synced in one epoch. A regular failover then elects primaries.
  */
-function ringOf({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): RingRecord {
+function buildRestoredRing({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): RingRecord {
   const partitions = ring.partitions.map(({ voters: wanted }) => {
     const voters = wanted.map(({ id }) => ({ id, storeId: stores.get(id) ?? '' }));
     const [first = { id: '', storeId: '' }] = voters;
@@ -196,8 +203,8 @@ function ringOf({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): R
   return { ...ring, partitions };
 }
 
-function wait(awaited: string): RestoreStep {
-  return { type: 'wait', awaited };
+function wait(waitingFor: string): RestoreStep {
+  return { type: 'wait', waitingFor };
 }
 
 function namesOf(workers: readonly WorkerRecord[]): string {

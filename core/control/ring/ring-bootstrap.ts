@@ -9,7 +9,7 @@ import { planPlacement } from '../../ring/placement.js';
 import { latestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { Member, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { allSupportLatestFormat } from './format-gate.js';
-import { findMember } from './membership.js';
+import { toMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 export interface ClusterTopology {
@@ -25,7 +25,7 @@ export interface HighestReportedCounters {
 }
 
 export type BootstrapStep =
-  | { type: 'wait'; awaited: string }
+  | { type: 'wait'; waitingFor: string }
   /** Create this ring. Its version and epoch counter are the highest seen anywhere. */
   | { type: 'create'; record: RingRecord }
   /** Workers have data, so the ring was lost and must be recovered. */
@@ -38,61 +38,61 @@ export class RingBootstrap {
   private majoritySince: number | null = null;
 
   constructor(
-    private readonly shape: ClusterTopology,
+    private readonly topology: ClusterTopology,
     private readonly limits: Limits,
   ) {}
 
   /** Returns the next bootstrap step. Call it while the ring store reports that there is no ring. */
   step(workers: WorkerDirectory, seen: HighestReportedCounters, now: number): BootstrapStep {
-    const expected = workers.all().filter((facts) => facts.expected !== null);
-    const known = expected.filter((facts) => facts.complete && facts.liveness === 'alive');
+    const expected = workers.all().filter((worker) => worker.expected !== null);
+    const known = expected.filter((worker) => worker.complete && worker.liveness === 'alive');
     if (workers.all().some(hasData)) return { type: 'recover' };
     // Promises without a ring or data indicate an aborted earlier bootstrap. Every worker must then report
     // that it has no data.
-    const begunBefore = workers.all().some((facts) => facts.replicas.size > 0);
+    const wasInterrupted = workers.all().some((worker) => worker.replicas.size > 0);
     const majority = Math.floor(expected.length / 2) + 1;
-    const needed = Math.max(this.shape.replicationFactor, begunBefore ? expected.length : majority);
+    const needed = Math.max(this.topology.replicationFactor, wasInterrupted ? expected.length : majority);
     if (known.length < needed) {
       this.majoritySince = null;
-      const awaited = `${needed} of ${expected.length} workers to report; ${known.length} did so far`;
-      return { type: 'wait', awaited };
+      const waitingFor = `${needed} of ${expected.length} workers to report; ${known.length} did so far`;
+      return { type: 'wait', waitingFor };
     }
     this.majoritySince ??= now;
-    const patient = Math.max(lateWorkersMs, this.limits.heartbeatTimeoutMs);
-    if (known.length < expected.length && now - this.majoritySince < patient) {
+    const waitMs = Math.max(lateWorkersMs, this.limits.heartbeatTimeoutMs);
+    if (known.length < expected.length && now - this.majoritySince < waitMs) {
       return {
         type: 'wait',
-        awaited: `the last ${expected.length - known.length} of ${expected.length} workers, for a moment`,
+        waitingFor: `the last ${expected.length - known.length} of ${expected.length} workers, for a moment`,
       };
     }
-    const record = buildInitialRing(this.shape, seen, expected, known);
+    const record = buildInitialRing(this.topology, seen, expected, known);
     const formatVersion = allSupportLatestFormat(record, workers) ? latestFormat() : oldestFormat;
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }
 
 /** Returns whether the worker has a ring or any log entries. */
-export function hasData(facts: WorkerRecord): boolean {
-  return facts.ringVersion > 0 || [...facts.replicas.values()].some((replica) => replica.lastSeq > 0);
+export function hasData(worker: WorkerRecord): boolean {
+  return worker.ringVersion > 0 || [...worker.replicas.values()].some((replica) => replica.lastSeq > 0);
 }
 
 /**
  * Builds the initial ring. All `expected` workers become members, but only the `known` ones get partitions.
  */
 export function buildInitialRing(
-  shape: ClusterTopology,
+  topology: ClusterTopology,
   seen: HighestReportedCounters,
   expected: readonly WorkerRecord[],
   known: readonly WorkerRecord[],
 ): RingRecord {
-  const { clusterId, partitionCount, replicationFactor } = shape;
+  const { clusterId, partitionCount, replicationFactor } = topology;
   const members: Record<WorkerId, Member> = {};
   for (const { id, expected: expectation } of expected) {
-    if (expectation !== null) members[id] = findMember(expectation);
+    if (expectation !== null) members[id] = toMember(expectation);
   }
-  const stores = new Map(known.map((facts) => [facts.id, facts.storeId]));
+  const stores = new Map(known.map((worker) => [worker.id, worker.storeId]));
   const placement = planPlacement({
-    members: known.map((facts) => ({ id: facts.id, zone: facts.expected?.zone ?? '' })),
+    members: known.map((worker) => ({ id: worker.id, zone: worker.expected?.zone ?? '' })),
     partitionCount,
     replicationFactor,
   });

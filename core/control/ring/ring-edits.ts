@@ -20,41 +20,41 @@ import type { RingUpdater } from './ring-updater.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 interface Dependencies {
-  note(message: string, fields: LogFields): void;
+  logEvent(message: string, fields: LogFields): void;
   isBusy(partition: number): boolean;
-  acceptedLoss(): string;
+  confirmedLossToken(): string;
   /** Called after the ring has been changed. */
   changed(now: number): void;
 }
 
 export class RingEdits {
   private isAccepting = false;
-  private readonly learning = new Set<number>();
+  private readonly changingLearners = new Set<number>();
   private membersChanging = false;
-  private isAllowing = false;
+  private isRaisingFormat = false;
 
   constructor(
-    private readonly shape: Pick<ClusterTopology, 'replicationFactor'>,
-    private readonly document: RingUpdater,
+    private readonly topology: Pick<ClusterTopology, 'replicationFactor'>,
+    private readonly updater: RingUpdater,
     private readonly workers: WorkerDirectory,
     private readonly dependencies: Dependencies,
   ) {}
 
   /** Returns whether adding or removing a learner of this partition is pending. */
   isChanging(partition: number): boolean {
-    return this.learning.has(partition);
+    return this.changingLearners.has(partition);
   }
 
   get count(): number {
-    return this.learning.size;
+    return this.changingLearners.size;
   }
 
   updateMembers(record: RingRecord): void {
     const { workers } = this;
-    const { replicationFactor } = this.shape;
+    const { replicationFactor } = this.topology;
     if (this.membersChanging || withMembers(record, workers, replicationFactor) === null) return;
     this.membersChanging = true;
-    this.document.queue({
+    this.updater.queue({
       apply: (current) => withMembers(current, workers, replicationFactor),
       done: (outcome, _record, now) => {
         this.membersChanging = false;
@@ -66,34 +66,34 @@ export class RingEdits {
   /** Reinitializes the lost partitions if an administrator has confirmed exactly the current data loss. */
   acceptLoss(view: PlannerInput): void {
     const loss = this.isAccepting ? null : findUnconfirmedDataLoss(view);
-    if (loss === null || !matchesDataLossToken(loss, this.dependencies.acceptedLoss())) return;
+    if (loss === null || !matchesDataLossToken(loss, this.dependencies.confirmedLossToken())) return;
     this.isAccepting = true;
-    this.document.takeForNewest();
-    this.document.queue({
+    this.updater.assumeLatest();
+    this.updater.queue({
       apply: (current) => applyConfirmedDataLoss(current, loss),
       done: (outcome, _record, now) => {
         this.isAccepting = false;
         if (outcome !== 'swapped') return;
         const { message, fields } = dataLossConfirmedEvent(loss);
-        this.dependencies.note(message, fields);
+        this.dependencies.logEvent(message, fields);
         this.dependencies.changed(now);
       },
     });
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */
-  allowNewestFormat(): void {
-    if (this.isAllowing) return;
-    this.isAllowing = true;
-    this.document.queue({
+  enableLatestFormat(): void {
+    if (this.isRaisingFormat) return;
+    this.isRaisingFormat = true;
+    this.updater.queue({
       apply: (current) =>
         current.formatVersion < latestFormat() && allSupportLatestFormat(current, this.workers)
           ? { ...current, formatVersion: latestFormat() }
           : null,
       done: (outcome, record, now) => {
-        this.isAllowing = false;
+        this.isRaisingFormat = false;
         if (outcome !== 'swapped') return;
-        this.dependencies.note('new data format', {
+        this.dependencies.logEvent('new data format', {
           format: latestFormat(),
           minRollbackVersion: minRollbackVersion(record),
         });
@@ -103,22 +103,22 @@ export class RingEdits {
   }
 
   /** Persists the ring metadata without changing the ring. */
-  keepNotes(): void {
-    this.document.queue({ apply: (current) => current, done: () => undefined });
+  saveMetadata(): void {
+    this.updater.queue({ apply: (current) => current, done: () => undefined });
   }
 
   changeLearner(record: RingRecord, change: LearnerChange): void {
     const { partition, learner, action, reason } = change;
     const epoch = record.partitions[partition]?.epoch ?? 0;
-    this.learning.add(partition);
-    this.document.queue({
+    this.changingLearners.add(partition);
+    this.updater.queue({
       apply: (current) => (this.dependencies.isBusy(partition) ? null : withLearner(current, change, epoch)),
       done: (outcome, _record, now) => {
-        this.learning.delete(partition);
+        this.changingLearners.delete(partition);
         if (outcome !== 'swapped') return;
         const message = action === 'add' ? 'learner added' : 'learner dropped';
         const event = action === 'add' ? 'learner_added' : 'learner_dropped';
-        this.dependencies.note(message, { event, partition, worker: learner.id, reason });
+        this.dependencies.logEvent(message, { event, partition, worker: learner.id, reason });
         this.dependencies.changed(now);
       },
     });

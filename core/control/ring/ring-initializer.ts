@@ -18,12 +18,12 @@ type Adopted = Pick<Extract<RecoveryStep, { type: 'adopt' }>, 'homes' | 'accepte
 
 const noneAdopted: Adopted = { homes: [], accepted: null };
 
-interface OriginOptions {
-  shape: ClusterTopology;
+interface InitializerOptions {
+  topology: ClusterTopology;
   home: string;
   limits: Limits;
   /** Returns the token that confirms data loss, or '' if none is set. */
-  acceptedLoss: () => string;
+  confirmedLossToken: () => string;
   /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
   restore: string;
 }
@@ -37,68 +37,68 @@ export class RingInitializer {
   private losses = 0;
 
   constructor(
-    private readonly options: OriginOptions,
-    private readonly document: RingUpdater,
+    private readonly options: InitializerOptions,
+    private readonly updater: RingUpdater,
     private readonly workers: WorkerDirectory,
     private readonly created: (now: number) => void,
     private readonly emit: EffectEmitter,
   ) {
-    this.bootstrap = new RingBootstrap(options.shape, options.limits);
+    this.bootstrap = new RingBootstrap(options.topology, options.limits);
     this.recovery = this.nextRecovery();
-    const { restore, shape } = options;
-    this.fromBackup = restore === '' ? null : new RestoredRingBuilder(restore, shape, workers, emit);
+    const { restore, topology } = options;
+    this.fromBackup = restore === '' ? null : new RestoredRingBuilder(restore, topology, workers, emit);
   }
 
   /** Starts a fresh recovery, because worker responses are valid for only one loss of the ring. */
   private nextRecovery(): RingRecovery {
     this.losses += 1;
-    const { shape, home, limits, acceptedLoss } = this.options;
+    const { topology, home, limits, confirmedLossToken } = this.options;
     const { replacementDelayMs } = limits;
-    const options = { shape, home, replacementDelayMs, acceptedLoss };
+    const options = { topology, home, replacementDelayMs, confirmedLossToken };
     return new RingRecovery(options, this.workers, this.losses, this.emit);
   }
 
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
   get loss(): UnconfirmedDataLoss | null {
-    return this.document.absent ? this.recovery.loss : null;
+    return this.updater.absent ? this.recovery.loss : null;
   }
 
   /** Records that the ring exists, regardless of who created it, and discards earlier recovery responses. */
   found(): void {
-    if (this.recovery.isUnderWay) this.recovery = this.nextRecovery();
+    if (this.recovery.isInProgress) this.recovery = this.nextRecovery();
   }
 
-  answered(worker: WorkerId, reply: WorkerReportOf<'ringReply'>): void {
-    this.recovery.answered(worker, reply);
+  handleResponse(worker: WorkerId, response: WorkerReportOf<'ringReply'>): void {
+    this.recovery.handleResponse(worker, response);
   }
 
   /** Advances towards a ring, and returns a description of what it is waiting for. */
   step(now: number, wall: number): string {
-    const { document, workers, fromBackup } = this;
+    const { updater, workers, fromBackup } = this;
     this.restoreFailure = undefined;
-    if (!document.quiet) return 'the ring store';
-    if (fromBackup !== null && document.outdated === null && !workers.all().some(hasData)) {
+    if (!updater.quiet) return 'the ring store';
+    if (fromBackup !== null && updater.outdated === null && !workers.all().some(hasData)) {
       const found = fromBackup.step(now, wall);
       if (found.type === 'create') return this.write(found.record, noneAdopted, now);
       this.restoreFailure = found.failure;
-      return found.awaited;
+      return found.waitingFor;
     }
-    if (document.outdated === null) {
-      const first = this.bootstrap.step(workers, document.seen, now);
+    if (updater.outdated === null) {
+      const first = this.bootstrap.step(workers, updater.seen, now);
       if (first.type === 'create') return this.create(first.record, noneAdopted, now);
-      if (first.type === 'wait') return first.awaited;
+      if (first.type === 'wait') return first.waitingFor;
     }
-    const found = this.recovery.step(document.outdated, document.seen, now);
-    return found.type === 'wait' ? found.awaited : this.create(found.record, found, now);
+    const found = this.recovery.step(updater.outdated, updater.seen, now);
+    return found.type === 'wait' ? found.waitingFor : this.create(found.record, found, now);
   }
 
   private create(found: RingRecord, adopted: Adopted, now: number): string {
-    return this.write({ ...found, ...this.document.epochs.countersAbove(found) }, adopted, now);
+    return this.write({ ...found, ...this.updater.epochs.countersAbove(found) }, adopted, now);
   }
 
   private write(record: RingRecord, { homes, accepted }: Adopted, now: number): string {
     const { version, epochCounter } = record;
-    this.document.create(record, homes, now, (outcome) => {
+    this.updater.create(record, homes, now, (outcome) => {
       if (outcome !== 'swapped') return;
       this.emit({
         type: 'note',

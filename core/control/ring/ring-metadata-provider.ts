@@ -4,14 +4,14 @@ import type { RingRecord } from '../../ring/ring-record.js';
 import type { WorkerRecord } from '../workers/worker-directory.js';
 
 export interface RingMetadataProvider {
-  inherit(notes: RingMetadata | null): void;
-  notes(record: RingRecord): RingMetadata;
+  inherit(buildMetadata: RingMetadata | null): void;
+  buildMetadata(record: RingRecord): RingMetadata;
   /**
    * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other
    * deployment IDs that its local stores come from.
    */
-  beginLife(homes: readonly string[], epochsAbove: number): void;
+  startIncarnation(homes: readonly string[], epochsAbove: number): void;
   saved(now: number): void;
   /** Returns whether this worker's state can be trusted as evidence that the ring is outdated. */
-  isProof(worker: WorkerRecord, record: RingRecord): boolean;
+  isEvidence(worker: WorkerRecord, record: RingRecord): boolean;
 }

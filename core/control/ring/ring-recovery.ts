@@ -19,7 +19,7 @@ import { findRingRecoveryDataLoss } from './unsafe-ring-recovery.js';
 import { planRingRecovery, type RingRecoveryPlan, type RingRecoveryResponse } from './plan-ring-recovery.js';
 
 export type RecoveryStep =
-  | { type: 'wait'; awaited: string }
+  | { type: 'wait'; waitingFor: string }
   /**
    * Adopt this ring. Its version and epoch counter are the highest seen anywhere. `homes` lists the previous
    * deployment IDs of its stores, and `accepted` is the confirmed data loss, if any.
@@ -27,52 +27,53 @@ export type RecoveryStep =
   | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: UnconfirmedDataLoss | null };
 
 export interface RecoveryOptions {
-  shape: ClusterTopology;
+  topology: ClusterTopology;
   home: string;
   replacementDelayMs: number;
   /** Returns the token that confirms data loss, or '' if none is set. */
-  acceptedLoss: () => string;
+  confirmedLossToken: () => string;
 }
 
-interface Answer extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
+interface WorkerResponse extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
   /** Number of complete reports received before this response. Only a later one has the current promises. */
   reportsBefore: number;
   replicas: RingRecoveryResponse['replicas'] | null;
 }
 
-const askAgainMs = 1_000;
+const requestIntervalMs = 1_000;
 
 export class RingRecovery {
-  private readonly answers = new Map<WorkerId, Answer>();
-  private askedAt = -Infinity;
+  private readonly responses = new Map<WorkerId, WorkerResponse>();
+  private requestedAt = -Infinity;
   private unreadable = '';
   private since: number | null = null;
   /** The data loss that an administrator can confirm. Null if nothing is missing or it may still return. */
   loss: UnconfirmedDataLoss | null = null;
 
   constructor(
-    private readonly own: RecoveryOptions,
+    private readonly options: RecoveryOptions,
     private readonly workers: WorkerDirectory,
     /** Unique per recovery, because responses are valid for only one loss of the ring. */
     private readonly requestId: number,
     private readonly emit: EffectEmitter,
   ) {}
 
-  get isUnderWay(): boolean {
-    return this.answers.size > 0;
+  get isInProgress(): boolean {
+    return this.responses.size > 0;
   }
 
-  answered(worker: WorkerId, reply: WorkerReportOf<'ringReply'>): void {
+  handleResponse(worker: WorkerId, reply: WorkerReportOf<'ringReply'>): void {
     const { requestId, storeId, highestEpoch, payload } = reply;
-    if (requestId !== this.requestId || this.answers.get(worker)?.storeId === storeId) return;
+    if (requestId !== this.requestId || this.responses.get(worker)?.storeId === storeId) return;
     const reportsBefore = this.workers.get(worker)?.completeReports ?? 0;
     try {
       const ring = payload === null ? null : decodeRing(payload);
-      const isOwn = ring?.clusterId === this.own.shape.clusterId && isPossible(highestRingCounter(ring));
-      const epoch = isPossible(highestEpoch) ? highestEpoch : 0;
-      const answer = { id: worker, storeId, highestEpoch: epoch, reportsBefore, replicas: null };
-      this.answers.set(worker, { ...answer, ring: isOwn ? ring : null });
+      const isOwn =
+        ring?.clusterId === this.options.topology.clusterId && isInRange(highestRingCounter(ring));
+      const epoch = isInRange(highestEpoch) ? highestEpoch : 0;
+      const response = { id: worker, storeId, highestEpoch: epoch, reportsBefore, replicas: null };
+      this.responses.set(worker, { ...response, ring: isOwn ? ring : null });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.unreadable = `${worker} holds a ring that cannot be read: ${error.message}`;
@@ -86,60 +87,62 @@ export class RingRecovery {
    * @param seen - The highest version and epoch in any worker report.
    */
   step(outdated: RingRecord | null, seen: HighestReportedCounters, now: number): RecoveryStep {
-    const expected = this.workers.all().filter((facts) => facts.expected !== null);
-    for (const answer of this.answers.values()) this.takeReplicas(answer);
-    this.ask(
-      expected.filter((facts) => !this.isTold(facts)),
+    const expected = this.workers.all().filter((worker) => worker.expected !== null);
+    for (const response of this.responses.values()) this.takeReplicas(response);
+    this.sendRequests(
+      expected.filter((worker) => !this.hasResponded(worker)),
       now,
     );
-    if (this.unreadable !== '') return { type: 'wait', awaited: this.unreadable };
-    const holders = [...this.answers.values()].flatMap((answer) => this.holderOf(answer));
+    if (this.unreadable !== '') return { type: 'wait', waitingFor: this.unreadable };
+    const holders = [...this.responses.values()].flatMap((response) => this.holderOf(response));
     const ids = expected.map(({ id }) => id);
-    const { home } = this.own;
-    const adoption = planRingRecovery({ holders, expected: ids, home, outdated });
-    const { ring, missing, homes } = adoption;
-    this.loss = this.lossIn(adoption, now);
+    const { home } = this.options;
+    const plan = planRingRecovery({ holders, expected: ids, home, outdated });
+    const { ring, missing, homes } = plan;
+    this.loss = this.findDataLoss(plan, now);
     const { loss } = this;
-    const accepted = loss !== null && matchesDataLossToken(loss, this.own.acceptedLoss()) ? loss : null;
-    if (missing.length > 0 && accepted === null) return { type: 'wait', awaited: sentence(missing) };
+    const accepted =
+      loss !== null && matchesDataLossToken(loss, this.options.confirmedLossToken()) ? loss : null;
+    if (missing.length > 0 && accepted === null)
+      return { type: 'wait', waitingFor: describeMissing(missing) };
     if (ring === null) return this.withoutRing();
-    const begun = accepted === null ? ring : (applyConfirmedDataLoss(ring, accepted) ?? ring);
-    return { type: 'adopt', record: this.adopted(begun, outdated, seen), homes, accepted };
+    const recovered = accepted === null ? ring : (applyConfirmedDataLoss(ring, accepted) ?? ring);
+    return { type: 'adopt', record: this.adopted(recovered, outdated, seen), homes, accepted };
   }
 
-  private lossIn(adoption: RingRecoveryPlan, now: number): UnconfirmedDataLoss | null {
+  private findDataLoss(plan: RingRecoveryPlan, now: number): UnconfirmedDataLoss | null {
     this.since ??= now;
     const { workers, since } = this;
-    const { replacementDelayMs } = this.own;
-    return findRingRecoveryDataLoss(adoption, { workers, now, since, replacementDelayMs });
+    const { replacementDelayMs } = this.options;
+    return findRingRecoveryDataLoss(plan, { workers, now, since, replacementDelayMs });
   }
 
   /** Converts a response to a `RingRecoveryResponse`. The result is empty until its store and replicas are reported. */
-  private holderOf({ id, storeId, ring, replicas }: Answer): RingRecoveryResponse[] {
-    const facts = this.workers.get(id);
-    if (replicas === null || facts?.storeId !== storeId || facts.store === null) return [];
-    const { home } = facts.store.report;
-    return [{ id, storeId, ring, replicas, home, isDoubted: facts.doubt !== '' }];
+  private holderOf({ id, storeId, ring, replicas }: WorkerResponse): RingRecoveryResponse[] {
+    const worker = this.workers.get(id);
+    if (replicas === null || worker?.storeId !== storeId || worker.store === null) return [];
+    const { home } = worker.store.report;
+    return [{ id, storeId, ring, replicas, home, isDistrusted: worker.distrustReason !== '' }];
   }
 
-  private isTold({ id }: WorkerRecord): boolean {
-    const answer = this.answers.get(id);
-    return answer !== undefined && this.holderOf(answer).length > 0;
+  private hasResponded({ id }: WorkerRecord): boolean {
+    const response = this.responses.get(id);
+    return response !== undefined && this.holderOf(response).length > 0;
   }
 
   /**
    * Takes a snapshot of the worker's replicas. Later promises cannot matter, as there is no ring to commit
    * to.
    */
-  private takeReplicas(answer: Answer): void {
-    const facts = this.workers.get(answer.id);
-    if (answer.replicas !== null || facts?.storeId !== answer.storeId || !facts.complete) return;
-    if (facts.completeReports > answer.reportsBefore) answer.replicas = new Map(facts.replicas);
+  private takeReplicas(response: WorkerResponse): void {
+    const worker = this.workers.get(response.id);
+    if (response.replicas !== null || worker?.storeId !== response.storeId || !worker.complete) return;
+    if (worker.completeReports > response.reportsBefore) response.replicas = new Map(worker.replicas);
   }
 
-  private ask(workers: readonly WorkerRecord[], now: number): void {
-    if (now - this.askedAt < askAgainMs) return;
-    this.askedAt = now;
+  private sendRequests(workers: readonly WorkerRecord[], now: number): void {
+    if (now - this.requestedAt < requestIntervalMs) return;
+    this.requestedAt = now;
     for (const { id } of workers) {
       const request = { type: 'fetchRing', requestId: this.requestId } as const;
       this.emit({ type: 'send', worker: id, via: null, request });
@@ -155,7 +158,7 @@ export class RingRecovery {
     const holder = written?.id ?? 'a worker';
     return {
       type: 'wait',
-      awaited: `a ring: ${holder} holds replicas, but no worker holds a ring that says whose they are`,
+      waitingFor: `a ring: ${holder} holds replicas, but no worker holds a ring that says whose they are`,
     };
   }
 
@@ -165,7 +168,7 @@ export class RingRecovery {
     seen: HighestReportedCounters,
   ): RingRecord {
     const { version, epochCounter } = outdated ?? newest;
-    const epochs = [...this.answers.values()].map((answer) => answer.highestEpoch);
+    const epochs = [...this.responses.values()].map((response) => response.highestEpoch);
     return {
       ...newest,
       version: Math.max(newest.version, version, seen.version),
@@ -175,10 +178,10 @@ export class RingRecovery {
 }
 
 /** Without a ring, an epoch can be validated only against the absolute upper bound. */
-function isPossible(epoch: number): boolean {
+function isInRange(epoch: number): boolean {
   return isEpochInRange(epoch, 0, 0);
 }
 
-function sentence(ids: readonly WorkerId[]): string {
+function describeMissing(ids: readonly WorkerId[]): string {
   return `the volumes of ${ids.join(', ')}: the ring document is gone, and the newest ring that any of them holds is adopted`;
 }

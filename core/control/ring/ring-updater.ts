@@ -51,8 +51,8 @@ const timeoutFactorKept = 0.8;
 const absentPauseMs = 1_000;
 /** Interval for rereading the ring even without changes, to detect other writers or its deletion. */
 const rereadMs = 10_000;
-const doubtsMax = 3;
-const doubtMs = 700;
+const staleReadsMax = 3;
+const staleRereadMs = 700;
 
 export class RingUpdater {
   record: RingRecord | null = null;
@@ -81,24 +81,24 @@ export class RingUpdater {
   /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
   /** Like `seen`, but only from workers that are trusted as evidence. `where` is the reporting worker. */
-  private proof = { version: 0, epoch: 0, where: '' };
+  private evidence = { version: 0, epoch: 0, where: '' };
   /** A worker that has promised an epoch which this ring skipped, or '' if there is none. */
   private promisedSkipped = '';
   /**
    * Whether a trusted worker has reported its state. Until then, a restored outdated ring cannot be
    * distinguished from the latest one.
    */
-  private heard = false;
-  private doubts = 0;
+  private hasEvidence = false;
+  private staleReads = 0;
   /** The last worker that reported an out-of-range epoch. */
-  private impossible = '';
+  private outOfRangeReporter = '';
   private creating: ((outcome: RingChangeOutcome) => void) | null = null;
   private timeoutFactor = 1;
 
   constructor(
     private readonly clusterId: string,
     private readonly limits: Limits,
-    private readonly keeper: RingMetadataProvider,
+    private readonly metadata: RingMetadataProvider,
     private readonly emit: EffectEmitter,
   ) {}
 
@@ -109,7 +109,7 @@ export class RingUpdater {
 
   /** Whether the controller may act on the ring: it has been read, and no worker has anything newer. */
   get trusted(): boolean {
-    return this.record !== null && !this.doubtful && this.halted === '';
+    return this.record !== null && !this.appearsStale && this.halted === '';
   }
 
   /** Whether no read or swap is in progress. */
@@ -130,35 +130,35 @@ export class RingUpdater {
   ): void {
     if (!this.absent || !this.quiet) return;
     this.creating = done;
-    this.keeper.beginLife(homes, staleEpochThreshold(record));
+    this.metadata.startIncarnation(homes, staleEpochThreshold(record));
     this.startSwap(this.revision, record, [], now);
   }
 
   /** Compares the worker's known ring version and promises with the ring. */
-  sawReplicas(worker: WorkerRecord, now: number): void {
-    const isProof = this.sawPromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
+  observeReplicas(worker: WorkerRecord, now: number): void {
+    const isProof = this.observePromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
     if (isProof && worker.complete) this.compared(worker);
   }
 
   private compared(worker: WorkerRecord): void {
     worker.compared = true;
-    this.heard = true;
+    this.hasEvidence = true;
   }
 
   /**
    * Treats the ring as the latest, because an administrator has written off all disks that could disprove it.
    */
-  takeForNewest(): void {
-    this.heard = true;
+  assumeLatest(): void {
+    this.hasEvidence = true;
   }
 
   /**
    * Records a worker's highest promise. A promise above the ring's counter is ignored until the worker has
    * sent a heartbeat, because it is not yet known whether the worker comes from a clone of the cluster.
    */
-  sawHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
+  observeHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
-    if (this.sawPromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
+    if (this.observePromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
   }
 
   /**
@@ -167,35 +167,38 @@ export class RingUpdater {
    * @param version - The worker's ring version, or 0 if it was not reported.
    * @returns Whether the report can serve as evidence that the persisted ring is outdated.
    */
-  sawPromises(
+  observePromises(
     worker: WorkerRecord,
     version: number,
     promises: readonly { promisedEpoch: number }[],
     now: number,
   ): boolean {
-    const { record, seen, proof } = this;
+    const { record, seen, evidence } = this;
     let epoch = 0;
     for (const { promisedEpoch } of promises) epoch = Math.max(epoch, promisedEpoch);
-    if (!this.epochs.isBelievable(worker.id, Math.max(version, epoch), record)) {
-      this.tellOfImpossible(worker.id, Math.max(version, epoch));
+    if (!this.epochs.isPlausible(worker.id, Math.max(version, epoch), record)) {
+      this.logOutOfRange(worker.id, Math.max(version, epoch));
       return false;
     }
     seen.version = Math.max(seen.version, version);
     seen.epoch = Math.max(seen.epoch, epoch);
-    if (record === null || !this.keeper.isProof(worker, record)) return false;
+    if (record === null || !this.metadata.isEvidence(worker, record)) return false;
     if (promises.some(({ promisedEpoch }) => this.epochs.isSkipped(promisedEpoch)))
       this.promisedSkipped = worker.id;
-    if (version > proof.version || epoch > proof.epoch) {
-      const highest = { version: Math.max(version, proof.version), epoch: Math.max(epoch, proof.epoch) };
-      this.proof = { ...highest, where: worker.id };
+    if (version > evidence.version || epoch > evidence.epoch) {
+      const highest = {
+        version: Math.max(version, evidence.version),
+        epoch: Math.max(epoch, evidence.epoch),
+      };
+      this.evidence = { ...highest, where: worker.id };
     }
-    if (this.doubtful) this.reload(now);
+    if (this.appearsStale) this.reload(now);
     return true;
   }
 
-  private tellOfImpossible(worker: string, reported: number): void {
-    if (this.impossible === worker) return;
-    this.impossible = worker;
+  private logOutOfRange(worker: string, reported: number): void {
+    if (this.outOfRangeReporter === worker) return;
+    this.outOfRangeReporter = worker;
     this.emit({ type: 'note', message: 'impossible epoch ignored', fields: { worker, reported } });
   }
 
@@ -236,7 +239,7 @@ export class RingUpdater {
       this.emit({ type: 'load', token: this.token });
       return;
     }
-    if (this.record === null || !this.trusted || !this.heard || this.waiting.length === 0) return;
+    if (this.record === null || !this.trusted || !this.hasEvidence || this.waiting.length === 0) return;
     this.swapWaiting(this.record, now);
   }
 
@@ -259,19 +262,19 @@ export class RingUpdater {
     if (this.absent) this.halted = '';
     if (outcome.status === 'loaded' && outcome.record.version !== known) {
       if (known !== null) this.othersChanges = { at: now, count: this.othersChanges.count + 1 };
-      this.epochs.beginAnew();
+      this.epochs.restart();
       this.promisedSkipped = '';
     }
     this.record = outcome.status === 'loaded' ? outcome.record : null;
     this.confirmedAt = this.readAt;
-    if (outcome.status === 'loaded') this.keeper.inherit(outcome.notes);
+    if (outcome.status === 'loaded') this.metadata.inherit(outcome.notes);
     if (this.record !== null && this.record.clusterId !== this.clusterId) {
       this.halt(`the ring document belongs to another cluster, ${this.record.clusterId}`);
     }
     this.revision = outcome.status === 'loaded' ? outcome.revision : null;
     // Poll, because another controller may create the ring.
     if (this.absent) this.loadAt = now + absentPauseMs;
-    this.judgeDoubts(now);
+    this.checkStaleness(now);
     this.settleFailed(now);
     this.pump(now);
   }
@@ -292,21 +295,23 @@ export class RingUpdater {
       this.loadAt = null;
       this.outdated = null;
       this.promisedSkipped = '';
-      this.epochs.beginAnew();
+      this.epochs.restart();
     }
     this.absent = false;
     this.record = swap.record;
     this.revision = outcome.revision;
     this.confirmedAt = swap.startedAt;
-    this.keeper.saved(now);
+    this.metadata.saved(now);
     this.finish(swap.changes, 'swapped', now);
     this.pump(now);
   }
 
-  private get doubtful(): boolean {
-    const { record, proof } = this;
+  private get appearsStale(): boolean {
+    const { record, evidence } = this;
     if (record === null) return false;
-    return proof.version > record.version || proof.epoch > record.epochCounter || this.promisedSkipped !== '';
+    return (
+      evidence.version > record.version || evidence.epoch > record.epochCounter || this.promisedSkipped !== ''
+    );
   }
 
   private swapWaiting(start: RingRecord, now: number): void {
@@ -335,7 +340,7 @@ export class RingUpdater {
     // Allow a small margin, so that a response sent just within the limit still arrives.
     const giveUpAt = now + this.timeoutFactor * this.limits.ringUpdateTimeoutMs + 50;
     this.swapping = { token: this.token, startedAt: now, changes, record, giveUpAt };
-    const notes = this.keeper.notes(record);
+    const notes = this.metadata.buildMetadata(record);
     this.emit({ type: 'swap', token: this.token, expected, record, notes });
   }
 
@@ -343,8 +348,8 @@ export class RingUpdater {
     const swap = this.swapping;
     if (swap === null) return;
     this.swapping = null;
-    const careless = outcome === 'unknown' && !isRuleEnabled('epoch-allocation-confirmed');
-    const assumed = careless ? swap.changes.filter((change) => change.allocates === true) : [];
+    const assumesSuccess = outcome === 'unknown' && !isRuleEnabled('epoch-allocation-confirmed');
+    const assumed = assumesSuccess ? swap.changes.filter((change) => change.allocates === true) : [];
     for (const change of assumed) change.done('swapped', swap.record, now);
     this.failed = { changes: swap.changes.filter((change) => !assumed.includes(change)), outcome };
     this.reload(now);
@@ -369,27 +374,27 @@ export class RingUpdater {
 
   /**
    * Checks after each read whether the ring accounts for every report from the workers. It is declared
-   * outdated only after `doubtsMax` spaced reads, so that a slow read causes no false alarm.
+   * outdated only after `staleReadsMax` spaced reads, so that a slow read causes no false alarm.
    */
-  private judgeDoubts(now: number): void {
-    if (!this.doubtful) {
-      this.doubts = 0;
+  private checkStaleness(now: number): void {
+    if (!this.appearsStale) {
+      this.staleReads = 0;
       if (this.record?.clusterId === this.clusterId) this.halted = '';
       return;
     }
-    this.doubts += 1;
-    this.loadAt = now + doubtMs;
-    const { record, proof } = this;
-    if (this.doubts < doubtsMax || this.halted !== '' || record === null) return;
-    if (this.doubts === doubtsMax) {
+    this.staleReads += 1;
+    this.loadAt = now + staleRereadMs;
+    const { record, evidence } = this;
+    if (this.staleReads < staleReadsMax || this.halted !== '' || record === null) return;
+    if (this.staleReads === staleReadsMax) {
       const { version, epochCounter } = record;
-      const worker = this.promisedSkipped === '' ? proof.where : this.promisedSkipped;
+      const worker = this.promisedSkipped === '' ? evidence.where : this.promisedSkipped;
       const fields = {
         worker,
         version,
         epochCounter,
-        newestVersion: proof.version,
-        newestEpoch: proof.epoch,
+        newestVersion: evidence.version,
+        newestEpoch: evidence.epoch,
       };
       this.emit({ type: 'note', message: 'ring document is an older copy', fields });
     }

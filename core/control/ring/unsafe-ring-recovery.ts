@@ -24,23 +24,23 @@ export interface UnsafeRingRecoveryInput {
  * still return, or if no worker has a ring.
  */
 export function findRingRecoveryDataLoss(
-  adoption: RingRecoveryPlan,
-  facts: UnsafeRingRecoveryInput,
+  plan: RingRecoveryPlan,
+  input: UnsafeRingRecoveryInput,
 ): UnconfirmedDataLoss | null {
-  const { ring, missing, doubtful, holders, others } = adoption;
+  const { ring, missing, uncertain: doubtful, holders, others } = plan;
   if (ring === null || missing.length === 0) return null;
-  const isThere = (id: WorkerId) => facts.workers.get(id)?.liveness === 'alive';
+  const isAlive = (id: WorkerId) => input.workers.get(id)?.liveness === 'alive';
   const isAmong = (list: readonly RingRecoveryResponse[]) => (id: WorkerId) =>
     list.some((holder) => holder.id === id);
-  const away = missing.filter((id) => !isThere(id));
-  const replaced = missing.filter((id) => isThere(id) && isAmong(holders)(id));
-  const strangers = missing.filter((id) => isThere(id) && isAmong(others)(id));
+  const unreachable = missing.filter((id) => !isAlive(id));
+  const replaced = missing.filter((id) => isAlive(id) && isAmong(holders)(id));
+  const foreign = missing.filter((id) => isAlive(id) && isAmong(others)(id));
   // A worker that is up but has not responded yet will still do so.
-  if (away.length + replaced.length + strangers.length < missing.length) return null;
-  if (!away.every((id) => isGone(id, facts))) return null;
-  const partitions = doubtful.flatMap((partition) => beginningOf(ring, partition, holders) ?? []);
-  const code = dataLossToken(facts.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
-  return { code, partitions, away, replaced, older: [], strangers };
+  if (unreachable.length + replaced.length + foreign.length < missing.length) return null;
+  if (!unreachable.every((id) => isGone(id, input))) return null;
+  const partitions = doubtful.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
+  const code = dataLossToken(input.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
+  return { code, partitions, unreachable, replaced, stale: [], foreign };
 }
 
 /**
@@ -56,21 +56,21 @@ function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: Unsaf
  * Selects the stores from which a partition is reinitialized, most up-to-date first. Returns null if none has
  * any of its data. The partition then stays unchanged, and is handled like any other that has lost its disks.
  */
-function beginningOf(
+function planPartitionRecovery(
   ring: RingRecord,
   partition: number,
   holders: readonly RingRecoveryResponse[],
 ): LostPartition | null {
   const record = ring.partitions[partition];
   if (record === undefined) return null;
-  const remains = holders.flatMap(({ id, storeId, replicas, isDoubted }) => {
+  const survivors = holders.flatMap(({ id, storeId, replicas, isDistrusted }) => {
     const replica = replicas.get(partition);
-    if (replica === undefined || isDoubted || replica.corrupt) return [];
+    if (replica === undefined || isDistrusted || replica.corrupt) return [];
     const { syncedEpoch, lastSeq } = replica;
     return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ id, storeId, syncedEpoch, lastSeq }];
   });
-  if (remains.length === 0) return null;
-  remains.sort((a, b) => b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq);
-  const voters = remains.map(({ id, storeId }) => ({ id, storeId }));
+  if (survivors.length === 0) return null;
+  survivors.sort((a, b) => b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq);
+  const voters = survivors.map(({ id, storeId }) => ({ id, storeId }));
   return { partition, record, voters: voters.slice(0, Math.max(1, ring.replicationFactor)), isEmpty: false };
 }

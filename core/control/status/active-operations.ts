@@ -13,21 +13,21 @@ export function listActiveOperations(
   view: PlannerInput,
   batches: readonly Reconfiguration[],
 ): OperationSnapshot[] {
-  return [...reconfigurations(view, batches), ...copies(view), ...absences(view)];
+  return [...listReconfigurations(view, batches), ...listRebuilds(view), ...listDeadWorkers(view)];
 }
 
-const nothingKnown = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
+const noProgress = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
 
 /** Merges batches of the same kind, so that the user sees one failover however many batches it has. */
-function reconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
-  const works = new Map<string, OperationSnapshot>();
+function listReconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
+  const operations = new Map<string, OperationSnapshot>();
   for (const batch of batches) {
     if (batch.kind === null) continue;
     const items = [...batch.items.values()];
-    const known = works.get(batch.kind);
+    const known = operations.get(batch.kind);
     const elapsedMs = Math.round(view.now - batch.startedAt);
-    works.set(batch.kind, {
-      ...nothingKnown,
+    operations.set(batch.kind, {
+      ...noProgress,
       kind: batch.kind,
       worker: '',
       partitions: (known?.partitions ?? 0) + items.length,
@@ -35,18 +35,18 @@ function reconfigurations(view: PlannerInput, batches: readonly Reconfiguration[
       elapsedMs: Math.max(known?.elapsedMs ?? 0, elapsedMs),
     });
   }
-  return [...works.values()];
+  return [...operations.values()];
 }
 
-function copies(view: PlannerInput): OperationSnapshot[] {
-  const works = new Map<WorkerId, OperationSnapshot>();
+function listRebuilds(view: PlannerInput): OperationSnapshot[] {
+  const operations = new Map<WorkerId, OperationSnapshot>();
   view.record.partitions.forEach(({ learners }, partition) => {
     for (const { id, storeId } of learners) {
       const follower = servingPrimaryReport(view, partition)?.followers.find(
         (entry) => entry.id === id && entry.storeId === storeId,
       );
-      const known = works.get(id) ?? { ...nothingKnown, kind: 'copy', worker: id, partitions: 0 };
-      works.set(id, {
+      const known = operations.get(id) ?? { ...noProgress, kind: 'copy', worker: id, partitions: 0 };
+      operations.set(id, {
         ...known,
         partitions: known.partitions + 1,
         done: known.done + (follower?.caughtUp === true ? 1 : 0),
@@ -54,13 +54,13 @@ function copies(view: PlannerInput): OperationSnapshot[] {
       });
     }
   });
-  return [...works.values()];
+  return [...operations.values()];
 }
 
-function absences(view: PlannerInput): OperationSnapshot[] {
+function listDeadWorkers(view: PlannerInput): OperationSnapshot[] {
   const { replacementDelayMs } = view.limits;
   const fit = view.workers.all().filter(isEligibleForRole).length;
-  const works: OperationSnapshot[] = [];
+  const operations: OperationSnapshot[] = [];
   for (const { id, deadAt, liveness } of view.workers.all()) {
     if (liveness !== 'dead' || deadAt === null) continue;
     const partitions = view.record.partitions.filter(({ voters }) => voters.some((voter) => voter.id === id));
@@ -68,11 +68,11 @@ function absences(view: PlannerInput): OperationSnapshot[] {
     // Round down to seconds, which is precise enough and makes the snapshot change less often.
     const elapsedMs = Math.floor((view.now - deadAt) / 1_000) * 1_000;
     const remainingMs = Math.max(0, replacementDelayMs - elapsedMs);
-    works.push({
-      ...nothingKnown,
+    operations.push({
+      ...noProgress,
       ...{ kind: 'absence', worker: id, partitions: partitions.length, elapsedMs },
       remainingMs: fit >= view.record.replicationFactor ? remainingMs : null,
     });
   }
-  return works;
+  return operations;
 }

@@ -42,16 +42,16 @@ export function buildStatusSnapshot(controllerView: ControllerView): ControlSnap
   const lags = view === null ? new Map<WorkerId, Lag>() : lagsOf(view);
   const safety = new Map(restartSafety(controllerView, status).map(({ id, ...restart }) => [id, restart]));
   const workers = status.workers.map((worker) =>
-    workerSnapshot(worker, lags.get(worker.id), safety.get(worker.id) ?? notKnown),
+    workerSnapshot(worker, lags.get(worker.id), safety.get(worker.id) ?? unknownSafety),
   );
   const ages = workers.map(({ id }) => {
-    const facts = controllerView.workers.get(id);
-    return facts === undefined || facts.storeId === ''
+    const worker = controllerView.workers.get(id);
+    return worker === undefined || worker.storeId === ''
       ? null
-      : Math.round(controllerView.now - facts.heardAt);
+      : Math.round(controllerView.now - worker.lastSeenAt);
   });
   return {
-    head: headOf(controllerView, status, partitions),
+    head: buildSummary(controllerView, status, partitions),
     workers,
     ages,
     partitions: partitions.map(formatPartition),
@@ -59,13 +59,13 @@ export function buildStatusSnapshot(controllerView: ControllerView): ControlSnap
   };
 }
 
-function headOf(
+function buildSummary(
   controllerView: ControllerView,
   status: ClusterStatus,
   partitions: PartitionSnapshot[],
 ): ControlSnapshot['head'] {
   const { ringVersion, epochCounter, partitionCount, replicationFactor, message, waitingFor } = status;
-  const { clusterId } = controllerView.shape;
+  const { clusterId } = controllerView.topology;
   const head = {
     clusterId,
     ringVersion,
@@ -84,11 +84,11 @@ function headOf(
   else if (has('under')) condition = 'repairing';
   else if (has('unheard')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
-  return { ...head, condition, counts: status.partitions, ...wordsOf(partitions, condition) };
+  return { ...head, condition, counts: status.partitions, ...overrideMessage(partitions, condition) };
 }
 
 /** Overrides the status message where the snapshot has more specific information. */
-function wordsOf(
+function overrideMessage(
   partitions: PartitionSnapshot[],
   condition: ClusterHealth,
 ): { message?: string; waitingFor?: string } {
@@ -96,12 +96,12 @@ function wordsOf(
   if (condition === 'unavailable' && !partitions.some(({ state }) => state === 'noQuorum')) {
     return { message: `failing over ${formatPartitionCount(leaderless)}`, waitingFor: 'new primaries' };
   }
-  const unheard = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
-  return unheard ? listening : {};
+  const unreported = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
+  return unreported ? awaitingHeartbeats : {};
 }
 
 /** A controller that has just started has read the ring, but has not received any heartbeats yet. */
-const listening = { message: 'listening', waitingFor: 'the first heartbeats of the workers' };
+const awaitingHeartbeats = { message: 'listening', waitingFor: 'the first heartbeats of the workers' };
 
 interface Lag {
   behind: number;
@@ -123,7 +123,7 @@ function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
   return lags;
 }
 
-const notKnown: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
+const unknownSafety: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
 
 function workerSnapshot(
   status: WorkerStatus,
@@ -150,7 +150,7 @@ function partitionSnapshots(
   const indexOf = ({ id }: ReplicaIdentity) => indexes.get(id) ?? -1;
   const planned = batches.filter(({ kind }) => kind === 'move' || kind === 'replace');
   return view.record.partitions.map((record, partition) => ({
-    state: planned.some((batch) => batch.isAtWorkOn(partition))
+    state: planned.some((batch) => batch.isReconfiguring(partition))
       ? stateWhilePaused(view, record)
       : stateOf(view, record, partition),
     moving: isMoving(view, partition),
@@ -177,15 +177,15 @@ function stateOf(view: PlannerInput, record: PartitionRecord, partition: number)
   if (record.epoch === 0) return 'new';
   const quorum = commitQuorum(record.voters.length);
   const present = liveVoters(view, record).length;
-  const unheard = record.voters.filter(({ id }) => isUnheard(view, id)).length;
-  if (present < quorum) return present + unheard >= quorum ? 'unheard' : 'noQuorum';
-  if (view.unservedBecause(partition) !== '') return 'noQuorum';
+  const unreported = record.voters.filter(({ id }) => hasNotReported(view, id)).length;
+  if (present < quorum) return present + unreported >= quorum ? 'unheard' : 'noQuorum';
+  if (view.unavailableReason(partition) !== '') return 'noQuorum';
   if (servingPrimaryReport(view, partition) === null) {
-    if (isUnheard(view, record.primary.id)) return 'unheard';
+    if (hasNotReported(view, record.primary.id)) return 'unheard';
     const isLed = liveVoters(view, record).some(({ id }) => id === record.primary.id);
     return isLed && view.isAboutToServe(partition) ? stateWhilePaused(view, record) : 'leaderless';
   }
-  if (unheard > 0) return 'unheard';
+  if (unreported > 0) return 'unheard';
   if (partitionState(view, partition) !== 'fullyReplicated') return 'under';
   return record.voters.length < safeReplicationFactor ? 'few' : 'full';
 }
@@ -193,8 +193,8 @@ function stateOf(view: PlannerInput, record: PartitionRecord, partition: number)
 /**
  * Returns whether the worker's state is unknown, because this controller has no complete report from it yet.
  */
-function isUnheard(view: PlannerInput, id: WorkerId): boolean {
-  const facts = view.workers.get(id);
-  if (facts === undefined || facts.liveness === 'unknown') return true;
-  return facts.liveness !== 'dead' && !facts.complete;
+function hasNotReported(view: PlannerInput, id: WorkerId): boolean {
+  const worker = view.workers.get(id);
+  if (worker === undefined || worker.liveness === 'unknown') return true;
+  return worker.liveness !== 'dead' && !worker.complete;
 }

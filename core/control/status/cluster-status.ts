@@ -102,33 +102,33 @@ function rejectionsOf(workers: WorkerDirectory): Pick<ClusterStatus, 'rejectedCo
 }
 
 function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): WorkerStatus[] {
-  const ids = new Set([...workers.all().map((facts) => facts.id), ...Object.keys(record?.members ?? {})]);
+  const ids = new Set([...workers.all().map((worker) => worker.id), ...Object.keys(record?.members ?? {})]);
   const counts = countRoles(record);
   return [...ids].sort().map((id) => {
-    const facts = workers.get(id);
-    const place = facts?.expected ?? record?.members[id];
+    const worker = workers.get(id);
+    const address = worker?.expected ?? record?.members[id];
     return {
       id,
-      url: place === undefined ? '' : httpUrl(place.host, place.clientPort, facts?.expected?.isSecure),
-      state: stateWord(facts, record !== null),
-      zone: place?.zone ?? '',
-      storeId: facts?.storeId ?? '',
-      bootCount: facts?.bootCount ?? 0,
-      ringVersion: facts?.ringVersion ?? 0,
+      url: address === undefined ? '' : httpUrl(address.host, address.clientPort, worker?.expected?.isSecure),
+      state: workerState(worker, record !== null),
+      zone: address?.zone ?? '',
+      storeId: worker?.storeId ?? '',
+      bootCount: worker?.bootCount ?? 0,
+      ringVersion: worker?.ringVersion ?? 0,
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
-      diskFull: facts?.diskFull ?? false,
-      quarantine: quarantineTotals(facts?.store?.report.putAside ?? []),
+      diskFull: worker?.diskFull ?? false,
+      quarantine: quarantineTotals(worker?.store?.report.quarantined ?? []),
     };
   });
 }
 
-function stateWord(facts: WorkerRecord | undefined, hasRing: boolean): WorkerStatus['state'] {
-  if (facts === undefined || facts.liveness === 'unknown') return 'starting';
+function workerState(worker: WorkerRecord | undefined, hasRing: boolean): WorkerStatus['state'] {
+  if (worker === undefined || worker.liveness === 'unknown') return 'starting';
   // Before the first ring, a worker that has never sent a heartbeat is still starting.
-  if (facts.liveness === 'dead') return hasRing || facts.missed ? 'unreachable' : 'starting';
-  if (facts.liveness === 'suspected') return 'suspected';
-  if (facts.leaving || facts.expected?.wish === 'restart') return 'leaving';
-  return facts.expected?.wish === 'stay' ? 'ready' : 'draining';
+  if (worker.liveness === 'dead') return hasRing || worker.missed ? 'unreachable' : 'starting';
+  if (worker.liveness === 'suspected') return 'suspected';
+  if (worker.leaving || worker.expected?.desiredState === 'restart') return 'leaving';
+  return worker.expected?.desiredState === 'stay' ? 'ready' : 'draining';
 }
 
 function countRoles(record: RingRecord | null) {
@@ -153,13 +153,13 @@ export type PartitionState = 'fullyReplicated' | 'underReplicated' | 'withoutQuo
 export function partitionState(view: PlannerInput, partition: number): PartitionState {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0 || !hasQuorum(view, record)) return 'withoutQuorum';
-  if (view.unservedBecause(partition) !== '') return 'withoutQuorum';
+  if (view.unavailableReason(partition) !== '') return 'withoutQuorum';
   const isFull = record.voters.length >= view.record.replicationFactor && isHealthy(view, partition);
   return isFull ? 'fullyReplicated' : 'underReplicated';
 }
 
 /** Returns the number of voters that still have the partition, including those that are briefly down. */
-function copiesOf(view: PlannerInput, record: PartitionRecord): number {
+function countIntactVoters(view: PlannerInput, record: PartitionRecord): number {
   return record.voters.filter((voter) => voterLossReason(view, voter) === '').length;
 }
 
@@ -186,7 +186,8 @@ function partitionCounts(view: PlannerInput): PartitionCounts {
   const counts = { ...emptyPartitionCounts };
   for (const [partition, record] of view.record.partitions.entries()) {
     counts.total += 1;
-    if (record.epoch > 0 && copiesOf(view, record) < safeReplicationFactor) counts.lowReplicationFactor += 1;
+    if (record.epoch > 0 && countIntactVoters(view, record) < safeReplicationFactor)
+      counts.lowReplicationFactor += 1;
     if (isMoving(view, partition)) counts.moving += 1;
     const state = partitionState(view, partition);
     counts[state] += 1;
@@ -198,18 +199,18 @@ function partitionCounts(view: PlannerInput): PartitionCounts {
 }
 
 /** Describes what unavailable partitions are waiting for. `names` lists the unreachable workers. */
-function awaitedQuorum(view: PlannerInput, names: string): string {
-  const awaited: string[] = [];
+function describeMissingQuorum(view: PlannerInput, names: string): string {
+  const waitingFor: string[] = [];
   if (view.record.partitions.some((record) => !hasQuorum(view, record))) {
-    awaited.push(`a majority of their stores${names === '' ? '' : `: ${names} missing`}`);
+    waitingFor.push(`a majority of their stores${names === '' ? '' : `: ${names} missing`}`);
   }
   for (const [partition, record] of view.record.partitions.entries()) {
-    const reason = hasQuorum(view, record) ? view.unservedBecause(partition) : '';
+    const reason = hasQuorum(view, record) ? view.unavailableReason(partition) : '';
     if (reason === '') continue;
-    awaited.push(`a primary of partition ${partition}: ${reason}`);
+    waitingFor.push(`a primary of partition ${partition}: ${reason}`);
     break;
   }
-  return awaited.join('; ');
+  return waitingFor.join('; ');
 }
 
 function lossStatus(loss: UnconfirmedDataLoss | null): DataLossStatus | null {
@@ -226,20 +227,27 @@ function withLossConfirmation(waitingFor: string | null, loss: DataLossStatus | 
   return waitingFor === null ? confirmation : `${waitingFor}; or ${confirmation}`;
 }
 
-function lossText({ code, partitions, away, replaced, older, strangers }: UnconfirmedDataLoss): string {
+function lossText({
+  code,
+  partitions,
+  unreachable: away,
+  replaced,
+  stale: older,
+  foreign,
+}: UnconfirmedDataLoss): string {
   const empty = partitions.filter(({ isEmpty }) => isEmpty).length;
-  const said = (names: readonly WorkerId[], what: string) =>
+  const describe = (names: readonly WorkerId[], what: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${what}`];
   const causes = [
-    ...said(away, 'away: if their disks exist, bring them back instead'),
-    ...said(replaced, 'on new disks'),
-    ...said(older, 'with older states of their disks'),
-    ...said(strangers, 'with disks of another cluster'),
+    ...describe(away, 'away: if their disks exist, bring them back instead'),
+    ...describe(replaced, 'on new disks'),
+    ...describe(older, 'with older states of their disks'),
+    ...describe(foreign, 'with disks of another cluster'),
   ];
   const cause = causes.length === 0 ? 'disks hold less than they had acknowledged' : causes.join('; ');
-  const begun = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would begin empty`;
+  const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would begin empty`;
   return (
-    `writes of ${formatPartitionCount(partitions.length)} that no disk here holds would be lost${begun} (${cause}); ` +
+    `writes of ${formatPartitionCount(partitions.length)} that no disk here holds would be lost${emptyText} (${cause}); ` +
     `to confirm, use the token ${code}`
   );
 }
@@ -259,7 +267,7 @@ function phaseOf(
     return {
       phase: 'unavailable',
       message: `${formatPartitionCount(counts.withoutQuorum)} without quorum`,
-      waitingFor: awaitedQuorum(view, names),
+      waitingFor: describeMissingQuorum(view, names),
     };
   }
   const lacking = counts.underReplicated - counts.settling;
@@ -277,7 +285,7 @@ function phaseOf(
     const ids = draining.map((worker) => worker.id).join(', ');
     return { phase, message: `draining ${ids}`, waitingFor: 'other workers with room for its replicas' };
   }
-  const message = phase === 'ready' ? 'fully replicated' : fewCopiesPhase(record.replicationFactor);
+  const message = phase === 'ready' ? 'fully replicated' : describeLowReplication(record.replicationFactor);
   return { phase, message, waitingFor: null };
 }
 
@@ -286,7 +294,7 @@ export function formatPartitionCount(count: number): string {
   return count === 1 ? '1 partition' : `${count} partitions`;
 }
 
-function fewCopiesPhase(copies: number): string {
+function describeLowReplication(copies: number): string {
   return `only ${copies === 1 ? '1 copy' : `${copies} copies`} of each partition`;
 }
 
@@ -300,9 +308,9 @@ export function buildClusterStatus(controllerView: ControllerView): ClusterStatu
   const summary = phaseOf(view, partitions, workers);
   const unconfirmedDataLoss = lossStatus(findUnconfirmedDataLoss(view));
   summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
-  const shape = { ringVersion, epochCounter, partitionCount, replicationFactor };
+  const topology = { ringVersion, epochCounter, partitionCount, replicationFactor };
   const status = {
-    ...shape,
+    ...topology,
     ...summary,
     workers,
     partitions,
@@ -314,16 +322,16 @@ export function buildClusterStatus(controllerView: ControllerView): ClusterStatu
 
 /** Builds the status when there is no usable ring. */
 function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
-  const { shape, record, workers, halted, awaited } = controllerView;
+  const { topology, record, workers, halted, waitingFor } = controllerView;
   const unconfirmedDataLoss = lossStatus(controllerView.loss);
   return {
     ringVersion: record?.version ?? 0,
     epochCounter: record?.epochCounter ?? 0,
-    partitionCount: shape.partitionCount,
-    replicationFactor: shape.replicationFactor,
+    partitionCount: topology.partitionCount,
+    replicationFactor: topology.replicationFactor,
     phase: halted === '' ? 'starting' : 'halted',
     message: halted === '' ? 'initializing' : 'halted',
-    waitingFor: halted === '' ? withLossConfirmation(awaited, unconfirmedDataLoss) : halted,
+    waitingFor: halted === '' ? withLossConfirmation(waitingFor, unconfirmedDataLoss) : halted,
     workers: workerStatuses(record, workers),
     partitions: emptyPartitionCounts,
     unconfirmedDataLoss,

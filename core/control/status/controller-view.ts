@@ -12,7 +12,7 @@ import type { WorkerDirectory } from '../workers/worker-directory.js';
 export interface ControllerView {
   now: number;
   /** Topology of the initial ring, for use until a ring exists. */
-  shape: { clusterId: string; partitionCount: number; replicationFactor: number };
+  topology: { clusterId: string; partitionCount: number; replicationFactor: number };
   record: RingRecord | null;
   /** Whether the ring store is known to have no ring. */
   isAbsent: boolean;
@@ -28,7 +28,7 @@ export interface ControllerView {
   /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */
   halted: string;
   /** Describes what the controller is waiting for before it has a ring. */
-  awaited: string;
+  waitingFor: string;
   /** The error that prevents restoring the cluster from a backup, if any. */
   restoreFailure?: RestoreFailure;
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */

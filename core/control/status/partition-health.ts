@@ -16,9 +16,9 @@ export interface QuorumEvent {
 
 export class PartitionHealthTracker {
   private readonly settling = new SettlingPartitionTracker();
-  private readonly unserved = new UnavailablePartitionTracker();
+  private readonly unavailable = new UnavailablePartitionTracker();
   private readonly outcomeEvents = new ReconfigurationEventBatcher();
-  private quorumNotes: QuorumEvent[] = [];
+  private quorumEvents: QuorumEvent[] = [];
   private withoutQuorum = 0;
 
   /**
@@ -26,17 +26,17 @@ export class PartitionHealthTracker {
    *
    * @param absent - The partitions that lack a majority, with the reason.
    */
-  look(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
-    this.settling.look(view);
-    this.unserved.look(view);
+  update(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
+    this.settling.update(view);
+    this.unavailable.update(view);
     const reasons = new Map(absent);
     for (const partition of view.record.partitions.keys()) {
-      const reason = this.unservedBecause(partition, view.now);
+      const reason = this.unavailableReason(partition, view.now);
       if (reason !== '' && !reasons.has(partition)) reasons.set(partition, reason);
     }
     if (reasons.size > this.withoutQuorum) {
       const [reason = ''] = reasons.values();
-      this.quorumNotes.push({
+      this.quorumEvents.push({
         message: 'partitions without quorum',
         fields: { event: 'quorum_lost', count: reasons.size, reason },
       });
@@ -45,7 +45,7 @@ export class PartitionHealthTracker {
   }
 
   taskEnded(outcome: ReconfigurationOutcome): void {
-    this.unserved.taskEnded(outcome);
+    this.unavailable.taskEnded(outcome);
     this.outcomeEvents.add(outcome);
   }
 
@@ -57,16 +57,16 @@ export class PartitionHealthTracker {
     return this.settling.isAboutToServe(partition, now);
   }
 
-  unservedBecause(partition: number, now: number): string {
-    return this.unserved.reasonOf(partition, now);
+  unavailableReason(partition: number, now: number): string {
+    return this.unavailable.reasonOf(partition, now);
   }
 
   hasLostData(partition: number): boolean {
-    return this.unserved.hasLostData(partition);
+    return this.unavailable.hasLostData(partition);
   }
 
   /** Returns the events to log since the last call. */
   take(): (QuorumEvent | ReconfigurationEvent)[] {
-    return [...this.quorumNotes.splice(0), ...this.outcomeEvents.take()];
+    return [...this.quorumEvents.splice(0), ...this.outcomeEvents.take()];
   }
 }

@@ -10,14 +10,14 @@ export interface ReconfigurationEvent {
   fields: LogFields;
 }
 
-interface Together {
+interface OutcomeGroup {
   outcome: ReconfigurationOutcome;
   partitions: number[];
   tookMs: number;
 }
 
 export class ReconfigurationEventBatcher {
-  private readonly groups = new Map<string, Together>();
+  private readonly groups = new Map<string, OutcomeGroup>();
 
   add(outcome: ReconfigurationOutcome): void {
     const { task, done, reason, epoch, tookMs } = outcome;
@@ -30,7 +30,7 @@ export class ReconfigurationEventBatcher {
 
   /** Returns the events since the last call. `tookMs` is the duration of the slowest partition. */
   take(): ReconfigurationEvent[] {
-    const notes = [...this.groups.values()].map(({ outcome, partitions, tookMs }): ReconfigurationEvent => {
+    const events = [...this.groups.values()].map(({ outcome, partitions, tookMs }): ReconfigurationEvent => {
       const { task, done, reason, epoch } = outcome;
       const fields = {
         kind: task.kind,
@@ -50,7 +50,7 @@ export class ReconfigurationEventBatcher {
       };
     });
     this.groups.clear();
-    return notes;
+    return events;
   }
 }
 

@@ -27,13 +27,13 @@ export interface RestartSafety extends RestartSafetySnapshot {
 type Known = Pick<WorkerStatus, 'id' | 'state'>;
 
 /** States in which a worker is not serving or is about to stop, so restarting it loses nothing. */
-const awayStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
+const downStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
 /** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
 export function describeRestartBlocker(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first heartbeat of ${id}`;
-    if (state === 'suspected' || awayStates.has(state)) return `${id}, which is ${state}`;
+    if (state === 'suspected' || downStates.has(state)) return `${id}, which is ${state}`;
   }
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';
 }
@@ -44,29 +44,29 @@ export function restartSafety(
   { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
 ): RestartSafety[] {
   const { view } = controllerView;
-  const needed = view === null ? new Map<WorkerId, number>() : partitionsInNeed(view);
+  const needed = view === null ? new Map<WorkerId, number>() : countDependentPartitions(view);
   const isFullyReplicated = partitions.total > 0 && partitions.fullyReplicated === partitions.total;
   return workers.map(({ id, state }) => {
-    if (awayStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
+    if (downStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
     const others = workers.filter((other) => other.id !== id);
-    const awaited = describeRestartBlocker(others, isFullyReplicated);
+    const waitingFor = describeRestartBlocker(others, isFullyReplicated);
     const withoutQuorum = needed.get(id) ?? 0;
-    const reason = reasonOf(awaited, withoutQuorum);
+    const reason = reasonOf(waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
 }
 
-function reasonOf(awaited: string, withoutQuorum: number): string {
+function reasonOf(waitingFor: string, withoutQuorum: number): string {
   const lost = `${formatPartitionCount(withoutQuorum)} would be without a quorum`;
-  if (awaited === '') return withoutQuorum === 0 ? '' : `${lost}: there are too few copies`;
-  return withoutQuorum === 0 ? `wait for ${awaited}` : `wait for ${awaited}; ${lost}`;
+  if (waitingFor === '') return withoutQuorum === 0 ? '' : `${lost}: there are too few copies`;
+  return withoutQuorum === 0 ? `wait for ${waitingFor}` : `wait for ${waitingFor}; ${lost}`;
 }
 
 /** Counts, for each worker, the available partitions that would lose their quorum without it. */
-function partitionsInNeed(view: PlannerInput): Map<WorkerId, number> {
+function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
   view.record.partitions.forEach((record, partition) => {
-    if (record.epoch === 0 || !hasQuorum(view, record) || view.unservedBecause(partition) !== '') return;
+    if (record.epoch === 0 || !hasQuorum(view, record) || view.unavailableReason(partition) !== '') return;
     const inSync = liveVoters(view, record).filter((voter) => isInSync(view, partition, voter));
     if (inSync.length > commitQuorum(record.voters.length)) return;
     for (const { id } of inSync) needed.set(id, (needed.get(id) ?? 0) + 1);

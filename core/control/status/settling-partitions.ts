@@ -21,21 +21,21 @@ export class SettlingPartitionTracker {
    * Time since which each partition has not been in sync. -Infinity means that a replica has been missing
    * since then, so there is no grace period.
    */
-  private readonly unevenSince = new Map<number, number>();
+  private readonly outOfSyncSince = new Map<number, number>();
   /** Time since which each partition has had neither a serving primary nor a reconfiguration in progress. */
-  private readonly silentSince = new Map<number, number>();
+  private readonly notServingSince = new Map<number, number>();
   private settleMs = 0;
 
   /** Updates the state. Call it in every planning pass. */
-  look(view: PlannerInput): void {
+  update(view: PlannerInput): void {
     this.settleMs = settleHeartbeats * view.limits.heartbeatIntervalMs;
     for (const partition of view.record.partitions.keys()) {
-      if (isHealthy(view, partition)) this.unevenSince.delete(partition);
-      else if (!isFullyReplicated(view, partition)) this.unevenSince.set(partition, -Infinity);
-      else if (!this.unevenSince.has(partition)) this.unevenSince.set(partition, view.now);
+      if (isHealthy(view, partition)) this.outOfSyncSince.delete(partition);
+      else if (!isFullyReplicated(view, partition)) this.outOfSyncSince.set(partition, -Infinity);
+      else if (!this.outOfSyncSince.has(partition)) this.outOfSyncSince.set(partition, view.now);
       if (view.isBusy(partition) || servingPrimaryReport(view, partition) !== null)
-        this.silentSince.delete(partition);
-      else if (!this.silentSince.has(partition)) this.silentSince.set(partition, view.now);
+        this.notServingSince.delete(partition);
+      else if (!this.notServingSince.has(partition)) this.notServingSince.set(partition, view.now);
     }
   }
 
@@ -43,12 +43,12 @@ export class SettlingPartitionTracker {
    * Returns whether the partition is within the grace period, with no replica missing since it was in sync.
    */
   isSettling(partition: number, now: number): boolean {
-    return now - (this.unevenSince.get(partition) ?? now) < this.settleMs;
+    return now - (this.outOfSyncSince.get(partition) ?? now) < this.settleMs;
   }
 
   /** Returns whether the primary may simply not have had time to report that it is serving. */
   isAboutToServe(partition: number, now: number): boolean {
-    return now - (this.silentSince.get(partition) ?? now) < this.settleMs;
+    return now - (this.notServingSince.get(partition) ?? now) < this.settleMs;
   }
 }
 

@@ -18,7 +18,7 @@ export class UnavailablePartitionTracker {
   private readonly failures = new Map<number, Pick<ReconfigurationOutcome, 'reason' | 'lostData'>>();
 
   /** Updates the state. Call it in every planning pass. */
-  look(view: PlannerInput): void {
+  update(view: PlannerInput): void {
     view.record.partitions.forEach((record, partition) => {
       if (servingPrimaryReport(view, partition) === null || !reachesQuorum(view, record)) {
         if (!this.since.has(partition)) this.since.set(partition, view.now);

@@ -20,7 +20,7 @@ export const commandKinds = [
 const runsMax = 1_024;
 const msPerSecond = 1_000;
 
-interface EndedRun {
+interface EndedBoot {
   storeId: string;
   bootCount: number;
   at: number;
@@ -38,17 +38,17 @@ export class ControllerStats {
   suspected = 0;
   lost = 0;
   /** For each worker, the last boot whose connection closed, and when it did. */
-  private readonly ended = new Map<WorkerId, EndedRun>();
+  private readonly ended = new Map<WorkerId, EndedBoot>();
   /** Time since which each partition that is failing over has had no primary. */
   private readonly downSince = new Map<number, number>();
 
-  streamEnded({ id, storeId, bootCount }: WorkerRecord, now: number): void {
+  connectionClosed({ id, storeId, bootCount }: WorkerRecord, now: number): void {
     if (this.ended.size >= runsMax) this.ended.clear();
     this.ended.set(id, { storeId, bootCount, at: now });
   }
 
   /** Records the start of tasks. `record` is the ring that they were planned on. */
-  tasksBegan(
+  tasksStarted(
     tasks: readonly ReconfigurationTask[],
     record: RingRecord,
     workers: WorkerDirectory,
@@ -59,9 +59,9 @@ export class ControllerStats {
       if (kind !== 'failover' || primary === undefined || this.downSince.has(partition)) continue;
       const run = this.ended.get(primary.id);
       const sameRun = run?.storeId === primary.storeId && run.bootCount === primary.bootCount;
-      const facts = workers.get(primary.id);
-      const heardAt = facts === undefined || facts.liveness === 'alive' ? now : facts.heardAt;
-      this.downSince.set(partition, sameRun ? Math.min(run.at, heardAt) : heardAt);
+      const worker = workers.get(primary.id);
+      const lastSeenAt = worker === undefined || worker.liveness === 'alive' ? now : worker.lastSeenAt;
+      this.downSince.set(partition, sameRun ? Math.min(run.at, lastSeenAt) : lastSeenAt);
     }
   }
 

@@ -22,7 +22,7 @@ interface Suspicion {
   token: number | null;
   startedAt: number;
   giveUpAt: number;
-  silentCount: number;
+  timeouts: number;
   nextAt: number;
 }
 
@@ -32,162 +32,163 @@ const lateMs = 1_500;
 
 export class FailureDetector {
   private readonly suspicions = new Map<WorkerId, Suspicion>();
-  private readonly askedAt = new Map<WorkerId, number>();
+  private readonly requestedAt = new Map<WorkerId, number>();
   private token = 0;
-  private hearsNobody = true;
+  private isIsolated = true;
 
   constructor(
     private readonly limits: Limits,
     private readonly workers: WorkerDirectory,
     private readonly emit: EffectEmitter,
-    private readonly measured = new ControllerStats(),
+    private readonly stats = new ControllerStats(),
   ) {}
 
   tick(now: number): void {
-    const isHeard = (facts: WorkerRecord) => facts.liveness === 'alive' && this.heardRecently(facts, now);
-    this.hearsNobody ||= !this.workers.all().some(isHeard);
-    for (const facts of this.workers.all()) {
-      if (facts.liveness === 'dead') {
-        this.suspicions.delete(facts.id);
-        this.askThroughOthers(facts, now);
+    const isResponsive = (worker: WorkerRecord) =>
+      worker.liveness === 'alive' && this.hasRecentContact(worker, now);
+    this.isIsolated ||= !this.workers.all().some(isResponsive);
+    for (const worker of this.workers.all()) {
+      if (worker.liveness === 'dead') {
+        this.suspicions.delete(worker.id);
+        this.probeDeadWorker(worker, now);
         continue;
       }
-      const suspicion = this.suspicions.get(facts.id);
+      const suspicion = this.suspicions.get(worker.id);
       if (typeof suspicion?.token === 'number' && now >= suspicion.giveUpAt) {
-        this.probed(suspicion.token, facts.id, 'silent', now);
-      } else if (this.isSuspicious(facts, now)) {
-        this.suspect(facts, now);
+        this.probed(suspicion.token, worker.id, 'silent', now);
+      } else if (this.isSuspicious(worker, now)) {
+        this.suspect(worker, now);
       } else if (suspicion?.token === null && now >= suspicion.nextAt) {
-        this.suspicions.delete(facts.id);
+        this.suspicions.delete(worker.id);
       }
     }
   }
 
-  heard(facts: WorkerRecord, via: WorkerId | null, now: number): void {
-    recordContact(facts, via, now);
-    if (!this.hearsNobody) return;
-    this.hearsNobody = false;
+  handleContact(worker: WorkerRecord, via: WorkerId | null, now: number): void {
+    recordContact(worker, via, now);
+    if (!this.isIsolated) return;
+    this.isIsolated = false;
     for (const other of this.workers.all()) {
-      if (other.awaitedUntil === Infinity) other.awaitedUntil = now + lateMs;
+      if (other.graceUntil === Infinity) other.graceUntil = now + lateMs;
     }
   }
 
   /** Raises a suspicion and probes the worker, for example after a disconnect or a failed readiness check. */
-  suspect(facts: WorkerRecord, now: number): void {
-    if (facts.liveness === 'dead') return;
-    let suspicion = this.suspicions.get(facts.id);
+  suspect(worker: WorkerRecord, now: number): void {
+    if (worker.liveness === 'dead') return;
+    let suspicion = this.suspicions.get(worker.id);
     if (suspicion === undefined) {
-      suspicion = { token: null, startedAt: now, giveUpAt: now, silentCount: 0, nextAt: now };
-      this.suspicions.set(facts.id, suspicion);
-      this.measured.suspected += 1;
+      suspicion = { token: null, startedAt: now, giveUpAt: now, timeouts: 0, nextAt: now };
+      this.suspicions.set(worker.id, suspicion);
+      this.stats.suspected += 1;
     }
-    if (suspicion.token === null && now >= suspicion.nextAt) this.probe(facts, suspicion, now);
+    if (suspicion.token === null && now >= suspicion.nextAt) this.probe(worker, suspicion, now);
   }
 
   probed(token: number, worker: WorkerId, outcome: ProbeOutcome, now: number): void {
     const suspicion = this.suspicions.get(worker);
-    const facts = this.workers.get(worker);
-    if (facts === undefined || suspicion?.token !== token) return;
+    const workerRecord = this.workers.get(worker);
+    if (workerRecord === undefined || suspicion?.token !== token) return;
     suspicion.token = null;
     if (outcome === 'answered') {
-      suspicion.silentCount = 0;
+      suspicion.timeouts = 0;
       suspicion.nextAt = now + this.limits.heartbeatIntervalMs;
-      if (facts.liveness === 'unknown') facts.liveness = 'suspected';
+      if (workerRecord.liveness === 'unknown') workerRecord.liveness = 'suspected';
       return;
     }
-    const heardSince = facts.heardAt > suspicion.startedAt;
+    const hasResponded = workerRecord.lastSeenAt > suspicion.startedAt;
     if (outcome === 'refused') {
-      if (!heardSince || !facts.connected) this.declareDead(facts, 'refusal', now);
+      if (!hasResponded || !workerRecord.connected) this.declareDead(workerRecord, 'refusal', now);
       return;
     }
-    if (heardSince) {
-      suspicion.silentCount = 0;
+    if (hasResponded) {
+      suspicion.timeouts = 0;
       suspicion.nextAt = now + this.limits.heartbeatIntervalMs;
       return;
     }
-    suspicion.silentCount += 1;
-    if (suspicion.silentCount < this.limits.maxFailedProbes) return this.probe(facts, suspicion, now);
-    this.declareDead(facts, 'silence', now);
+    suspicion.timeouts += 1;
+    if (suspicion.timeouts < this.limits.maxFailedProbes) return this.probe(workerRecord, suspicion, now);
+    this.declareDead(workerRecord, 'silence', now);
   }
 
-  private probe(facts: WorkerRecord, suspicion: Suspicion, now: number): void {
+  private probe(worker: WorkerRecord, suspicion: Suspicion, now: number): void {
     this.token += 1;
     suspicion.token = this.token;
-    suspicion.startedAt = suspicion.silentCount === 0 ? now : suspicion.startedAt;
+    suspicion.startedAt = suspicion.timeouts === 0 ? now : suspicion.startedAt;
     suspicion.giveUpAt = now + this.limits.probeTimeoutMs + 50;
-    if (facts.liveness === 'alive' && !this.heardRecently(facts, now)) facts.liveness = 'suspected';
-    this.emit({ type: 'probe', token: this.token, worker: facts.id, timeoutMs: this.limits.probeTimeoutMs });
-    this.sendThroughOthers(facts);
+    if (worker.liveness === 'alive' && !this.hasRecentContact(worker, now)) worker.liveness = 'suspected';
+    this.emit({ type: 'probe', token: this.token, worker: worker.id, timeoutMs: this.limits.probeTimeoutMs });
+    this.probeViaRelays(worker);
   }
 
   /**
    * Probes a dead worker through relays, because it may be reachable by its peers but not by the controller.
    */
-  private askThroughOthers(facts: WorkerRecord, now: number): void {
-    if (now - (this.askedAt.get(facts.id) ?? -Infinity) < this.limits.heartbeatTimeoutMs) return;
-    this.askedAt.set(facts.id, now);
-    this.sendThroughOthers(facts);
+  private probeDeadWorker(worker: WorkerRecord, now: number): void {
+    if (now - (this.requestedAt.get(worker.id) ?? -Infinity) < this.limits.heartbeatTimeoutMs) return;
+    this.requestedAt.set(worker.id, now);
+    this.probeViaRelays(worker);
   }
 
-  private sendThroughOthers(facts: WorkerRecord): void {
-    for (const via of this.relays(facts)) {
+  private probeViaRelays(worker: WorkerRecord): void {
+    for (const via of this.relays(worker)) {
       const request = { type: 'probe', nonce: this.token } as const;
-      this.emit({ type: 'send', worker: facts.id, via, request });
+      this.emit({ type: 'send', worker: worker.id, via, request });
     }
   }
 
   /** Returns up to `relaysMax` live workers that report a connection to this worker. */
-  private relays(facts: WorkerRecord): WorkerId[] {
+  private relays(worker: WorkerRecord): WorkerId[] {
     const ids: WorkerId[] = [];
     for (const other of this.workers.all()) {
       if (ids.length >= relaysMax) break;
-      if (other.id === facts.id || !other.connected || other.liveness !== 'alive') continue;
-      if (other.peers.get(facts.id)?.connected === true) ids.push(other.id);
+      if (other.id === worker.id || !other.connected || other.liveness !== 'alive') continue;
+      if (other.peers.get(worker.id)?.connected === true) ids.push(other.id);
     }
     return ids;
   }
 
-  private heardRecently(facts: WorkerRecord, now: number): boolean {
-    return now - facts.heardAt <= this.limits.heartbeatTimeoutMs;
+  private hasRecentContact(worker: WorkerRecord, now: number): boolean {
+    return now - worker.lastSeenAt <= this.limits.heartbeatTimeoutMs;
   }
 
-  private isSuspicious(facts: WorkerRecord, now: number): boolean {
-    if (!this.heardRecently(facts, now)) return true;
-    if (!facts.connected && facts.liveness === 'alive') return true;
-    return this.isComplainedOf(facts, now);
+  private isSuspicious(worker: WorkerRecord, now: number): boolean {
+    if (!this.hasRecentContact(worker, now)) return true;
+    if (!worker.connected && worker.liveness === 'alive') return true;
+    return this.isReportedDown(worker, now);
   }
 
   /**
    * Returns whether all live peers that report on the worker, and at least two, have lost their connection to
    * it. The worker must also have missed a heartbeat, so that a brief reconnect does not count.
    */
-  private isComplainedOf(facts: WorkerRecord, now: number): boolean {
+  private isReportedDown(worker: WorkerRecord, now: number): boolean {
     let complaints = 0;
     for (const other of this.workers.all()) {
-      if (other.id === facts.id || other.liveness !== 'alive') continue;
-      const view = other.peers.get(facts.id);
+      if (other.id === worker.id || other.liveness !== 'alive') continue;
+      const view = other.peers.get(worker.id);
       if (view === undefined) continue;
       if (view.connected) return false;
       complaints += 1;
     }
-    return complaints >= 2 && now - facts.heardAt > this.limits.heartbeatIntervalMs;
+    return complaints >= 2 && now - worker.lastSeenAt > this.limits.heartbeatIntervalMs;
   }
 
-  private declareDead(facts: WorkerRecord, lostBy: 'refusal' | 'silence', now: number): void {
-    this.suspicions.delete(facts.id);
-    facts.liveness = 'dead';
-    facts.deadAt = now;
-    facts.lostBy = lostBy;
-    facts.awaitedUntil = lostBy === 'silence' && this.hearsNobody ? Infinity : -Infinity;
-    facts.via = null;
-    facts.replicas = new Map();
-    facts.complete = false;
+  private declareDead(worker: WorkerRecord, lostBy: 'refusal' | 'silence', now: number): void {
+    this.suspicions.delete(worker.id);
+    worker.liveness = 'dead';
+    worker.deadAt = now;
+    worker.lostBy = lostBy;
+    worker.graceUntil = lostBy === 'silence' && this.isIsolated ? Infinity : -Infinity;
+    worker.via = null;
+    worker.replicas = new Map();
+    worker.complete = false;
     // A worker that has never reported may simply not have started yet.
-    facts.missed = facts.storeId !== '';
-    const message = facts.missed ? 'worker lost' : 'worker not reached';
-    if (facts.missed) this.measured.lost += 1;
+    worker.missed = worker.storeId !== '';
+    const message = worker.missed ? 'worker lost' : 'worker not reached';
+    if (worker.missed) this.stats.lost += 1;
     const evidence = lostBy === 'refusal' ? 'connection refused' : 'no response';
-    const event = facts.missed ? 'worker_unreachable' : 'worker_not_started';
-    this.emit({ type: 'note', message, fields: { event, worker: facts.id, evidence } });
+    const event = worker.missed ? 'worker_unreachable' : 'worker_not_started';
+    this.emit({ type: 'note', message, fields: { event, worker: worker.id, evidence } });
   }
 }

@@ -55,13 +55,13 @@ export class LocalStoreRegistry {
   ) {}
 
   /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
-  inherit(notes: RingMetadata | null): void {
-    this.life = notes?.life ?? this.life;
-    this.epochsAbove = notes?.epochsAbove ?? this.epochsAbove;
-    this.knowsHomes ||= notes !== null;
-    for (const loss of notes?.losses ?? []) this.losses.set(loss.partition, loss);
-    for (const home of notes?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
-    for (const store of notes?.stores ?? []) {
+  inherit(buildMetadata: RingMetadata | null): void {
+    this.life = buildMetadata?.life ?? this.life;
+    this.epochsAbove = buildMetadata?.epochsAbove ?? this.epochsAbove;
+    this.knowsHomes ||= buildMetadata !== null;
+    for (const loss of buildMetadata?.losses ?? []) this.losses.set(loss.partition, loss);
+    for (const home of buildMetadata?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
+    for (const store of buildMetadata?.stores ?? []) {
       const known = this.find(store.id, store.storeId);
       if (known === undefined || isNewer(store, known)) this.remember(store);
     }
@@ -70,30 +70,30 @@ export class LocalStoreRegistry {
   /**
    * Starts a new incarnation for a ring that is created or recovered from stores of the deployments `homes`.
    */
-  beginLife(homes: readonly string[], epochsAbove: number): void {
+  startIncarnation(homes: readonly string[], epochsAbove: number): void {
     this.life = '';
     this.epochsAbove = epochsAbove;
     for (const home of homes) if (!this.homes.includes(home)) this.homes.unshift(home);
   }
 
   /** Returns the metadata to persist with the next change of the ring. */
-  notes({ version, partitions }: RingRecord): RingMetadata {
-    partitions.forEach((partition, index) => this.noteLoss(index, partition));
+  buildMetadata({ version, partitions }: RingRecord): RingMetadata {
+    partitions.forEach((partition, index) => this.recordLoss(index, partition));
     const isNewHome = this.home !== '' && !this.homes.includes(this.home);
     if (isNewHome) this.homes.push(this.home);
     if (isNewHome || this.life === '') this.life = `${this.controller}-${version}`;
     const stores = this.stores.map((store) => ({ ...store }));
     const { life, epochsAbove } = this;
-    const notes = { life, epochsAbove, homes: [...this.homes], stores };
+    const buildMetadata = { life, epochsAbove, homes: [...this.homes], stores };
     return this.hasLoss
-      ? { ...notes, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
-      : notes;
+      ? { ...buildMetadata, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
+      : buildMetadata;
   }
 
   /**
    * Records a loss in the same swap that confirms it, because the partition has higher attempts afterwards.
    */
-  private noteLoss(partition: number, record: PartitionRecord): void {
+  private recordLoss(partition: number, record: PartitionRecord): void {
     const code = record.primary.storeId;
     if (isDataLossConfirmed(record) && this.losses.get(partition)?.code !== code)
       this.losses.set(partition, { partition, code, epoch: record.attempt });
@@ -121,18 +121,18 @@ export class LocalStoreRegistry {
   }
 
   /** Records a store report. Returns whether the ring must be reread before the store can be checked. */
-  heard(facts: WorkerRecord, report: StoreReport, now: number): boolean {
-    const before = facts.store;
+  recordReport(worker: WorkerRecord, report: StoreReport, now: number): boolean {
+    const before = worker.store;
     const isFirst = before?.report.runId !== report.runId;
     // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
-    const isRetiring = report.doubt.startsWith(retiringPrefix);
-    const doubt = isRetiring ? '' : report.doubt;
-    facts.store = { report: { ...report, doubt }, heardAt: isFirst ? now : before.heardAt };
-    if (isRetiring) facts.retirement = report.doubt.slice(retiringPrefix.length);
-    if (doubt !== '') facts.doubt = doubt;
-    if (report.votes) this.rememberReported(facts.id, report);
+    const isRetiring = report.distrustReason.startsWith(retiringPrefix);
+    const distrustReason = isRetiring ? '' : report.distrustReason;
+    worker.store = { report: { ...report, distrustReason }, lastSeenAt: isFirst ? now : before.lastSeenAt };
+    if (isRetiring) worker.retirement = report.distrustReason.slice(retiringPrefix.length);
+    if (distrustReason !== '') worker.distrustReason = distrustReason;
+    if (report.votes) this.rememberReported(worker.id, report);
     return isFirst && !report.votes;
   }
 
@@ -146,39 +146,44 @@ export class LocalStoreRegistry {
    * @param readAt - Start time of the read or swap that confirmed `record`.
    */
   compare(record: RingRecord, readAt: number): void {
-    this.believeWhatIsLeft(record);
-    for (const facts of this.workers.all()) {
-      const { store } = facts;
-      facts.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(facts, store.report, record);
-      if (store === null || store.report.votes || store.report.doubt !== '' || readAt < store.heardAt)
+    this.trustSurvivors(record);
+    for (const worker of this.workers.all()) {
+      const { store } = worker;
+      worker.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(worker, store.report, record);
+      if (
+        store === null ||
+        store.report.votes ||
+        store.report.distrustReason !== '' ||
+        readAt < store.lastSeenAt
+      )
         continue;
       // Wait until an unknown store has reported all its replicas.
-      if (!facts.complete && this.isStranger(facts.id, facts.storeId, record)) continue;
+      if (!worker.complete && this.isUnknownStore(worker.id, worker.storeId, record)) continue;
       // If the ring is a stale copy, a store that was added later also looks like a leftover.
-      if (this.isLeftOver(facts, record) && !isConfirmedByVoters(record, this.workers)) continue;
-      if (facts.doubt === '') {
-        facts.doubt = this.doubtOf(facts, store.report, record);
-        if (facts.doubt === '') this.rememberReported(facts.id, store.report);
+      if (this.isLeftOver(worker, record) && !isConfirmedByVoters(record, this.workers)) continue;
+      if (worker.distrustReason === '') {
+        worker.distrustReason = this.findDistrustReason(worker, store.report, record);
+        if (worker.distrustReason === '') this.rememberReported(worker.id, store.report);
         else
           this.logEvent('store has no vote', {
             event: 'vote_suspended',
-            worker: facts.id,
-            reason: facts.doubt,
+            worker: worker.id,
+            reason: worker.distrustReason,
           });
       }
       const { storeId, runId } = store.report;
-      const isOfAnotherCluster = this.isOfAnotherCluster(facts, store.report, record);
-      facts.isOfAnotherCluster = isOfAnotherCluster;
+      const isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
+      worker.isOfAnotherCluster = isOfAnotherCluster;
       const losses = [...this.losses.values()].slice(-maxRecordedDataLosses);
       const request = {
         type: 'compared',
         storeId,
         runId,
-        doubt: facts.doubt,
+        distrustReason: worker.distrustReason,
         isOfAnotherCluster,
         losses,
       } as const;
-      this.emit({ type: 'send', worker: facts.id, via: null, request });
+      this.emit({ type: 'send', worker: worker.id, via: null, request });
     }
   }
 
@@ -186,14 +191,15 @@ export class LocalStoreRegistry {
    * After a confirmed loss, treats the remaining stores as current regardless of their earlier reports, and
    * instructs all workers to trust them.
    */
-  private believeWhatIsLeft({ partitions }: RingRecord): void {
+  private trustSurvivors({ partitions }: RingRecord): void {
     const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
-    const stores = this.workers.all().flatMap((facts) => {
-      const { id, store, doubt } = facts;
-      if (store === null || doubt === '' || !hasIdentity(named, { id, storeId: facts.storeId })) return [];
+    const stores = this.workers.all().flatMap((worker) => {
+      const { id, store, distrustReason } = worker;
+      if (store === null || distrustReason === '' || !hasIdentity(named, { id, storeId: worker.storeId }))
+        return [];
       const { storeId, bootCount, runId, position } = store.report;
       this.remember({ id, storeId, bootCount, runId, position });
-      if (store.report.doubt === '') facts.doubt = '';
+      if (store.report.distrustReason === '') worker.distrustReason = '';
       return [{ id, storeId, bootCount, runId, position }];
     });
     if (stores.length === 0) return;
@@ -204,13 +210,13 @@ export class LocalStoreRegistry {
   }
 
   /** Returns why the store cannot be trusted, or '' if it passes all checks. */
-  private doubtOf(facts: WorkerRecord, report: StoreReport, record: RingRecord): string {
-    const { id } = facts;
+  private findDistrustReason(worker: WorkerRecord, report: StoreReport, record: RingRecord): string {
+    const { id } = worker;
     const { storeId, home, runs } = report;
     if (!this.isOurs(home)) return 'it belongs to a copy of this cluster';
     if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
     const known = this.find(id, storeId);
-    if (this.isLeftOver(facts, record)) return 'it was left over from an earlier cluster';
+    if (this.isLeftOver(worker, record)) return 'it was left over from an earlier cluster';
     return known === undefined ? '' : detectStaleDisk(known, runs);
   }
 
@@ -218,10 +224,10 @@ export class LocalStoreRegistry {
   private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
     const isEarlier = synced > 0 && synced <= this.epochsAbove;
-    return (isEarlier || ringVersion > record.version) && this.isStranger(id, storeId, record);
+    return (isEarlier || ringVersion > record.version) && this.isUnknownStore(id, storeId, record);
   }
 
-  private isStranger(id: string, storeId: string, record: RingRecord): boolean {
+  private isUnknownStore(id: string, storeId: string, record: RingRecord): boolean {
     return this.find(id, storeId) === undefined && !hostsAnyReplica(record, { id, storeId });
   }
 
@@ -229,11 +235,11 @@ export class LocalStoreRegistry {
    * Returns whether an untrusted store is from another cluster, so that its data may exist nowhere else here.
    */
   private isOfAnotherCluster(
-    { id, doubt }: WorkerRecord,
+    { id, distrustReason }: WorkerRecord,
     { storeId, home }: StoreReport,
     record: RingRecord,
   ): boolean {
-    return doubt !== '' && (!this.isOurs(home) || this.isStranger(id, storeId, record));
+    return distrustReason !== '' && (!this.isOurs(home) || this.isUnknownStore(id, storeId, record));
   }
 
   /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
@@ -246,7 +252,7 @@ export class LocalStoreRegistry {
    * Returns whether the worker's state can serve as evidence that the ring is outdated: its store is listed
    * in the ring, and has not been used in a clone of the cluster.
    */
-  isProof({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
+  isEvidence({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
     // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
     if (runId === '') return true;
@@ -272,8 +278,8 @@ export class LocalStoreRegistry {
 /** Returns whether every partition has a fence quorum of compared voters, which would reveal a newer ring. */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
-    const heard = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));
-    return heard.length >= fenceQuorum(voters.length);
+    const checked = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));
+    return checked.length >= fenceQuorum(voters.length);
   });
 }
 

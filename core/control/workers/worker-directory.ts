@@ -25,7 +25,7 @@ export interface WorkerRecord {
   storeId: string;
   bootCount: number;
   runId: string;
-  heardAt: number;
+  lastSeenAt: number;
   ringVersion: number;
   ringSentAt: number;
   /** The access policy that the worker last reported, or null if it has not reported one. */
@@ -40,15 +40,15 @@ export interface WorkerRecord {
   compared: boolean;
   /** Number of complete replica reports received. */
   completeReports: number;
-  reportAskedAt: number;
+  reportRequestedAt: number;
   replicas: Map<number, ReplicaReport>;
   peers: Map<WorkerId, PeerConnectivity>;
   /** Time at which the worker last reported its peer connections. */
   peersAt: number;
   /** This boot's latest store report and the time of its first one, or null if there has been none. */
-  store: { report: WorkerReportOf<'store'>; heardAt: number } | null;
+  store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
   /** Reason why the store is not trusted and will not get a vote, or '' if there is none. */
-  doubt: string;
+  distrustReason: string;
   /** Why its store must be replaced although it still votes; '' if it need not. */
   retirement: string;
   /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
@@ -65,10 +65,10 @@ export interface WorkerRecord {
   /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
   lostBy: 'refusal' | 'silence' | null;
   /** End of the grace period for a worker that became unresponsive together with all others. */
-  awaitedUntil: number;
+  graceUntil: number;
 }
 
-function newFacts(id: WorkerId, now: number): WorkerRecord {
+function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
   return {
     id,
     expected: null,
@@ -77,7 +77,7 @@ function newFacts(id: WorkerId, now: number): WorkerRecord {
     storeId: '',
     bootCount: 0,
     runId: '',
-    heardAt: now,
+    lastSeenAt: now,
     ringVersion: 0,
     ringSentAt: -Infinity,
     access: null,
@@ -86,12 +86,12 @@ function newFacts(id: WorkerId, now: number): WorkerRecord {
     complete: false,
     compared: false,
     completeReports: 0,
-    reportAskedAt: -Infinity,
+    reportRequestedAt: -Infinity,
     replicas: new Map(),
     peers: new Map(),
     peersAt: -Infinity,
     store: null,
-    doubt: '',
+    distrustReason: '',
     retirement: '',
     isOfAnotherCluster: false,
     leaving: false,
@@ -101,7 +101,7 @@ function newFacts(id: WorkerId, now: number): WorkerRecord {
     deadAt: null,
     missed: false,
     lostBy: null,
-    awaitedUntil: -Infinity,
+    graceUntil: -Infinity,
   };
 }
 
@@ -123,26 +123,27 @@ export class WorkerDirectory {
     const known = this.workers.get(id);
     if (known !== undefined) return known;
     if (this.workers.size >= workersMax) return undefined;
-    const facts = newFacts(id, now);
-    this.workers.set(id, facts);
-    return facts;
+    const worker = createWorkerRecord(id, now);
+    this.workers.set(id, worker);
+    return worker;
   }
 
   expect(expectations: readonly ExpectedWorker[], now: number): void {
     const ids = new Set(expectations.map((expectation) => expectation.id));
-    for (const facts of this.workers.values()) {
-      if (!ids.has(facts.id)) facts.expected = null;
+    for (const worker of this.workers.values()) {
+      if (!ids.has(worker.id)) worker.expected = null;
     }
     for (const expectation of expectations) {
-      const facts = this.ensure(expectation.id, now);
-      if (facts !== undefined) facts.expected = expectation;
+      const worker = this.ensure(expectation.id, now);
+      if (worker !== undefined) worker.expected = expectation;
     }
   }
 
   /** Removes the workers that are neither expected, connected nor members of the ring. */
-  forget(isNamed: (id: WorkerId) => boolean): void {
-    for (const facts of this.workers.values()) {
-      if (facts.expected === null && !facts.connected && !isNamed(facts.id)) this.workers.delete(facts.id);
+  prune(isNamed: (id: WorkerId) => boolean): void {
+    for (const worker of this.workers.values()) {
+      if (worker.expected === null && !worker.connected && !isNamed(worker.id))
+        this.workers.delete(worker.id);
     }
   }
 }
@@ -151,102 +152,107 @@ export class WorkerDirectory {
  * Returns false for a stale message, which is not from the boot on the open connection or, without a
  * connection, is from an earlier boot of the known store.
  */
-export function isFromCurrentBoot(facts: WorkerRecord, storeId: string, bootCount: number): boolean {
-  if (facts.connected) return facts.storeId === storeId && facts.bootCount === bootCount;
-  return facts.storeId !== storeId || bootCount >= facts.bootCount;
+export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCount: number): boolean {
+  if (worker.connected) return worker.storeId === storeId && worker.bootCount === bootCount;
+  return worker.storeId !== storeId || bootCount >= worker.bootCount;
 }
 
 /**
  * Records the worker's current store and boot. If they have changed, the state of the old boot is discarded.
  */
-export function recordWorkerIdentity(facts: WorkerRecord, storeId: string, bootCount: number): void {
-  if (facts.storeId === storeId && facts.bootCount === bootCount) return;
-  facts.storeId = storeId;
-  facts.bootCount = bootCount;
-  facts.runId = '';
-  facts.complete = false;
-  facts.compared = false;
-  facts.replicas = new Map();
-  facts.peers = new Map();
-  facts.ringVersion = 0;
-  facts.access = null;
-  facts.accessSentAt = -Infinity;
-  facts.rejectedConfiguration = [];
-  facts.store = null;
-  facts.doubt = '';
-  facts.retirement = '';
-  facts.isOfAnotherCluster = false;
-  facts.leaving = false;
-  facts.diskFull = false;
+export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, bootCount: number): void {
+  if (worker.storeId === storeId && worker.bootCount === bootCount) return;
+  worker.storeId = storeId;
+  worker.bootCount = bootCount;
+  worker.runId = '';
+  worker.complete = false;
+  worker.compared = false;
+  worker.replicas = new Map();
+  worker.peers = new Map();
+  worker.ringVersion = 0;
+  worker.access = null;
+  worker.accessSentAt = -Infinity;
+  worker.rejectedConfiguration = [];
+  worker.store = null;
+  worker.distrustReason = '';
+  worker.retirement = '';
+  worker.isOfAnotherCluster = false;
+  worker.leaving = false;
+  worker.diskFull = false;
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
-export function recordContact(facts: WorkerRecord, via: WorkerId | null, now: number): void {
-  facts.heardAt = Math.max(facts.heardAt, now);
-  if (via === null || !facts.connected) facts.via = via;
-  facts.liveness = 'alive';
-  facts.deadAt = null;
+export function recordContact(worker: WorkerRecord, via: WorkerId | null, now: number): void {
+  worker.lastSeenAt = Math.max(worker.lastSeenAt, now);
+  if (via === null || !worker.connected) worker.via = via;
+  worker.liveness = 'alive';
+  worker.deadAt = null;
 }
 
 /** Merges a heartbeat with all replicas or only the changed ones. Returns whether anything has changed. */
 export function mergeHeartbeat(
-  facts: WorkerRecord,
+  worker: WorkerRecord,
   heartbeat: WorkerReportOf<'heartbeat'>,
   now: number,
 ): boolean {
-  const before = summary(facts);
-  recordWorkerIdentity(facts, heartbeat.storeId, heartbeat.bootCount);
-  if (facts.runId !== heartbeat.runId) {
-    facts.complete = false;
-    facts.replicas = new Map();
-    facts.runId = heartbeat.runId;
+  const before = summary(worker);
+  recordWorkerIdentity(worker, heartbeat.storeId, heartbeat.bootCount);
+  if (worker.runId !== heartbeat.runId) {
+    worker.complete = false;
+    worker.replicas = new Map();
+    worker.runId = heartbeat.runId;
   }
   if (heartbeat.full) {
-    facts.replicas = new Map();
-    facts.complete = true;
-    facts.completeReports += 1;
+    worker.replicas = new Map();
+    worker.complete = true;
+    worker.completeReports += 1;
   }
-  for (const replica of heartbeat.replicas) facts.replicas.set(replica.partition, replica);
-  for (const partition of heartbeat.deleted) facts.replicas.delete(partition);
-  facts.ringVersion = heartbeat.ringVersion;
-  facts.leaving = heartbeat.leaving;
-  if (heartbeat.diskFull && !facts.diskFull) facts.diskFullSince = now;
-  facts.diskFull = heartbeat.diskFull;
+  for (const replica of heartbeat.replicas) worker.replicas.set(replica.partition, replica);
+  for (const partition of heartbeat.deleted) worker.replicas.delete(partition);
+  worker.ringVersion = heartbeat.ringVersion;
+  worker.leaving = heartbeat.leaving;
+  if (heartbeat.diskFull && !worker.diskFull) worker.diskFullSince = now;
+  worker.diskFull = heartbeat.diskFull;
   const peers = new Map<WorkerId, PeerConnectivity>();
   for (const { id, connected } of heartbeat.peers) peers.set(id, { connected });
-  const peersChanged = [...peers].some(([id, view]) => facts.peers.get(id)?.connected !== view.connected);
-  facts.peers = peers;
-  facts.peersAt = now;
+  const peersChanged = [...peers].some(([id, view]) => worker.peers.get(id)?.connected !== view.connected);
+  worker.peers = peers;
+  worker.peersAt = now;
   const replicasChanged = heartbeat.replicas.length > 0 || heartbeat.deleted.length > 0;
-  return replicasChanged || peersChanged || before !== summary(facts);
+  return replicasChanged || peersChanged || before !== summary(worker);
 }
 
-function summary(facts: WorkerRecord): string {
-  return [facts.runId, facts.ringVersion, facts.leaving, facts.diskFull, facts.complete].join();
+function summary(worker: WorkerRecord): string {
+  return [worker.runId, worker.ringVersion, worker.leaving, worker.diskFull, worker.complete].join();
 }
 
 /** Returns whether the worker is alive or only suspected, and runs with this trusted local store. */
-export function isWorkerUp(facts: WorkerRecord | undefined, identity: ReplicaIdentity): boolean {
-  if (facts?.storeId !== identity.storeId || facts.doubt !== '') return false;
-  return facts.liveness === 'alive' || facts.liveness === 'suspected';
+export function isWorkerUp(worker: WorkerRecord | undefined, identity: ReplicaIdentity): boolean {
+  if (worker?.storeId !== identity.storeId || worker.distrustReason !== '') return false;
+  return worker.liveness === 'alive' || worker.liveness === 'suspected';
 }
 
 /** Returns whether this store's promises have been compared with the ring since the worker started. */
-export function arePromisesChecked(facts: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
-  return facts?.storeId === storeId && facts.compared;
+export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
+  return worker?.storeId === storeId && worker.compared;
 }
 
 /** Returns whether the worker can take on a role: it is alive, is staying and has free disk space. */
-export function isEligibleForRole(facts: WorkerRecord | undefined): boolean {
-  return facts?.liveness === 'alive' && !facts.leaving && !facts.diskFull && facts.expected?.wish === 'stay';
+export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
+  return (
+    worker?.liveness === 'alive' &&
+    !worker.leaving &&
+    !worker.diskFull &&
+    worker.expected?.desiredState === 'stay'
+  );
 }
 
 /** Returns whether the worker is fit and has reported all its replicas, so nothing about it is pending. */
-export function isWorkerStable(facts: WorkerRecord): boolean {
-  return isEligibleForRole(facts) && facts.complete;
+export function isWorkerStable(worker: WorkerRecord): boolean {
+  return isEligibleForRole(worker) && worker.complete;
 }
 
 /** Returns whether the worker's store has been checked against the known state and may vote. */
-export function isLocalStoreVerified({ store, doubt }: WorkerRecord): boolean {
-  return doubt === '' && store?.report.votes === true;
+export function isLocalStoreVerified({ store, distrustReason }: WorkerRecord): boolean {
+  return distrustReason === '' && store?.report.votes === true;
 }

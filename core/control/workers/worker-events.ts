@@ -15,40 +15,40 @@ import {
 } from './worker-directory.js';
 
 export class WorkerEventHandler {
-  constructor(private readonly parts: ControllerComponents) {}
+  constructor(private readonly components: ControllerComponents) {}
 
   expected(expectations: readonly ExpectedWorker[], now: number): void {
-    const { workers, detector, requests, schedule } = this.parts;
-    const before = new Map(workers.all().map((facts) => [facts.id, facts.expected?.ready ?? null]));
+    const { workers, detector, requests, schedule } = this.components;
+    const before = new Map(workers.all().map((worker) => [worker.id, worker.expected?.ready ?? null]));
     workers.expect(expectations, now);
     for (const { id, ready } of expectations) {
-      const facts = workers.get(id);
-      if (ready === false && before.get(id) !== false && facts !== undefined) detector.suspect(facts, now);
+      const worker = workers.get(id);
+      if (ready === false && before.get(id) !== false && worker !== undefined) detector.suspect(worker, now);
     }
-    schedule.planAtOnce();
+    schedule.planImmediately();
     requests.connect();
   }
 
   connected(id: WorkerId, storeId: string, bootCount: number, now: number): void {
-    const { workers, requests, schedule } = this.parts;
-    const facts = workers.ensure(id, now);
-    if (facts === undefined) return;
-    facts.connected = false;
-    recordWorkerIdentity(facts, storeId, bootCount);
-    facts.connected = true;
-    facts.complete = false;
-    this.heardOf(facts, null, now);
-    schedule.planAtOnce();
-    requests.askForAll(facts, now);
-    if (facts.ringVersion < requests.publishedVersion) requests.sendRing(facts, now);
+    const { workers, requests, schedule } = this.components;
+    const worker = workers.ensure(id, now);
+    if (worker === undefined) return;
+    worker.connected = false;
+    recordWorkerIdentity(worker, storeId, bootCount);
+    worker.connected = true;
+    worker.complete = false;
+    this.handleContact(worker, null, now);
+    schedule.planImmediately();
+    requests.requestFullReport(worker, now);
+    if (worker.ringVersion < requests.publishedVersion) requests.sendRing(worker, now);
   }
 
-  private heardOf(facts: WorkerRecord, via: WorkerId | null, now: number): void {
-    const { id: worker, deadAt } = facts;
-    const back = hasRecovered(facts, this.parts.document.record);
-    this.parts.detector.heard(facts, via, now);
-    if (back)
-      this.parts.logEvent('worker back', {
+  private handleContact(workerRecord: WorkerRecord, via: WorkerId | null, now: number): void {
+    const { id: worker, deadAt } = workerRecord;
+    const isRecovered = hasRecovered(workerRecord, this.components.updater.record);
+    this.components.detector.handleContact(workerRecord, via, now);
+    if (isRecovered)
+      this.components.logEvent('worker back', {
         event: 'worker_recovered',
         worker,
         awayMs: Math.round(now - (deadAt ?? now)),
@@ -56,51 +56,51 @@ export class WorkerEventHandler {
   }
 
   disconnected(id: WorkerId, now: number): void {
-    const { workers, detector, measured, schedule } = this.parts;
-    const facts = workers.get(id);
-    if (facts === undefined) return;
-    facts.connected = false;
-    schedule.planAtOnce();
-    measured.streamEnded(facts, now);
-    detector.suspect(facts, now);
+    const { workers, detector, stats, schedule } = this.components;
+    const worker = workers.get(id);
+    if (worker === undefined) return;
+    worker.connected = false;
+    schedule.planImmediately();
+    stats.connectionClosed(worker, now);
+    detector.suspect(worker, now);
   }
 
   reported(id: WorkerId, report: WorkerReport, via: WorkerId | null, now: number): void {
-    const { workers, document, origin, reconfigurations, requests, schedule, stores } = this.parts;
-    const facts = workers.ensure(id, now);
-    if (facts === undefined) return;
-    if ('bootCount' in report && !isFromCurrentBoot(facts, report.storeId, report.bootCount)) return;
+    const { workers, updater, initializer, reconfigurations, requests, schedule, stores } = this.components;
+    const worker = workers.ensure(id, now);
+    if (worker === undefined) return;
+    if ('bootCount' in report && !isFromCurrentBoot(worker, report.storeId, report.bootCount)) return;
     // Late messages from a closed connection do not revive a dead worker.
-    if (via !== null || facts.connected || facts.liveness !== 'dead') this.heardOf(facts, via, now);
+    if (via !== null || worker.connected || worker.liveness !== 'dead') this.handleContact(worker, via, now);
     switch (report.type) {
       case 'heartbeat':
         // Plan on the next tick, so that changes from several workers are handled together.
-        if (mergeHeartbeat(facts, report, now)) schedule.planWithNextTick();
-        requests.askAgain(facts, now);
-        return document.sawReplicas(facts, now);
+        if (mergeHeartbeat(worker, report, now)) schedule.planWithNextTick();
+        requests.refreshReport(worker, now);
+        return updater.observeReplicas(worker, now);
       case 'store':
-        if (stores.heard(facts, report, now)) document.reload(now);
-        document.sawReplicas(facts, now);
-        if (!report.votes) schedule.planAtOnce();
+        if (stores.recordReport(worker, report, now)) updater.reload(now);
+        updater.observeReplicas(worker, now);
+        if (!report.votes) schedule.planImmediately();
         return;
       case 'access':
-        facts.access = { version: report.version, hash: report.hash };
+        worker.access = { version: report.version, hash: report.hash };
         return;
       case 'configuration':
-        facts.rejectedConfiguration = report.rejected;
+        worker.rejectedConfiguration = report.rejected;
         return;
       case 'fenced':
-        document.sawPromises(facts, 0, report.items, now);
-        reconfigurations.answered(id, report, now);
+        updater.observePromises(worker, 0, report.items, now);
+        reconfigurations.handleResponse(id, report, now);
         break;
       case 'leading':
       case 'writesPaused':
-        reconfigurations.answered(id, report, now);
+        reconfigurations.handleResponse(id, report, now);
         break;
       case 'mark':
-        return this.parts.marks.answered(id, report, now);
+        return this.components.cuts.handleReport(id, report, now);
       case 'restore':
-        origin.fromBackup?.answered(id, report);
+        initializer.fromBackup?.handleResponse(id, report);
         schedule.planWithNextTick();
         break;
       case 'relayed':
@@ -110,15 +110,15 @@ export class WorkerEventHandler {
         // These reports are unwrapped or routed elsewhere before they reach the state machine.
         return;
       case 'probed':
-        recordWorkerIdentity(facts, report.storeId, report.bootCount);
-        if (via !== null && !facts.compared) requests.askForRing(facts, now);
+        recordWorkerIdentity(worker, report.storeId, report.bootCount);
+        if (via !== null && !worker.compared) requests.requestRing(worker, now);
         break;
       case 'ringReply':
-        origin.answered(id, report);
-        document.sawHighestPromise(facts, report.highestEpoch, now);
-        schedule.planAtOnce();
+        initializer.handleResponse(id, report);
+        updater.observeHighestPromise(worker, report.highestEpoch, now);
+        schedule.planImmediately();
         break;
     }
-    this.parts.sweep();
+    this.components.sweep();
   }
 }

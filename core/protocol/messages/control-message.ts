@@ -121,7 +121,7 @@ const compared = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
   /** Why the local store may not vote, or '' if it may. */
-  doubt: ascii(256),
+  distrustReason: ascii(256),
   /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
   isOfAnotherCluster: boolean,
   /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
@@ -147,7 +147,7 @@ const remove = struct({
  * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
  * space and every partition has an in-sync quorum on other workers.
  */
-const deletePutAside = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
+const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
 
 /**
  * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
@@ -183,7 +183,7 @@ export const controlRequestCodec = taggedUnion({
   compared,
   giveUp,
   remove,
-  deletePutAside,
+  deleteQuarantined,
   believe,
   mark: cutRequestCodec,
   restore: restoreRequestCodec,
@@ -260,11 +260,14 @@ const store = struct({
   /** True if a controller has verified the local store. */
   votes: boolean,
   /** Why the local store is distrusted or must be replaced, or '' if neither applies. */
-  doubt: ascii(256),
+  distrustReason: ascii(256),
   /** True if data could not be stored for lack of disk space. */
   hasDiskPressure: boolean,
   /** Quarantined local stores in the same data directory, oldest first. */
-  putAside: list(struct({ number: u32, bytes: positionCodec, isKept: boolean }), maxReportedQuarantines),
+  quarantined: list(
+    struct({ number: u32, bytes: positionCodec, isRetained: boolean }),
+    maxReportedQuarantines,
+  ),
 });
 
 /** The response to a fence: the promises made, and the log state needed for leader selection. */

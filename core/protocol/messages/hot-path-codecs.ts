@@ -176,20 +176,20 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
 };
 
 /** Size of the fixed fields between the version and the reason in a `writeReplyCodec`. */
-const writeFactsBytes = 1 + 1 + 2 + 8;
+const writeReplyFixedBytes = 1 + 1 + 2 + 8;
 
 export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
   write(writer, message) {
     positionCodec.write(writer, message.id);
     writeResultCodec.write(writer, message.result);
     writeVersion(writer, message.version);
-    const view = writer.reserve(writeFactsBytes);
+    const view = writer.reserve(writeReplyFixedBytes);
     const { at } = writer;
     view.setUint8(at, message.created ? 1 : 0);
     view.setUint8(at + 1, message.replayed ? 1 : 0);
     putPartition(view, at + 2, message.acks);
     putPosition(view, at + 4, message.ringVersion);
-    writer.at = at + writeFactsBytes;
+    writer.at = at + writeReplyFixedBytes;
     notAppliedReasonCodec.write(writer, message.reason);
     detailTextCodec.write(writer, message.detail);
   },
@@ -197,7 +197,7 @@ export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
     const id = positionCodec.read(reader);
     const result = writeResultCodec.read(reader);
     const found = readVersion(reader);
-    const at = reader.skip(writeFactsBytes);
+    const at = reader.skip(writeReplyFixedBytes);
     const { view } = reader;
     return {
       type: 'writeReply',

@@ -26,7 +26,7 @@ export interface BootRecord {
   bootCount: number;
   runId: string;
   /** Position of the local store at the start of the boot. See `Log.position`. */
-  begunAt: number;
+  startPosition: number;
 }
 
 /** The log position that a peer's local store has acknowledged as durable. */
@@ -47,8 +47,8 @@ export type LogCommand =
   | { type: 'append'; partition: number; epoch: number; entries: Entry[] }
   /**
    * Atomically makes the log match the leader's: truncates it after `cutTo`, appends `entries`, and sets the
-   * synced epoch and `epochStarts`. With `copy`, the log is emptied first and starts after `copy.atSeq`,
-   * which equals `cutTo`. Rejected below the promise. Without `copy`, `epoch` must be above the synced epoch,
+   * synced epoch and `epochStarts`. With `snapshot`, the log is emptied first and starts after `snapshot.atSeq`,
+   * which equals `cutTo`. Rejected below the promise. Without `snapshot`, `epoch` must be above the synced epoch,
    * because a log is never truncated within its synced epoch.
    */
   | {
@@ -58,7 +58,7 @@ export type LogCommand =
       cutTo: number;
       epochStarts: EpochStart[];
       entries: Entry[];
-      copy: { number: number; atSeq: number } | null;
+      snapshot: { number: number; atSeq: number } | null;
     }
   /**
    * Records commit positions and peer acknowledgements. They are not urgent and are written with the next

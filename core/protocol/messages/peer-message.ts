@@ -104,14 +104,14 @@ const report = struct({
   lastSeq: positionCodec,
   appliedSeq: positionCodec,
   /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
-  wantsCopy: boolean,
+  wantsSnapshot: boolean,
   /** A snapshot that is durably staged and is waiting for the entries that follow it. */
   staged: optional(struct({ number: positionCodec, atSeq: positionCodec })),
 });
 
 /**
  * Leader to receiver: one segment of the log after `cutTo`. The receiver buffers the segments. The last one
- * carries `epochStarts` and makes the receiver synced in `epoch`. `copyNumber` identifies the staged snapshot
+ * carries `epochStarts` and makes the receiver synced in `epoch`. `snapshotNumber` identifies the staged snapshot
  * that the entries follow, or is 0 if there is none.
  */
 const sync = struct({
@@ -122,7 +122,7 @@ const sync = struct({
   entries: list(entryBytesCodec, entriesMax),
   last: boolean,
   epochStarts: epochStartsCodec,
-  copyNumber: positionCodec,
+  snapshotNumber: positionCodec,
 });
 
 const releaseLeases = struct({ partition: partitionCodec, epoch: positionCodec });
@@ -274,10 +274,10 @@ const ownStore = struct({
   runs: bootHistoryCodec,
 });
 /**
- * The result of verifying the receiver's local store against the sender's records. `doubt` describes the
+ * The result of verifying the receiver's local store against the sender's records. `distrustReason` describes the
  * mismatch, or is '' if there is none.
  */
-const compared = struct({ storeId: identifierCodec, runId: identifierCodec, doubt: shortTextCodec });
+const compared = struct({ storeId: identifierCodec, runId: identifierCodec, distrustReason: shortTextCodec });
 
 /**
  * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which

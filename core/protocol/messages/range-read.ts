@@ -109,15 +109,15 @@ export function truncateChunk(
 /** Maximum length of a range bound, in bytes: the longest key plus one byte (see `positionAfterKey`). */
 export const maxRangeBoundBytes = 1_025;
 export const delimiterBytesMax = 255;
-const place = bytes(maxRangeBoundBytes);
+const boundCodec = bytes(maxRangeBoundBytes);
 const partitionsMax = 65_536;
 const rowsMax = 65_536;
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({
   partitions: list(struct({ partition: partitionCodec, epoch: positionCodec }), partitionsMax),
-  start: place,
-  end: optional(place),
+  start: boundCodec,
+  end: optional(boundCodec),
   wanted: stringEnum(['keys', 'values', 'count']),
   isReverse: boolean,
   /** `limit` and `bytesMax` apply to all partitions together. */
@@ -125,7 +125,7 @@ export const rangeRequestCodec = struct({
   bytesMax: u32,
   consistency: consistencyCodec,
   /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
-  prefix: place,
+  prefix: boundCodec,
   delimiter: bytes(delimiterBytesMax),
 });
 export type RangeRequest = Decoded<typeof rangeRequestCodec>;
@@ -133,7 +133,7 @@ export type RangeRequest = Decoded<typeof rangeRequestCodec>;
 export const rangeResponseCodec = struct({
   rows: list(
     struct({
-      key: place,
+      key: boundCodec,
       version: optionalVersionCodec,
       contentType: shortTextCodec,
       value: entryBytesCodec,
@@ -141,7 +141,7 @@ export const rangeResponseCodec = struct({
     rowsMax,
   ),
   count: positionCodec,
-  next: optional(place),
+  next: optional(boundCodec),
   /** Partitions that could not be read and are missing from the result. */
   refused: list(
     struct({ partition: partitionCodec, reason: notAppliedReasonCodec, detail: detailTextCodec }),

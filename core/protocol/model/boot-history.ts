@@ -17,16 +17,16 @@ export interface LastKnownBoot {
 }
 
 /**
- * Returns why a local store with the boot history `runs` is a stale version of the one that reported `heard`,
+ * Returns why a local store with the boot history `runs` is a stale version of the one that reported `lastKnown`,
  * or '' if it may be current. The position never decreases within a boot, and each boot starts at the
  * position that the previous one reached.
  */
-export function detectStaleDisk(heard: LastKnownBoot, runs: readonly BootRecord[]): string {
+export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRecord[]): string {
   if (!isRuleEnabled('stale-disk-has-no-vote')) return '';
-  if (!isBootInHistory(heard, runs)) return 'it is an older image: it lacks a run that was seen';
-  const at = runs.findIndex(({ runId }) => runId === heard.runId);
+  if (!isBootInHistory(lastKnown, runs)) return 'it is an older image: it lacks a run that was seen';
+  const at = runs.findIndex(({ runId }) => runId === lastKnown.runId);
   const next = at < 0 ? undefined : runs[at + 1];
-  const isShort = next !== undefined && next.begunAt < heard.position;
+  const isShort = next !== undefined && next.startPosition < lastKnown.position;
   return isShort ? 'it is an older image: it lacks what it had written' : '';
 }
 

@@ -5,7 +5,7 @@
  *
  *   3f9c…e1.@deployment-id.cfg.rpo
  *
- * The deployment ID (`home`) identifies the location of the ring store. It is passed to the process at
+ * The deployment ID (`deploymentId`) identifies the location of the ring store. It is passed to the process at
  * startup and never read from disk, so a clone of a cluster that is started elsewhere does not inherit it.
  * Capabilities (`Capability`) list the kinds of messages that the process supports.
  */
@@ -28,32 +28,36 @@ export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
  * would withhold store commands, peer requests, backups, the access policy and partitions from a process that
  * omits them. Advertise them for as long as a rolling upgrade from 0.2.0 is supported.
  */
-const baselineAbilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
+const baselineCapabilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
 
 /** The capabilities of this release, in addition to the baseline. */
 export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'idem', 'tx'];
 
 const separator = '.';
-const homeMark = '@';
+const deploymentPrefix = '@';
 const runIdLengthMax = 128;
 /** Minimum length of the random part: 64 bits in hexadecimal. */
 const randomLengthMin = 16;
-const homePattern = /^[\w-]{0,64}$/;
+const deploymentIdPattern = /^[\w-]{0,64}$/;
 
 /** Returns whether `text` is a valid deployment ID. */
 export function isDeploymentId(text: string): boolean {
-  return homePattern.test(text);
+  return deploymentIdPattern.test(text);
 }
 
 /**
  * Builds a run ID. The random part is shortened if a long home would exceed the maximum length.
  *
- * @param home - The deployment ID, or '' if there is none.
+ * @param deploymentId - The deployment ID, or '' if there is none.
  */
-export function formatBootId(random: string, home: string, abilities: readonly Capability[]): string {
-  assert(isDeploymentId(home), 'a home is a short text of letters, digits, _ and -');
-  const parts = home === '' ? [] : [`${homeMark}${home}`];
-  const suffix = ['', ...parts, ...baselineAbilities, ...abilities].join(separator);
+export function formatBootId(
+  random: string,
+  deploymentId: string,
+  capabilities: readonly Capability[],
+): string {
+  assert(isDeploymentId(deploymentId), 'a home is a short text of letters, digits, _ and -');
+  const parts = deploymentId === '' ? [] : [`${deploymentPrefix}${deploymentId}`];
+  const suffix = ['', ...parts, ...baselineCapabilities, ...capabilities].join(separator);
   const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
   assert(runId.length <= runIdLengthMax, 'a run id fits its field');
   return runId;
@@ -61,13 +65,13 @@ export function formatBootId(random: string, home: string, abilities: readonly C
 
 /** Returns the deployment ID in a run ID, or '' if it has none. */
 export function parseDeploymentId(runId: string): string {
-  const home = runId.split(separator).find((part, at) => at > 0 && part.startsWith(homeMark));
-  return home?.slice(homeMark.length) ?? '';
+  const deploymentId = runId.split(separator).find((part, at) => at > 0 && part.startsWith(deploymentPrefix));
+  return deploymentId?.slice(deploymentPrefix.length) ?? '';
 }
 
 /** Returns whether a run ID advertises a capability. */
-export function hasCapability(runId: string, ability: Capability): boolean {
-  return runId.split(separator).indexOf(ability) > 0;
+export function hasCapability(runId: string, capability: Capability): boolean {
+  return runId.split(separator).indexOf(capability) > 0;
 }
 
 /**

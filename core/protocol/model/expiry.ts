@@ -43,7 +43,7 @@ export function dataKeyOf(name: Uint8Array): Uint8Array {
   return dataKeyOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
 }
 
-function named(kind: number, text: string, key: Uint8Array): Uint8Array {
+function buildInternalKey(kind: number, text: string, key: Uint8Array): Uint8Array {
   const name = new Uint8Array(2 + text.length + key.length);
   name[1] = kind;
   for (let at = 0; at < text.length; at += 1) name[2 + at] = text.charCodeAt(at);
@@ -53,12 +53,12 @@ function named(kind: number, text: string, key: Uint8Array): Uint8Array {
 
 /** Returns the internal key of the expiry record of `key`. */
 export function expiryRecordKey(key: Uint8Array): Uint8Array {
-  return named(byKey, '', key);
+  return buildInternalKey(byKey, '', key);
 }
 
 /** Returns the internal key of the expiry index entry for `key` at log time `at`. */
 export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
-  return named(byDeadline, String(at).padStart(digits, '0'), key);
+  return buildInternalKey(byDeadline, String(at).padStart(digits, '0'), key);
 }
 
 /**
@@ -73,15 +73,15 @@ export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8A
 }
 
 export function formatExpiryRecord({ at, ttlMs, version, owner }: ExpiryRecord): Uint8Array {
-  const behind = owner === undefined ? '' : ` ${owner}`;
-  const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${behind}`;
+  const suffix = owner === undefined ? '' : ` ${owner}`;
+  const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${suffix}`;
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
 export function parseExpiryRecord(value: Uint8Array): ExpiryRecord {
   const text = toKeyString(value);
   const [at = 0, ttlMs = 0, epoch = 0, seq = 0] = text.split(/[ -]/, 4).map(Number);
-  const deadline = { at, ttlMs, version: { epoch, seq } };
+  const expiry = { at, ttlMs, version: { epoch, seq } };
   const ownerAt = text.indexOf(' ', text.indexOf('-'));
-  return ownerAt < 0 ? deadline : { ...deadline, owner: text.slice(ownerAt + 1) };
+  return ownerAt < 0 ? expiry : { ...expiry, owner: text.slice(ownerAt + 1) };
 }

@@ -42,7 +42,7 @@ export interface WriteOperation {
   /** The decoded `value` of a transaction. */
   transaction?: Transaction;
   /** True if the partition may contain dependent keys. Checked when a key is deleted or expires. */
-  mayHaveTies?: boolean;
+  mayHaveDependents?: boolean;
   /**
    * Makes the reads of a transaction version-only: returned rows have no value or content type, so the log
    * entry and the idempotency record do not grow with the value. It is not part of the request's fingerprint,
@@ -59,7 +59,7 @@ export interface WriteOperation {
  */
 export interface WriteTimes {
   acceptedAt: number;
-  handedOutAt: number;
+  submittedAt: number;
   quorumAt: number;
 }
 

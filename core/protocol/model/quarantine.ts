@@ -7,7 +7,7 @@ export interface QuarantinedStore {
   number: number;
   bytes: number;
   /** True if it may hold the only copy of some data. Such a local store is never deleted automatically. */
-  isKept: boolean;
+  isRetained: boolean;
 }
 
 export interface QuarantineTotals {
@@ -23,7 +23,7 @@ export interface QuarantineTotals {
 
 /** Returns the count and total size of quarantined local stores. */
 export function quarantineTotals(found: readonly QuarantinedStore[]): QuarantineTotals {
-  const kept = found.filter(({ isKept }) => isKept);
+  const kept = found.filter(({ isRetained }) => isRetained);
   const sum = (stores: readonly QuarantinedStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);
   return { count: found.length, bytes: sum(found), retainedCount: kept.length, retainedBytes: sum(kept) };
 }

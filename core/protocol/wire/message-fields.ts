@@ -12,7 +12,7 @@ export const entriesMax = 65_536;
 export const identifierCodec = ascii(128);
 /** Codec for the most recent boots of a local store, ending with the current one. */
 export const bootHistoryCodec = list(
-  struct({ bootCount: positionCodec, runId: identifierCodec, begunAt: positionCodec }),
+  struct({ bootCount: positionCodec, runId: identifierCodec, startPosition: positionCodec }),
   64,
 );
 export const partitionCodec = u16;

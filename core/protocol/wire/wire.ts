@@ -95,11 +95,11 @@ export class Reader {
  * the formatting that two branches share into the fast path.
  */
 
-function isNoSuch(value: number, what: string): WireError {
+function invalidValueError(value: number, what: string): WireError {
   return new WireError(`${value} is not a ${what}`);
 }
 
-function isTooMuch(count: number, what: string, countMax: number): WireError {
+function limitError(count: number, what: string, countMax: number): WireError {
   return new WireError(`${count} ${what} are over ${countMax}`);
 }
 
@@ -109,7 +109,8 @@ function unsigned(width: 1 | 2 | 4): Codec<number> {
   const max = numberMax[width];
   return {
     write(writer, value) {
-      if (!Number.isInteger(value) || value < 0 || value > max) throw isNoSuch(value, `u${width * 8}`);
+      if (!Number.isInteger(value) || value < 0 || value > max)
+        throw invalidValueError(value, `u${width * 8}`);
       const view = writer.reserve(width);
       if (width === 1) view.setUint8(writer.at, value);
       else if (width === 2) view.setUint16(writer.at, value);
@@ -131,13 +132,13 @@ export const u32 = unsigned(4);
 function float64(isValid: (value: number) => boolean, name: string): Codec<number> {
   return {
     write(writer, value) {
-      if (!isValid(value)) throw isNoSuch(value, name);
+      if (!isValid(value)) throw invalidValueError(value, name);
       writer.reserve(8).setFloat64(writer.at, value);
       writer.at += 8;
     },
     read(reader) {
       const value = reader.view.getFloat64(reader.skip(8));
-      if (!isValid(value)) throw isNoSuch(value, name);
+      if (!isValid(value)) throw invalidValueError(value, name);
       return value;
     },
   };
@@ -149,40 +150,40 @@ function float64(isValid: (value: number) => boolean, name: string): Codec<numbe
  */
 
 export function putPartition(view: DataView, at: number, value: number): void {
-  if (!Number.isInteger(value) || value < 0 || value > numberMax[2]) throw isNoSuch(value, 'u16');
+  if (!Number.isInteger(value) || value < 0 || value > numberMax[2]) throw invalidValueError(value, 'u16');
   view.setUint16(at, value);
 }
 
 export function putCount(view: DataView, at: number, value: number): void {
-  if (!Number.isInteger(value) || value < 0 || value > numberMax[4]) throw isNoSuch(value, 'u32');
+  if (!Number.isInteger(value) || value < 0 || value > numberMax[4]) throw invalidValueError(value, 'u32');
   view.setUint32(at, value);
 }
 
 export function putPosition(view: DataView, at: number, value: number): void {
-  if (!isPosition(value)) throw isNoSuch(value, 'position');
+  if (!isPosition(value)) throw invalidValueError(value, 'position');
   view.setFloat64(at, value);
 }
 
 export function getPosition(view: DataView, at: number): number {
   const value = view.getFloat64(at);
-  if (!isPosition(value)) throw isNoSuch(value, 'position');
+  if (!isPosition(value)) throw invalidValueError(value, 'position');
   return value;
 }
 
 export function putTime(view: DataView, at: number, value: number): void {
-  if (!Number.isFinite(value)) throw isNoSuch(value, 'time');
+  if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
   view.setFloat64(at, value);
 }
 
 export function getTime(view: DataView, at: number): number {
   const value = view.getFloat64(at);
-  if (!Number.isFinite(value)) throw isNoSuch(value, 'time');
+  if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
   return value;
 }
 
 export function getBoolean(view: DataView, at: number): boolean {
   const value = view.getUint8(at);
-  if (value > 1) throw isNoSuch(value, 'boolean');
+  if (value > 1) throw invalidValueError(value, 'boolean');
   return value === 1;
 }
 
@@ -199,7 +200,7 @@ export const boolean: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, value ? 1 : 0),
   read(reader) {
     const value = u8.read(reader);
-    if (value > 1) throw isNoSuch(value, 'boolean');
+    if (value > 1) throw invalidValueError(value, 'boolean');
     return value === 1;
   },
 };
@@ -240,13 +241,13 @@ export function ascii(lengthMax: number): Codec<string> {
 export function bytes(lengthMax: number): Codec<Uint8Array> {
   return {
     write(writer, value) {
-      if (value.length > lengthMax) throw isTooMuch(value.length, 'bytes', lengthMax);
+      if (value.length > lengthMax) throw limitError(value.length, 'bytes', lengthMax);
       u32.write(writer, value.length);
       writer.raw(value);
     },
     read(reader) {
       const length = u32.read(reader);
-      if (length > lengthMax) throw isTooMuch(length, 'bytes', lengthMax);
+      if (length > lengthMax) throw limitError(length, 'bytes', lengthMax);
       return reader.raw(length);
     },
   };
@@ -255,7 +256,7 @@ export function bytes(lengthMax: number): Codec<Uint8Array> {
 export function list<T>(item: Codec<T>, countMax: number): Codec<T[]> {
   return {
     write(writer, values) {
-      if (values.length > countMax) throw isTooMuch(values.length, 'items', countMax);
+      if (values.length > countMax) throw limitError(values.length, 'items', countMax);
       u32.write(writer, values.length);
       for (const value of values) item.write(writer, value);
     },

@@ -27,24 +27,24 @@ import {
 
 const resyncEveryMs = 2_000;
 /** How long a partition ignores snapshot offers after a transfer ran out of disk space, in milliseconds. */
-const fullRestMs = 5_000;
+const diskFullBackoffMs = 5_000;
 /**
  * Maximum pause between snapshot chunks, in milliseconds: half of the leader's idle timeout for a transfer.
  */
-const restMsMax = 5_000;
+const chunkPauseMsMax = 5_000;
 
 function newReceiver(
   epoch: number,
   leader: WorkerId,
   now: number,
-  copy: IncomingSnapshot | null,
+  snapshot: IncomingSnapshot | null,
 ): ReceiverState {
   const gathered: Entry[] = [];
-  return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, copy };
+  return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, snapshot };
 }
 
 /** Returns the time without progress after which a snapshot transfer is aborted, in milliseconds. */
-function copyTimeoutMs(limits: Limits): number {
+function snapshotTimeoutMs(limits: Limits): number {
   return 20 * limits.syncStallTimeoutMs;
 }
 
@@ -53,9 +53,9 @@ function copyTimeoutMs(limits: Limits): number {
  * exceeds the rate limit: otherwise a large value at a low rate would hit a timeout on either side, and the
  * transfer would restart indefinitely.
  */
-function restMs(bytes: number, limits: Limits): number {
+function chunkPauseMs(bytes: number, limits: Limits): number {
   const paceMs = (bytes * 1_000) / limits.maxTransferRate;
-  return Math.min(paceMs, restMsMax, copyTimeoutMs(limits) / 2);
+  return Math.min(paceMs, chunkPauseMsMax, snapshotTimeoutMs(limits) / 2);
 }
 
 /** Brings a replica in sync with its leader, from log entries or from a snapshot. */
@@ -66,28 +66,30 @@ export class FollowerCatchUp {
   ) {}
 
   /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */
-  leaderSpoke(replica: Replica, epoch: number, leader: WorkerId): void {
+  startSync(replica: Replica, epoch: number, leader: WorkerId): void {
     const { now, limits } = this.context;
     const known = replica.receiver;
     const same = known?.epoch === epoch && known.leader === leader;
     // Allow more time during a snapshot transfer: a chunk may wait for a checkpoint on either disk, and a
     // timeout restarts the transfer.
-    const timeoutMs = (known?.copy ?? null) === null ? limits.syncStallTimeoutMs : copyTimeoutMs(limits);
+    const timeoutMs =
+      (known?.snapshot ?? null) === null ? limits.syncStallTimeoutMs : snapshotTimeoutMs(limits);
     if (same && known.reported && now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.deleting) return;
-    const copy = same && known.copy?.staged === true ? known.copy : null;
-    replica.receiver = newReceiver(epoch, leader, now, copy);
+    const snapshot = same && known.snapshot?.staged === true ? known.snapshot : null;
+    replica.receiver = newReceiver(epoch, leader, now, snapshot);
     if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
   }
 
   /** Requests a snapshot from the leader to replace a corrupt table, although the log is in sync. */
   wantResync(replica: Replica, epoch: number, leader: WorkerId): void {
     const known = replica.receiver;
-    const timeoutMs = (known?.copy ?? null) === null ? resyncEveryMs : copyTimeoutMs(this.context.limits);
+    const timeoutMs =
+      (known?.snapshot ?? null) === null ? resyncEveryMs : snapshotTimeoutMs(this.context.limits);
     if (known?.reported === true && this.context.now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.log.durable.syncedEpoch !== epoch) return;
-    const copy = known?.copy?.staged === true ? known.copy : null;
-    replica.receiver = newReceiver(epoch, leader, this.context.now, copy);
+    const snapshot = known?.snapshot?.staged === true ? known.snapshot : null;
+    replica.receiver = newReceiver(epoch, leader, this.context.now, snapshot);
     this.sendReport(replica, replica.receiver);
   }
 
@@ -103,7 +105,7 @@ export class FollowerCatchUp {
   private sendReport(replica: Replica, receiver: ReceiverState): void {
     receiver.reported = true;
     const { durable } = replica.log;
-    const staged = receiver.copy?.staged === true ? receiver.copy : null;
+    const staged = receiver.snapshot?.staged === true ? receiver.snapshot : null;
     this.context.send(receiver.leader, {
       type: 'report',
       partition: replica.partition,
@@ -115,7 +117,7 @@ export class FollowerCatchUp {
       // A replica whose log was discarded may still have rows, which only a snapshot replaces. It must not
       // appear empty.
       appliedSeq: replica.lostLog ? Math.max(1, replica.log.applyingSeq) : replica.log.applyingSeq,
-      wantsCopy: replica.corrupt && durable.syncedEpoch === receiver.epoch,
+      wantsSnapshot: replica.corrupt && durable.syncedEpoch === receiver.epoch,
       staged: staged === null ? null : { number: staged.number, atSeq: staged.atSeq },
     });
   }
@@ -128,7 +130,7 @@ export class FollowerCatchUp {
     const found = this.receiverFor(from, message);
     if (found === null || found.replica.log.syncedEpoch === message.epoch) return;
     const { replica } = found;
-    if (this.context.standing.wouldLose(replica, message.throughSeq)) replica.receiver = null;
+    if (this.context.eligibility.wouldLose(replica, message.throughSeq)) replica.receiver = null;
   }
 
   /** Returns the sync in progress that a message belongs to, or null if the message is stale. */
@@ -149,8 +151,8 @@ export class FollowerCatchUp {
     const found = this.receiverFor(from, message) ?? again;
     if (found === null) return;
     const { replica, receiver } = found;
-    const copy = receiver.copy?.staged === true ? receiver.copy : null;
-    if (message.copyNumber !== (copy?.number ?? 0)) return;
+    const snapshot = receiver.snapshot?.staged === true ? receiver.snapshot : null;
+    if (message.snapshotNumber !== (snapshot?.number ?? 0)) return;
     if (receiver.gathered.length === 0) receiver.cutTo = message.cutTo;
     const expected = receiver.cutTo + receiver.gathered.length;
     if (message.cutTo !== receiver.cutTo || message.previousSeq !== expected) return;
@@ -159,7 +161,7 @@ export class FollowerCatchUp {
     receiver.progressAt = this.context.now;
     const bytes = bytesUpTo(Infinity, entries);
     receiver.gatheredBytes += bytes;
-    this.context.measured.catchUpBytesReceived += bytes;
+    this.context.stats.catchUpBytesReceived += bytes;
     receiver.gathered.push(...entries);
     // The leader may hold up to `maxApplyLagBytes` of unapplied entries in memory, so at least that much must
     // be accepted.
@@ -167,7 +169,7 @@ export class FollowerCatchUp {
     if (receiver.gatheredBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
       replica.receiver = null;
     } else if (message.last) {
-      this.switchTo(replica, receiver, message.epochStarts, copy);
+      this.installSync(replica, receiver, message.epochStarts, snapshot);
     }
   }
 
@@ -187,27 +189,28 @@ export class FollowerCatchUp {
    * only the table; the local log is not truncated. Returns null if the snapshot is too old, that is, if the
    * entries after it are no longer in memory.
    */
-  private ownLogAfter(replica: Replica, copy: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
-    return copy.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(copy.atSeq);
+  private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
+    return snapshot.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(snapshot.atSeq);
   }
 
   /** Installs the buffered entries. A single log command makes the log match the leader's. */
-  private switchTo(
+  private installSync(
     replica: Replica,
     receiver: ReceiverState,
     leaderStarts: EpochStart[],
-    copy: IncomingSnapshot | null,
+    snapshot: IncomingSnapshot | null,
   ): void {
     const { cutTo, epoch, leader } = receiver;
     replica.receiver = null;
     const within = replica.log.syncedEpoch === epoch;
     const mayCut = !within || !isRuleEnabled('no-truncation-in-synced-epoch');
-    if (copy === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
+    if (snapshot === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
       return;
-    const keptThrough = copy === null ? cutTo : cutTo + receiver.gathered.length;
-    if (!within && this.context.standing.wouldLose(replica, keptThrough)) return;
-    const ownLog = within && copy !== null ? this.ownLogAfter(replica, copy, receiver.gathered) : null;
-    if (copy !== null && within && ownLog === null)
+    const keptThrough = snapshot === null ? cutTo : cutTo + receiver.gathered.length;
+    if (!within && this.context.eligibility.wouldLose(replica, keptThrough)) return;
+    const ownLog =
+      within && snapshot !== null ? this.ownLogAfter(replica, snapshot, receiver.gathered) : null;
+    if (snapshot !== null && within && ownLog === null)
       return this.abandon(replica, 'the copy is older than the table');
     const gathered = ownLog ?? receiver.gathered;
     const epochStarts = within && cutTo < replica.log.lastSeq ? replica.log.epochStarts : leaderStarts;
@@ -218,22 +221,22 @@ export class FollowerCatchUp {
       cutTo,
       epochStarts,
       entries: gathered,
-      copy: copy === null ? null : { number: copy.number, atSeq: copy.atSeq },
+      snapshot: snapshot === null ? null : { number: snapshot.number, atSeq: snapshot.atSeq },
     };
     replica.log.sync(command);
-    if (copy !== null) replica.tableBusy = true;
+    if (snapshot !== null) replica.tableBusy = true;
     resetLogTimeFromEntry(this.context, replica, gathered.at(-1));
     this.context.takenBytes = Infinity;
     this.context.persist(replica, command, {
       done: () => {
         replica.log.markSynced(command);
         Object.assign(replica, { lostLog: false, leftSeq: 0 });
-        if (copy !== null) this.installCopy(replica, copy);
+        if (snapshot !== null) this.installSnapshot(replica, snapshot);
         releaseApplied(replica);
         this.applier.wake(replica);
         this.context.changed(replica);
-        if (copy !== null) replica.corrupt = false;
-        this.tellCaughtUp(replica, epoch, leader);
+        if (snapshot !== null) replica.corrupt = false;
+        this.acknowledgeSync(replica, epoch, leader);
       },
       failed: () => {
         replica.tableBusy = false;
@@ -242,25 +245,25 @@ export class FollowerCatchUp {
     });
   }
 
-  private installCopy(replica: Replica, copy: IncomingSnapshot): void {
+  private installSnapshot(replica: Replica, snapshot: IncomingSnapshot): void {
     replica.tableGeneration += 1;
-    this.context.measured.copiesTakenOver += 1;
-    replica.log.installCopy(copy.atSeq);
+    this.context.stats.snapshotsInstalled += 1;
+    replica.log.installCopy(snapshot.atSeq);
     this.context.emit({
       type: 'installCopy',
       partition: replica.partition,
-      number: copy.number,
+      number: snapshot.number,
       done: (logTime) => {
         replica.tableBusy = false;
-        replica.log.markCheckpointed(copy.atSeq);
-        if (replica.log.lastSeq === copy.atSeq) resetLogTime(this.context, replica, logTime);
+        replica.log.markCheckpointed(snapshot.atSeq);
+        if (replica.log.lastSeq === snapshot.atSeq) resetLogTime(this.context, replica, logTime);
         this.applier.wake(replica);
         this.context.changed(replica);
       },
     });
   }
 
-  private tellCaughtUp(replica: Replica, epoch: number, leader: WorkerId): void {
+  private acknowledgeSync(replica: Replica, epoch: number, leader: WorkerId): void {
     if (replica.promisedEpoch > epoch) return;
     this.context.send(leader, {
       type: 'ack',
@@ -279,9 +282,9 @@ export class FollowerCatchUp {
     const { replica, receiver } = found;
     // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
     // replica.
-    const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.copyRestUntil;
-    if (receiver.copy?.number === message.number || isDiskFull) return;
-    receiver.copy = {
+    const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.snapshotRetryAt;
+    if (receiver.snapshot?.number === message.number || isDiskFull) return;
+    receiver.snapshot = {
       number: message.number,
       atSeq: message.atSeq,
       nextChunk: 0,
@@ -292,7 +295,7 @@ export class FollowerCatchUp {
     receiver.gathered = [];
     receiver.progressAt = this.context.now;
     this.context.changed(replica);
-    this.pull(replica, receiver, receiver.copy);
+    this.pull(replica, receiver, receiver.snapshot);
   }
 
   /**
@@ -312,48 +315,48 @@ export class FollowerCatchUp {
     return { replica, receiver: replica.receiver };
   }
 
-  private pull(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
-    copy.pullAt = Infinity;
+  private pull(replica: Replica, receiver: ReceiverState, snapshot: IncomingSnapshot): void {
+    snapshot.pullAt = Infinity;
     this.context.send(receiver.leader, {
       type: 'copyPull',
       partition: replica.partition,
       epoch: receiver.epoch,
-      number: copy.number,
-      chunk: copy.nextChunk,
+      number: snapshot.number,
+      chunk: snapshot.nextChunk,
     });
   }
 
   copyChunk(from: WorkerId, message: PeerMessageOf<'copyChunk'>): void {
     const found = this.receiverFor(from, message);
-    const copy = found?.receiver.copy ?? null;
-    if (found === null || copy === null || copy.staging || copy.staged) return;
-    if (copy.number !== message.number || copy.nextChunk !== message.chunk) return;
+    const snapshot = found?.receiver.snapshot ?? null;
+    if (found === null || snapshot === null || snapshot.staging || snapshot.staged) return;
+    if (snapshot.number !== message.number || snapshot.nextChunk !== message.chunk) return;
     const { replica, receiver } = found;
-    copy.staging = true;
+    snapshot.staging = true;
     replica.stagedRows = true;
     receiver.progressAt = this.context.now;
     const startedAt = this.context.now;
-    const { number, atSeq } = copy;
+    const { number, atSeq } = snapshot;
     const { chunk, rows, last } = message;
     this.context.emit({
       type: 'stage',
       partition: replica.partition,
       stage: { number, atSeq, chunk, rows, last },
       done: (outcome) => {
-        if (replica.receiver !== receiver || receiver.copy !== copy) return;
-        copy.staging = false;
+        if (replica.receiver !== receiver || receiver.snapshot !== snapshot) return;
+        snapshot.staging = false;
         receiver.progressAt = this.context.now;
-        if (outcome === 'full') this.declineCopy(replica, receiver, copy);
+        if (outcome === 'full') this.declineSnapshot(replica, receiver, snapshot);
         if (outcome !== 'staged') return this.abandon(replica, `copy ${outcome}`);
-        this.context.measured.copyBytesReceived += rows.length;
-        copy.nextChunk += 1;
+        this.context.stats.snapshotBytesReceived += rows.length;
+        snapshot.nextChunk += 1;
         const complete = last || !isRuleEnabled('snapshot-before-log');
         if (complete) {
-          copy.staged = true;
+          snapshot.staged = true;
           this.sendReport(replica, receiver);
         } else {
-          copy.pullAt = startedAt + restMs(rows.length, this.context.limits);
-          if (copy.pullAt <= this.context.now) this.pull(replica, receiver, copy);
+          snapshot.pullAt = startedAt + chunkPauseMs(rows.length, this.context.limits);
+          if (snapshot.pullAt <= this.context.now) this.pull(replica, receiver, snapshot);
         }
       },
     });
@@ -361,7 +364,7 @@ export class FollowerCatchUp {
 
   copyEnd(from: WorkerId, message: PeerMessageOf<'copyEnd'>): void {
     const found = this.receiverFor(from, message);
-    if (found?.receiver.copy?.number === message.number && !found.receiver.copy.staged) {
+    if (found?.receiver.snapshot?.number === message.number && !found.receiver.snapshot.staged) {
       this.abandon(found.replica, 'the leader ended the copy');
     }
   }
@@ -370,14 +373,14 @@ export class FollowerCatchUp {
    * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
    * the transfer immediately.
    */
-  private declineCopy(replica: Replica, receiver: ReceiverState, copy: IncomingSnapshot): void {
-    replica.copyRestUntil = this.context.now + fullRestMs;
-    this.pull(replica, receiver, { ...copy, nextChunk: copy.nextChunk + 2 });
+  private declineSnapshot(replica: Replica, receiver: ReceiverState, snapshot: IncomingSnapshot): void {
+    replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;
+    this.pull(replica, receiver, { ...snapshot, nextChunk: snapshot.nextChunk + 2 });
   }
 
   private abandon(replica: Replica, reason: string): void {
     this.context.logEvent('copy given up', { partition: replica.partition, reason });
-    this.context.measured.copiesGivenUp += 1;
+    this.context.stats.snapshotsAborted += 1;
     replica.receiver = null;
     this.context.changed(replica);
   }
@@ -388,28 +391,28 @@ export class FollowerCatchUp {
    */
   disconnected(replica: Replica, peer: WorkerId): void {
     if (replica.receiver?.leader !== peer) return;
-    if (replica.receiver.copy?.staged === true) replica.receiver.reported = false;
+    if (replica.receiver.snapshot?.staged === true) replica.receiver.reported = false;
     else replica.receiver = null;
   }
 
   tick(replica: Replica): void {
     const { receiver } = replica;
-    const copy = receiver?.copy ?? null;
+    const snapshot = receiver?.snapshot ?? null;
     if (receiver === null) return;
     // An active sync pins the in-memory entries that its snapshot will need, so drop it when it is idle.
-    const idle = this.context.now - receiver.progressAt >= copyTimeoutMs(this.context.limits);
-    if (idle && copy?.staging !== true) {
+    const idle = this.context.now - receiver.progressAt >= snapshotTimeoutMs(this.context.limits);
+    if (idle && snapshot?.staging !== true) {
       replica.receiver = null;
       this.context.changed(replica);
     }
     if (
       replica.receiver !== null &&
-      copy !== null &&
-      !copy.staging &&
-      !copy.staged &&
-      copy.pullAt <= this.context.now
+      snapshot !== null &&
+      !snapshot.staging &&
+      !snapshot.staged &&
+      snapshot.pullAt <= this.context.now
     ) {
-      this.pull(replica, receiver, copy);
+      this.pull(replica, receiver, snapshot);
     }
   }
 }

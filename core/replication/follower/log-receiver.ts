@@ -35,8 +35,9 @@ export class LogReceiver {
     const { epoch } = message;
     if (replica.leader?.epoch === epoch)
       return this.context.logEvent('second leader in one epoch', { epoch });
-    const mayNot = replica.deleting || replica.stalled || !this.context.standing.mayVote(message.partition);
-    if (mayNot) return this.refuse(from, message, replica, 'busy');
+    const isBusy =
+      replica.deleting || replica.stalled || !this.context.eligibility.mayVote(message.partition);
+    if (isBusy) return this.refuse(from, message, replica, 'busy');
     if (epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) {
       return this.refuse(from, message, replica, 'promised');
     }
@@ -47,14 +48,14 @@ export class LogReceiver {
     if (epoch > replica.log.syncedEpoch) {
       if (!isRuleEnabled('commit-needs-synced-epoch')) this.learnCommit(replica, message);
       if (!isRuleEnabled('append-needs-synced-epoch') && message.previousSeq === replica.log.lastSeq) {
-        return this.take(from, message, replica);
+        return this.appendEntries(from, message, replica);
       }
-      return this.catchUp.leaderSpoke(replica, epoch, from);
+      return this.catchUp.startSync(replica, epoch, from);
     }
     if (epoch < replica.log.syncedEpoch) return this.refuse(from, message, replica, 'promised');
     if (replica.receiver !== null && replica.receiver.epoch !== epoch) replica.receiver = null;
     if (replica.corrupt) this.catchUp.wantResync(replica, epoch, from);
-    this.take(from, message, replica);
+    this.appendEntries(from, message, replica);
   }
 
   /**
@@ -91,7 +92,7 @@ export class LogReceiver {
   }
 
   /** Appends the entries that extend the local log. The message must be from the replica's synced epoch. */
-  private take(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
+  private appendEntries(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
     replica.allSeq = Math.max(replica.allSeq, message.allSeq);
     // Until this epoch's sync is durable it can still fail, and the log would revert to one that diverges
     // from the committed entries. Ignore the commit position until then.
@@ -102,17 +103,17 @@ export class LogReceiver {
     }
     // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
     // can serve reads.
-    const takesNone = this.context.lagging || this.context.diskPressure.isFull;
-    if (takesNone && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
-    const entries = takesNone ? [] : this.newEntries(replica, message);
+    const isSaturated = this.context.lagging || this.context.diskPressure.isFull;
+    if (isSaturated && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
+    const entries = isSaturated ? [] : this.newEntries(replica, message);
     if (entries === null) return;
     if (entries.length === 0) return this.acknowledgeInOrder(from, message, replica);
     for (const entry of entries) {
       replica.log.append(entry);
-      this.context.took(entry);
+      this.context.recordEntry(entry);
     }
     resetLogTimeFromEntry(this.context, replica, entries.at(-1));
-    this.context.measured.catchUpBytesReceived += bytesUpTo(message.commitSeq, entries);
+    this.context.stats.catchUpBytesReceived += bytesUpTo(message.commitSeq, entries);
     const { lastSeq } = replica.log;
     const { epoch } = message;
     this.context.persist(
@@ -234,7 +235,7 @@ export class LogReceiver {
     const replica = this.context.replicas.get(message.partition);
     if (replica?.log.syncedEpoch !== message.epoch) return;
     if (replica.promisedEpoch > message.epoch || replica.log.lastSeq >= message.seq) return;
-    this.context.standing.distrust(
+    this.context.eligibility.distrust(
       `it lacks entry ${message.seq} of partition ${message.partition}, which it acknowledged`,
     );
   }

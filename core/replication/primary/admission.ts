@@ -35,8 +35,9 @@ export function checkWriteAdmission(
   operation: WriteOperation,
 ): WriteOutcome | null {
   const { limits, diskPressure } = context;
-  if (context.heldWrites !== null) return notApplied('moving', 'writes are held for a moment, for a backup');
-  const reason = diskPressure.reasonToRefuse(leader, isTakenWhenFull(operation) ? 'delete' : 'put');
+  if (context.pausedWrites !== null)
+    return notApplied('moving', 'writes are held for a moment, for a backup');
+  const reason = diskPressure.reasonToRefuse(leader, isAllowedWhenFull(operation) ? 'delete' : 'put');
   if (reason !== '') return notApplied(diskPressure.isLocked ? 'unavailable' : 'full', reason);
   if (leader.pending.length >= limits.maxUncommittedEntries) {
     return notApplied('overloaded', 'too many writes of this partition are in flight');
@@ -49,7 +50,7 @@ export function checkWriteAdmission(
     return notApplied('overloaded', 'too many bytes of this partition are in flight');
   }
   const isLarge = operation.value.length >= largeValueThresholdBytes;
-  if (context.lagging || (isLarge && !applier.hasRoomForLarge)) {
+  if (context.lagging || (isLarge && !applier.canAdmitLargeValue)) {
     return notApplied('overloaded', 'the table of the primary lags behind its log');
   }
   return null;
@@ -59,10 +60,12 @@ export function checkWriteAdmission(
  * Operations accepted on a full disk: those that free space, or that renew or expire a TTL. Locks must keep
  * working regardless of free space.
  */
-const takenWhenFull: ReadonlySet<TransactionOperation['type']> = new Set([
+const allowedWhenFull: ReadonlySet<TransactionOperation['type']> = new Set([
   ...(['delete', 'end', 'endTied', 'close', 'expire', 'left'] as const),
 ]);
 
-function isTakenWhenFull({ type, transaction }: WriteOperation): boolean {
-  return type === 'delete' || transaction?.operations.every((each) => takenWhenFull.has(each.type)) === true;
+function isAllowedWhenFull({ type, transaction }: WriteOperation): boolean {
+  return (
+    type === 'delete' || transaction?.operations.every((each) => allowedWhenFull.has(each.type)) === true
+  );
 }

@@ -48,13 +48,13 @@ export class ChangeFeedReader {
     const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
     const inMemory = log.slice(after.seq, committedSeq);
-    if (inMemory !== null) return this.tell(after, inMemory, read, done);
+    if (inMemory !== null) return this.respondWithEntries(after, inMemory, read, done);
     const isRead = this.readDisk(replica, after.seq + 1, read.bytesMax, (entries) => {
       // The log may have been compacted in the meantime. The read may also include uncommitted entries, which
       // are filtered out.
       if (entries[0]?.seq !== after.seq + 1) return this.answer(done, { type: 'gone' });
       const committed = entries.filter(({ seq }) => seq <= committedSeq);
-      this.tell(after, committed, read, done);
+      this.respondWithEntries(after, committed, read, done);
     });
     if (!isRead) this.answer(done, tooMany);
   }
@@ -119,7 +119,12 @@ export class ChangeFeedReader {
     return true;
   }
 
-  private tell(after: Version, found: Entry[], { bytesMax }: ChangesRead, done: ChangesCallback): void {
+  private respondWithEntries(
+    after: Version,
+    found: Entry[],
+    { bytesMax }: ChangesRead,
+    done: ChangesCallback,
+  ): void {
     const entries = takeEntriesWithin(found, bytesMax);
     const last = entries.at(-1);
     const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };

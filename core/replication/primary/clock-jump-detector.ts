@@ -39,16 +39,16 @@ export class ClockJumpDetector {
     if (isRuleEnabled('clock-jump-drops-leases')) dropLeases(this.context);
     if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
     this.countedGapMs = gap;
-    this.context.measured.clockJumps += 1;
+    this.context.stats.clockJumps += 1;
   }
 
   /** Checks for a local pause, given the send time of a peer's message on that peer's clock. */
-  heard(clock: PeerClock, sentAt: number): void {
+  observePeerTime(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
-    const behindMs = clock.heard(sentAt, now);
+    const behindMs = clock.observe(sentAt, now);
     if (behindMs <= limits.readLeaseMarginMs / 2 || !isRuleEnabled('clock-lag-drops-leases')) return;
     dropLeases(this.context);
-    this.context.logSeldom('leases dropped: this machine may have stood still', {
+    this.context.logThrottled('leases dropped: this machine may have stood still', {
       forMs: Math.round(behindMs),
     });
   }

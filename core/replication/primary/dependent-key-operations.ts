@@ -30,36 +30,36 @@ export interface BlockingOwner {
   dueAt: number | null;
 }
 
-interface Held extends NotApplied {
+interface BlockedOutcome extends NotApplied {
   owners: readonly BlockingOwner[];
 }
 
 const noValue = new Uint8Array(0);
 
 /** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
-export function blockedByOwners(owners: readonly BlockingOwner[]): Held {
+export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
   return { ...notApplied('unavailable', 'the keys that are tied to it have to end first'), owners };
 }
 
 /** Returns the owners in an outcome built by `blockedByOwners`, or null for any other outcome. */
 export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] | null {
-  return 'owners' in outcome ? (outcome as Held).owners : null;
+  return 'owners' in outcome ? (outcome as BlockedOutcome).owners : null;
 }
 
 /** Returns whether a key has dependents, given its dependents marker. */
-export function isOwner(mark: Row | null): boolean {
-  return mark !== null && isRuleEnabled('dependents-deleted-first');
+export function isOwner(marker: Row | null): boolean {
+  return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
 
 /** Returns the expiry record of the key's current version, or null if it has none. */
-function deadlineOf(current: Row | null, hidden: Row | null): ExpiryRecord | null {
-  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
-  return deadline !== null && isSameVersion(current?.version, deadline.version) ? deadline : null;
+function currentExpiry(current: Row | null, expiryRow: Row | null): ExpiryRecord | null {
+  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+  return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
 }
 
 /** Returns whether `key` currently depends on one of `owners`. */
 export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
-  const owner = deadlineOf(of(key), of(expiryRecordKey(key)))?.owner;
+  const owner = currentExpiry(of(key), of(expiryRecordKey(key)))?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
 
@@ -82,14 +82,14 @@ export function attachDependent(
   { version, logTime }: EvaluationContext,
 ): Change[] | null {
   const row = of(owner);
-  const lease = deadlineOf(row, of(expiryRecordKey(owner)));
+  const lease = currentExpiry(row, of(expiryRecordKey(owner)));
   const isOver = lease !== null && (lease.owner !== undefined || lease.at <= logTime);
   if (row === null || isOver || of(dependentsMarkerKey(key)) !== null) return null;
-  const hidden = of(expiryRecordKey(key));
-  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
-  const deadline = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
+  const expiryRow = of(expiryRecordKey(key));
+  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+  const expiry = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
   return [
-    write(expiryRecordKey(key), deadline, hidden),
+    write(expiryRecordKey(key), expiry, expiryRow),
     write(dependentRecordKey(owner, key), noValue, null),
     write(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner))),
     ...(before === null || before.owner !== undefined ? [] : [remove(expiryIndexKey(before.at, key))]),
@@ -104,11 +104,11 @@ export function deleteDependent(
   key: Uint8Array,
   owner: Uint8Array,
   current: Row | null,
-  hidden: Row | null,
+  expiryRow: Row | null,
 ): Change[] {
-  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
-  if (deadline?.owner !== toKeyString(owner)) return [remove(dependentRecordKey(owner, key))];
-  const ends = isSameVersion(current?.version, deadline.version);
+  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+  if (expiry?.owner !== toKeyString(owner)) return [remove(dependentRecordKey(owner, key))];
+  const ends = isSameVersion(current?.version, expiry.version);
   return [
     ...(ends ? [remove(key)] : []),
     remove(expiryRecordKey(key)),
@@ -124,18 +124,18 @@ export function sealExpiredOwner(
   key: Uint8Array,
   at: number,
   current: Row | null,
-  hidden: Row | null,
+  expiryRow: Row | null,
   { logTime }: EvaluationContext,
 ): Change[] | null {
-  const deadline = deadlineOf(current, hidden);
-  if (deadline?.at !== at || at > logTime) return null;
-  return deadline.ttlMs === 0
+  const expiry = currentExpiry(current, expiryRow);
+  if (expiry?.at !== at || at > logTime) return null;
+  return expiry.ttlMs === 0
     ? []
-    : [write(expiryRecordKey(key), formatExpiryRecord({ ...deadline, ttlMs: 0 }), hidden)];
+    : [write(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), expiryRow)];
 }
 
 /** Returns whether {@link sealExpiredOwner} has made a key non-renewable. */
-export function isOwnerSealed(current: Row | null, hidden: Row | null): boolean {
-  const deadline = deadlineOf(current, hidden);
-  return deadline !== null && deadline.owner === undefined && deadline.ttlMs === 0;
+export function isOwnerSealed(current: Row | null, expiryRow: Row | null): boolean {
+  const expiry = currentExpiry(current, expiryRow);
+  return expiry !== null && expiry.owner === undefined && expiry.ttlMs === 0;
 }

@@ -70,9 +70,9 @@ export function buildIdempotencyFields(
  * Returns false if a member of the ring was last seen without the `idem` capability. If that worker became
  * primary, it would not find a scoped record and would apply a retry again.
  */
-function allMembersReadScopedRecords({ ring, self, peers, peerMemory }: ReplicaContext): boolean {
+function allMembersReadScopedRecords({ ring, self, peers, peerBoots }: ReplicaContext): boolean {
   return Object.keys(ring?.members ?? {}).every((id) => {
-    const run = peers.get(id)?.run ?? peerMemory.latest(id);
+    const run = peers.get(id)?.run ?? peerBoots.latest(id);
     return id === self.id || run === undefined || hasCapability(run.runId, 'idem');
   });
 }

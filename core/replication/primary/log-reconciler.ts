@@ -17,7 +17,7 @@ const partBytes = 1024 * 1024;
 interface SyncJob {
   number: number;
   cutTo: number;
-  copyNumber: number;
+  snapshotNumber: number;
   /**
    * Position up to which the receiver needs the log to be synced. A sync into a new epoch reaches at least
    * the start of that epoch.
@@ -31,7 +31,7 @@ interface SyncJob {
 export class LogReconciler {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly copies: SnapshotSender,
+    private readonly snapshots: SnapshotSender,
   ) {}
 
   report(
@@ -42,10 +42,10 @@ export class LogReconciler {
   ): void {
     if (!leader.ready || progress.state === 'distrusted') return;
     const cutTo = this.cutFor(message, replica, progress);
-    if (message.wantsCopy) {
+    if (message.wantsSnapshot) {
       if (message.staged === null || cutTo === null)
-        return this.copies.offer(replica, leader, progress, true);
-      this.copies.end(progress);
+        return this.snapshots.offer(replica, leader, progress, true);
+      this.snapshots.end(progress);
     } else {
       progress.synced = false;
       progress.mustHoldSeq = Math.max(progress.mustHoldSeq, progress.matchSeq);
@@ -53,7 +53,7 @@ export class LogReconciler {
       progress.ackedAt = this.context.now;
       if (cutTo === null) {
         this.compare(progress.id, message, replica);
-        return this.copies.offer(replica, leader, progress);
+        return this.snapshots.offer(replica, leader, progress);
       }
       progress.state = 'syncing';
     }
@@ -62,8 +62,8 @@ export class LogReconciler {
     this.sendPart(replica, leader, progress, {
       number: progress.syncNumber,
       cutTo,
-      copyNumber: message.staged?.number ?? 0,
-      throughSeq: message.wantsCopy ? cutTo : Math.max(leader.startSeq - 1, cutTo, progress.mustHoldSeq),
+      snapshotNumber: message.staged?.number ?? 0,
+      throughSeq: message.wantsSnapshot ? cutTo : Math.max(leader.startSeq - 1, cutTo, progress.mustHoldSeq),
       sentSeq: cutTo,
       bytes: 0,
     });
@@ -93,7 +93,7 @@ export class LogReconciler {
     if (message.staged !== null) {
       const { atSeq } = message.staged;
       if (atSeq >= baseSeq && atSeq <= replica.log.durable.lastSeq) return atSeq;
-      this.copies.end(progress);
+      this.snapshots.end(progress);
       return null;
     }
     // Logs without a common epoch share no entries. If the receiver has applied nothing, it can discard its
@@ -120,7 +120,7 @@ export class LogReconciler {
   ): void {
     if (replica.leader !== leader || progress.syncNumber !== job.number) return;
     const isLong = job.bytes > this.context.limits.maxSyncBytes;
-    if (isLong && replica.log.appliedSeq > job.cutTo) return this.copies.offer(replica, leader, progress);
+    if (isLong && replica.log.appliedSeq > job.cutTo) return this.snapshots.offer(replica, leader, progress);
     if (isLong && !paced) {
       progress.nextPart = () => this.sendPart(replica, leader, progress, job, true);
       return;
@@ -147,7 +147,7 @@ export class LogReconciler {
       done: (entries) => {
         if (replica.leader !== leader || progress.syncNumber !== job.number) return;
         const wanted = entries.filter((entry) => entry.seq <= job.throughSeq);
-        if (wanted.length === 0) this.copies.offer(replica, leader, progress);
+        if (wanted.length === 0) this.snapshots.offer(replica, leader, progress);
         else this.send(replica, leader, progress, job, wanted);
       },
     });
@@ -164,7 +164,7 @@ export class LogReconciler {
     job.sentSeq += entries.length;
     const bytes = bytesUpTo(Infinity, entries);
     job.bytes += bytes;
-    this.context.measured.catchUpBytesSent += bytes;
+    this.context.stats.catchUpBytesSent += bytes;
     const last = job.sentSeq >= job.throughSeq;
     leader.progress += 1;
     progress.sentAt = this.context.now;
@@ -177,7 +177,7 @@ export class LogReconciler {
       entries: entries.map((entry) => entry.bytes),
       last,
       epochStarts: last ? replica.log.durable.epochStarts.slice(-epochStartsMax) : [],
-      copyNumber: job.copyNumber,
+      snapshotNumber: job.snapshotNumber,
     });
     if (!last) this.sendPart(replica, leader, progress, job);
   }

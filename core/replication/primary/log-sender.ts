@@ -22,19 +22,19 @@ const probeEntriesBytesMax = 16 * 1024;
 const windowEntriesMax = 4_096;
 /**
  * Lag after which a follower with a full disk is offered a snapshot, in milliseconds. The offer is repeated
- * every `offerAnewEveryMs`.
+ * every `reofferIntervalMs`.
  */
 const leftBehindMs = 10_000;
-const offerAnewEveryMs = 30_000;
+const reofferIntervalMs = 30_000;
 
 /** Replicates a leader's log and tracks the progress of its followers and learners. */
 export class LogSender {
   constructor(
     private readonly context: ReplicaContext,
     private readonly writes: WriteHandler,
-    private readonly copies: SnapshotSender,
+    private readonly snapshots: SnapshotSender,
     private readonly onAttemptProgress: (replica: Replica, leader: Leader) => void,
-    private readonly losePlace: (replica: Replica, reason: string) => void,
+    private readonly stepDown: (replica: Replica, reason: string) => void,
   ) {}
 
   /**
@@ -43,25 +43,25 @@ export class LogSender {
    */
   flush(replica: Replica, leader: Leader): void {
     if (replica.stalled || !leader.ready) return;
-    this.logOwn(replica, leader);
+    this.appendLocally(replica, leader);
     const round = leader.wantsRound;
     leader.wantsRound = false;
     for (const progress of leader.peers.values()) {
       const behind = progress.state === 'inSync' && progress.nextSeq <= leader.loggedSeq;
-      const isAsked = round || progress.sentAt === -Infinity;
+      const mustSend = round || progress.sentAt === -Infinity;
       // A follower that is in sync is always connected.
-      if (behind || (isAsked && this.context.peers.has(progress.id)))
-        this.sendNext(replica, leader, progress, isAsked);
+      if (behind || (mustSend && this.context.peers.has(progress.id)))
+        this.sendNext(replica, leader, progress, mustSend);
     }
   }
 
-  private logOwn(replica: Replica, leader: Leader): void {
+  private appendLocally(replica: Replica, leader: Leader): void {
     if (leader.loggedSeq >= replica.log.lastSeq) return;
     const entries = replica.log.slice(leader.loggedSeq);
     if (entries === null) return;
     const lastSeq = replica.log.lastSeq;
-    const { measured, now: handedOutAt } = this.context;
-    measured.handedOut(leader, leader.loggedSeq, lastSeq, handedOutAt);
+    const { stats, now: submittedAt } = this.context;
+    stats.handedOut(leader, leader.loggedSeq, lastSeq, submittedAt);
     leader.loggedSeq = lastSeq;
     const { epoch } = leader;
     this.context.persist(
@@ -70,13 +70,13 @@ export class LogSender {
       {
         done: () => {
           replica.log.markDurable(lastSeq);
-          measured.durableHere(entries.length, handedOutAt, this.context.now);
+          stats.recordLocalFsync(entries.length, submittedAt, this.context.now);
           if (replica.leader === leader) this.writes.advanceCommit(replica, leader);
         },
         failed: () => {
           if (isRuleEnabled('failed-append-ends-leadership'))
-            replica.lostPlaceEpoch = Math.max(replica.lostPlaceEpoch, epoch);
-          this.losePlace(replica, 'its own append failed');
+            replica.failedAppendEpoch = Math.max(replica.failedAppendEpoch, epoch);
+          this.stepDown(replica, 'its own append failed');
         },
       },
     );
@@ -89,9 +89,9 @@ export class LogSender {
    */
   private sendNext(replica: Replica, leader: Leader, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
-    const rests =
-      this.context.now < progress.restUntil || !this.context.diskPressure.mayFill(leader, progress.id);
-    const wanted = isInSync && !rests && progress.nextSeq <= leader.loggedSeq;
+    const isPaused =
+      this.context.now < progress.retryAt || !this.context.diskPressure.mayFill(leader, progress.id);
+    const wanted = isInSync && !isPaused && progress.nextSeq <= leader.loggedSeq;
     const isInWindow = progress.nextSeq - progress.matchSeq <= windowEntriesMax;
     let entries: Entry[] = [];
     if (wanted && isInWindow && !progress.reading) {
@@ -114,7 +114,7 @@ export class LogSender {
   }
 
   /** Sends the entries that were waiting for capacity on a peer connection. */
-  goOn({ run, share }: PeerState): void {
+  resumeSending({ run, share }: PeerState): void {
     for (let next = share.next(this.context.now); next !== null; next = share.next(this.context.now)) {
       const progress = next.leader?.peers.get(run.id);
       if (next.leader === null || next.stalled || progress?.state !== 'inSync') continue;
@@ -125,7 +125,7 @@ export class LogSender {
   sendAppend(replica: Replica, leader: Leader, progress: FollowerProgress, entries: Entry[]): void {
     const previousSeq = progress.nextSeq - 1;
     progress.nextSeq += entries.length;
-    this.context.measured.catchUpBytesSent += bytesUpTo(replica.log.commitSeq, entries);
+    this.context.stats.catchUpBytesSent += bytesUpTo(replica.log.commitSeq, entries);
     progress.sentAt = this.context.now;
     progress.sentCommitSeq = replica.log.commitSeq;
     leader.round += 1;
@@ -156,7 +156,7 @@ export class LogSender {
   private readFromDisk(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const fromSeq = progress.nextSeq;
     if (fromSeq <= replica.log.durable.baseSeq) {
-      this.copies.offer(replica, leader, progress);
+      this.snapshots.offer(replica, leader, progress);
       return;
     }
     if (!this.mayTake(replica, progress, messageEntriesBytesMax)) return;
@@ -169,7 +169,7 @@ export class LogSender {
       done: (entries) => {
         progress.reading = false;
         if (replica.leader !== leader || progress.nextSeq !== fromSeq || progress.state !== 'inSync') return;
-        if (entries.length === 0) this.copies.offer(replica, leader, progress);
+        if (entries.length === 0) this.snapshots.offer(replica, leader, progress);
         else this.sendAppend(replica, leader, progress, entries);
       },
     });
@@ -180,7 +180,7 @@ export class LogSender {
     // acknowledges its earlier position.
     if (progress.state === 'distrusted' && message.durableSeq < progress.matchSeq) return;
     const wasInSync = progress.state === 'inSync';
-    if (progress.state === 'copying' && message.durableSeq < (progress.copy?.atSeq ?? 0)) return;
+    if (progress.state === 'copying' && message.durableSeq < (progress.snapshot?.atSeq ?? 0)) return;
     progress.state = 'inSync';
     progress.synced = true;
     progress.ackedAt = this.context.now;
@@ -194,14 +194,14 @@ export class LogSender {
     progress.nextSeq = Math.max(progress.matchSeq + 1, wasInSync ? progress.nextSeq : 0);
     if (message.leaseMs > 0) this.takeLease(progress, message);
     if (!wasInSync) {
-      this.copies.end(progress);
+      this.snapshots.end(progress);
       if (!leader.active) this.onAttemptProgress(replica, leader);
     }
-    if (progress.voter) this.context.measured.durableThere(leader, progress.matchSeq, this.context.now);
+    if (progress.voter) this.context.stats.recordFollowerAck(leader, progress.matchSeq, this.context.now);
     if (leader.active) this.writes.advanceCommit(replica, leader);
     if (progress.nextSeq <= replica.log.lastSeq) this.sendNext(replica, leader, progress, false);
     const peer = this.context.peers.get(progress.id);
-    if (peer !== undefined) this.goOn(peer);
+    if (peer !== undefined) this.resumeSending(peer);
   }
 
   private takeLease(progress: FollowerProgress, message: PeerMessageOf<'ack'>): void {
@@ -225,7 +225,7 @@ export class LogSender {
     }
     if (progress.state === 'copying') return;
     progress.ackedAt = this.context.now;
-    if (message.reason === 'busy') return this.rest(progress, leader);
+    if (message.reason === 'busy') return this.backOff(progress, leader);
     if (message.round <= progress.rewoundAtRound) return;
     if (message.round > progress.matchRound && message.lastSeq < progress.matchSeq) {
       if (progress.voter) return this.distrust(replica, leader, progress);
@@ -242,10 +242,10 @@ export class LogSender {
    * Backs off from a follower that rejected entries as busy. Until the next lease renewal, it receives only
    * empty appends at its acknowledged position.
    */
-  private rest(progress: FollowerProgress, leader: Leader): void {
+  private backOff(progress: FollowerProgress, leader: Leader): void {
     const { readLeaseRenewIntervalMs } = this.context.limits;
     progress.refusedEntries = true;
-    progress.restUntil =
+    progress.retryAt =
       (Math.floor(this.context.now / readLeaseRenewIntervalMs) + 1) * readLeaseRenewIntervalMs;
     progress.rewoundAtRound = leader.round;
     if (progress.state === 'inSync') progress.nextSeq = progress.matchSeq + 1;
@@ -257,7 +257,7 @@ export class LogSender {
    */
   private distrust(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     if (!isRuleEnabled('lost-acks-detected')) return;
-    this.copies.end(progress);
+    this.snapshots.end(progress);
     progress.state = 'distrusted';
     progress.synced = false;
     progress.leaseUntil = -Infinity;
@@ -308,16 +308,16 @@ export class LogSender {
    * even deletes, but the partition may have shrunk enough to fit. Offers are made one at a time, and never
    * during another snapshot transfer.
    */
-  private offerAnew(replica: Replica, leader: Leader, progress: FollowerProgress): void {
-    const { now, diskPressure, copiesSent } = this.context;
-    if (!leader.active || progress.state !== 'inSync' || now < progress.offerAnewAt) return;
-    if (copiesSent > 0 || diskPressure.mayFill(leader, progress.id)) return;
-    progress.offerAnewAt = now + offerAnewEveryMs;
+  private reofferSnapshot(replica: Replica, leader: Leader, progress: FollowerProgress): void {
+    const { now, diskPressure, activeTransfers } = this.context;
+    if (!leader.active || progress.state !== 'inSync' || now < progress.reofferAt) return;
+    if (activeTransfers > 0 || diskPressure.mayFill(leader, progress.id)) return;
+    progress.reofferAt = now + reofferIntervalMs;
     this.context.logEvent('offers a full disk its partition anew', {
       peer: progress.id,
       partition: replica.partition,
     });
-    this.copies.offer(replica, leader, progress, true);
+    this.snapshots.offer(replica, leader, progress, true);
   }
 
   /** Renews read leases, propagates the commit position, and resends unacknowledged entries. */
@@ -344,8 +344,8 @@ export class LogSender {
       // in between.
       const isDue = Math.floor(now / everyMs) > Math.floor(progress.sentAt / everyMs);
       if (isDue) this.sendNext(replica, leader, progress, true);
-      if (progress.mark.lagMs >= leftBehindMs) this.offerAnew(replica, leader, progress);
-      this.copies.tick(progress);
+      if (progress.lag.lagMs >= leftBehindMs) this.reofferSnapshot(replica, leader, progress);
+      this.snapshots.tick(progress);
     }
     if (leader.reads.length > 0) {
       leader.wantsRound = true;

@@ -26,7 +26,7 @@ export class PeerClock {
    * Records a message's send time. Returns how many milliseconds the local clock has fallen behind the
    * peer's, or a value of at most 0 if there is no sign of that.
    */
-  heard(sentAt: number, now: number): number {
+  observe(sentAt: number, now: number): number {
     const aheadMs = sentAt - now;
     const knownMs = Math.max(this.aheadMs, this.aheadBeforeMs);
     if (now >= this.windowEndsAt) {

@@ -63,7 +63,7 @@ interface Target {
   job: Uint8Array;
   current: Row;
   state: KeyState;
-  moment: EvaluationContext;
+  evaluation: EvaluationContext;
 }
 
 type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
@@ -76,15 +76,15 @@ const freedBytesMax = 1024 * 1024;
 export function enqueueJob(
   { contentType, value, by }: TransactionOperation,
   job: Uint8Array,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): JobChanges {
   const isDelayed = by > 0 && isRuleEnabled('delayed-job-not-early');
   const delay = isDelayed
-    ? writeRecord(claimExpiryName(job), null, by, { attempts: 0, delivery: null }, moment)
+    ? writeRecord(claimExpiryName(job), null, by, { attempts: 0, delivery: null }, evaluation)
     : [];
   return {
     changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
-    row: keyRow(job, moment),
+    row: keyRow(job, evaluation),
   };
 }
 
@@ -93,16 +93,16 @@ export function claimJob(
   { key: queue, by, value }: TransactionOperation,
   job: Uint8Array,
   state: KeyState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): JobChanges {
   const current = state.of(job);
   assert(current !== null, 'an available job exists');
-  const target = { job, current, state, moment };
+  const target = { job, current, state, evaluation };
   const attempts = attemptsOf(target) + 1;
   const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
   const isRewritten = isRuleEnabled('claim-changes-version');
-  const version = isRewritten ? moment.version : current.version;
-  const held = hold({ ...target, moment: { ...moment, version } }, by, { attempts, delivery });
+  const version = isRewritten ? evaluation.version : current.version;
+  const held = hold({ ...target, evaluation: { ...evaluation, version } }, by, { attempts, delivery });
   return {
     changes: [...(isRewritten ? rewrite(target) : []), ...held],
     row: { key: job, ...current, version },
@@ -132,21 +132,21 @@ export function renewClaim(
 export function releaseJob(
   { key: job, by: at, value }: TransactionOperation,
   state: KeyState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): JobChanges {
   const stored = state.of(claimKey(job));
   const held = stored === null ? null : parseJobRecord(stored.value);
   const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
   if (held === null || wasRenewed)
     return { changes: at === 0 ? [] : [deleteChange(expiryIndexKey(at, claimExpiryName(job)))] };
-  if (at > moment.logTime) return { changes: [] };
+  if (at > evaluation.logTime) return { changes: [] };
   const current = state.of(job);
   // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
   if (current === null || !isSameVersion(current.version, held.version))
     return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), stored) };
-  const target = { job, current, state, moment };
+  const target = { job, current, state, evaluation };
   if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
-  return giveUpIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
+  return deadLetterIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
 }
 
 /**
@@ -156,22 +156,22 @@ export function releaseJob(
 export function deferJob(
   { key: job, by, value, min }: TransactionOperation,
   state: KeyState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): JobChanges {
   const current = state.of(job);
   if (current === null) return { changes: [] };
-  const target = { job, current, state, moment };
+  const target = { job, current, state, evaluation };
   const held = recordFor(current, state.of(claimKey(job)));
   const attempts = Math.max(attemptsOf(target), min ?? 0);
   const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
-  return giveUpIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
+  return deadLetterIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
 }
 
 /** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
 export function delayWrittenJob(
   { key: job, by }: TransactionOperation,
   state: KeyState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): JobChanges {
   return {
     changes: writeRecord(
@@ -179,17 +179,21 @@ export function delayWrittenJob(
       state.of(claimKey(job)),
       by,
       { attempts: 0, delivery: null },
-      moment,
+      evaluation,
     ),
   };
 }
 
 /** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
-export function redriveJob(job: Uint8Array, state: KeyState, moment: EvaluationContext): JobChanges | null {
+export function redriveJob(
+  job: Uint8Array,
+  state: KeyState,
+  evaluation: EvaluationContext,
+): JobChanges | null {
   const [current, original] = [state.of(job), originalJobKey(job)];
   if (current === null || original === null || state.of(original) !== null) return null;
-  const changes = move({ job, current, state, moment }, original);
-  return changes === null ? null : { changes, row: keyRow(original, moment) };
+  const changes = move({ job, current, state, evaluation }, original);
+  return changes === null ? null : { changes, row: keyRow(original, evaluation) };
 }
 
 /** Returns whether releasing another job would make the log entry too large. */
@@ -199,25 +203,25 @@ export function exceedsEntrySize(before: readonly Change[], more: readonly Chang
 }
 
 /** Dead-letters a job whose last permitted attempt has failed. Returns null if it has attempts left. */
-function giveUpIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
+function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
   const { attempts = 0, delivery = null } = held ?? {};
   if (delivery === null || !isRuleEnabled('attempts-are-limited')) return null;
   const { queueBytes, policy } = delivery;
   if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
-  const { job, state, moment } = target;
-  const key = deadLetterKey(job, queueBytes, moment.version);
+  const { job, state, evaluation } = target;
+  const key = deadLetterKey(job, queueBytes, evaluation.version);
   const moved = move(target, key);
   // A job that cannot be moved stays in the queue, and must not block it.
   if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
   const changes = [...moved, ...removeRecord(claimExpiryName(job), state.of(claimKey(job)))];
-  return { changes, row: keyRow(key, moment), isDeadLettered: true };
+  return { changes, row: keyRow(key, evaluation), isDeadLettered: true };
 }
 
 /**
  * Moves a job and its expiry time to a key that does not exist. Returns null if the new key is too long, or if
  * the job is a dependent key or an owner, because those relations refer to its key.
  */
-function move({ job, current, state, moment }: Target, key: Uint8Array): Change[] | null {
+function move({ job, current, state, evaluation }: Target, key: Uint8Array): Change[] | null {
   const stored = state.of(expiryRecordKey(job));
   const deadline = stored === null ? null : parseExpiryRecord(stored.value);
   const expiry = deadline !== null && isSameVersion(current.version, deadline.version) ? deadline : null;
@@ -225,12 +229,12 @@ function move({ job, current, state, moment }: Target, key: Uint8Array): Change[
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
   if (state.isNamed(toKeyString(key))) return null;
   const { contentType, value } = current;
-  const copy: Change = { kind: 'put', created: true, key, contentType, value };
-  const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), copy] : [deleteChange(job)];
+  const created: Change = { kind: 'put', created: true, key, contentType, value };
+  const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), created] : [deleteChange(job)];
   if (expiry === null) return changes;
   const obsolete = state.of(expiryRecordKey(key));
   const before = obsolete === null ? null : parseExpiryRecord(obsolete.value);
-  return [...changes, ...replaceExpiry(key, before, { ...expiry, version: moment.version })];
+  return [...changes, ...replaceExpiry(key, before, { ...expiry, version: evaluation.version })];
 }
 
 function delay(target: Target, delayMs: number, attempts: number): JobChanges {
@@ -239,28 +243,28 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
 }
 
 /** Makes a job unavailable for `ttlMs`. Its attempt count moves into the claim record. */
-function hold({ job, state, moment }: Target, ttlMs: number, progress: Progress): Change[] {
+function hold({ job, state, evaluation }: Target, ttlMs: number, progress: Progress): Change[] {
   return [
-    ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, moment),
+    ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, evaluation),
     ...removeRecord(attemptsExpiryName(job), state.of(attemptsKey(job))),
   ];
 }
 
 function makeAvailable(target: Target, attempts: number): JobChanges {
-  const { job, state, moment } = target;
+  const { job, state, evaluation } = target;
   const changes = [...removeRecord(claimExpiryName(job), state.of(claimKey(job))), ...rewrite(target)];
   if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
   const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
-  changes.push(...writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, moment));
+  changes.push(...writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, evaluation));
   return { changes };
 }
 
 /** Writes the same value in a new version, and keeps the job's own TTL or owner. */
-function rewrite({ job, current, state, moment }: Target): Change[] {
+function rewrite({ job, current, state, evaluation }: Target): Change[] {
   const { contentType, value } = current;
   return [
     { kind: 'put', created: false, key: job, contentType, value },
-    ...preserveExpiry(job, current, state.of(expiryRecordKey(job)), moment),
+    ...preserveExpiry(job, current, state.of(expiryRecordKey(job)), evaluation),
   ];
 }
 

@@ -69,7 +69,7 @@ export class ReadHandler {
     const seq = this.committedEntry(replica, operationKeyString(operation), throughSeq);
     const newest = seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation));
     const outcome = readOutcome(replica, newest, this.staleMs(replica));
-    this.context.measured.readsByReplica += 1;
+    this.context.stats.readsByReplica += 1;
     this.context.answer(() => done(outcome));
     return true;
   }
@@ -115,8 +115,8 @@ export class ReadHandler {
   }
 
   private answerNow(read: PendingRead, leased: boolean): void {
-    if (leased) this.context.measured.readsByLease += 1;
-    else this.context.measured.readsByRound += 1;
+    if (leased) this.context.stats.readsByLease += 1;
+    else this.context.stats.readsByRound += 1;
     this.context.answer(read.answer);
   }
 

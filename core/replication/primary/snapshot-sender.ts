@@ -28,14 +28,15 @@ export class SnapshotSender {
    * its table replaced.
    */
   offer(replica: Replica, leader: Leader, progress: FollowerProgress, tableOnly = false): void {
-    if (progress.copy !== null) {
-      if (progress.copy.handle >= 0) this.sendOffer(replica, leader, progress, progress.copy);
+    if (progress.snapshot !== null) {
+      if (progress.snapshot.handle >= 0) this.sendOffer(replica, leader, progress, progress.snapshot);
       return;
     }
-    if (replica.tableBusy || this.context.copiesSent >= this.context.limits.maxConcurrentTransfers) return;
-    this.context.copyCounter += 1;
-    const copy: OutgoingSnapshot = {
-      number: leader.epoch * 1_024 + (this.context.copyCounter % 1_024),
+    if (replica.tableBusy || this.context.activeTransfers >= this.context.limits.maxConcurrentTransfers)
+      return;
+    this.context.transferCounter += 1;
+    const snapshot: OutgoingSnapshot = {
+      number: leader.epoch * 1_024 + (this.context.transferCounter % 1_024),
       handle: -1,
       atSeq: replica.log.appliedSeq,
       chunk: -1,
@@ -45,19 +46,19 @@ export class SnapshotSender {
       reading: false,
       usedAt: this.context.now,
     };
-    progress.copy = copy;
+    progress.snapshot = snapshot;
     if (!tableOnly) progress.state = 'copying';
-    this.context.copiesSent += 1;
+    this.context.activeTransfers += 1;
     this.context.changed(replica);
     this.context.emit({
       type: 'openCopy',
       partition: replica.partition,
       done: ({ handle, atSeq }) => {
-        if (progress.copy !== copy) return this.context.emit({ type: 'closeCopy', handle });
-        copy.handle = handle;
-        copy.atSeq = atSeq;
-        copy.usedAt = this.context.now;
-        this.sendOffer(replica, leader, progress, copy);
+        if (progress.snapshot !== snapshot) return this.context.emit({ type: 'closeCopy', handle });
+        snapshot.handle = handle;
+        snapshot.atSeq = atSeq;
+        snapshot.usedAt = this.context.now;
+        this.sendOffer(replica, leader, progress, snapshot);
       },
     });
   }
@@ -66,14 +67,14 @@ export class SnapshotSender {
     replica: Replica,
     leader: Leader,
     progress: FollowerProgress,
-    copy: OutgoingSnapshot,
+    snapshot: OutgoingSnapshot,
   ): void {
     this.context.send(progress.id, {
       type: 'copyOffer',
       partition: replica.partition,
       epoch: leader.epoch,
-      number: copy.number,
-      atSeq: copy.atSeq,
+      number: snapshot.number,
+      atSeq: snapshot.atSeq,
     });
   }
 
@@ -83,38 +84,44 @@ export class SnapshotSender {
     leader: Leader,
     progress: FollowerProgress,
   ): void {
-    const { copy } = progress;
-    const next = copy !== null && message.chunk === copy.chunk + 1 && !copy.last;
-    const sentBefore = copy !== null && message.chunk === copy.chunk && copy.rows !== null;
-    const again = sentBefore && copy.resent < resendsMax;
-    if (copy === null || copy.handle < 0 || copy.number !== message.number || !(next || again)) {
-      if (copy?.reading === true && copy.number === message.number) return;
+    const { snapshot } = progress;
+    const next = snapshot !== null && message.chunk === snapshot.chunk + 1 && !snapshot.last;
+    const sentBefore = snapshot !== null && message.chunk === snapshot.chunk && snapshot.rows !== null;
+    const again = sentBefore && snapshot.resent < resendsMax;
+    if (snapshot === null || snapshot.handle < 0 || snapshot.number !== message.number || !(next || again)) {
+      if (snapshot?.reading === true && snapshot.number === message.number) return;
       const { partition, epoch, number } = message;
       // The receiver has restarted the transfer or lost a chunk. Abort the transfer so that it does not block
       // the next one.
-      if (copy?.number === number) this.end(progress);
+      if (snapshot?.number === number) this.end(progress);
       return this.context.send(progress.id, { type: 'copyEnd', partition, epoch, number });
     }
-    copy.usedAt = this.context.now;
+    snapshot.usedAt = this.context.now;
     if (again) {
-      copy.resent += 1;
-      return this.sendChunk(replica, leader, progress, copy);
+      snapshot.resent += 1;
+      return this.sendChunk(replica, leader, progress, snapshot);
     }
-    if (copy.reading) return;
-    copy.reading = true;
+    if (snapshot.reading) return;
+    snapshot.reading = true;
     this.context.emit({
       type: 'readCopy',
-      handle: copy.handle,
+      handle: snapshot.handle,
       bytesMax: Math.min(chunkBytes, this.context.limits.maxSyncBytes / 2),
       done: ({ rows, last }) => {
-        copy.reading = false;
-        if (progress.copy !== copy) return;
-        Object.assign(copy, { rows, last, chunk: copy.chunk + 1, resent: 0, usedAt: this.context.now });
-        if (copy.chunk >= progress.copiedChunks) {
-          progress.copiedChunks = copy.chunk + 1;
+        snapshot.reading = false;
+        if (progress.snapshot !== snapshot) return;
+        Object.assign(snapshot, {
+          rows,
+          last,
+          chunk: snapshot.chunk + 1,
+          resent: 0,
+          usedAt: this.context.now,
+        });
+        if (snapshot.chunk >= progress.sentChunks) {
+          progress.sentChunks = snapshot.chunk + 1;
           leader.progress += 1;
         }
-        this.sendChunk(replica, leader, progress, copy);
+        this.sendChunk(replica, leader, progress, snapshot);
       },
     });
   }
@@ -123,32 +130,32 @@ export class SnapshotSender {
     replica: Replica,
     leader: Leader,
     progress: FollowerProgress,
-    copy: OutgoingSnapshot,
+    snapshot: OutgoingSnapshot,
   ): void {
-    if (copy.rows === null) return;
-    this.context.measured.copyBytesSent += copy.rows.length;
+    if (snapshot.rows === null) return;
+    this.context.stats.snapshotBytesSent += snapshot.rows.length;
     this.context.send(progress.id, {
       type: 'copyChunk',
       partition: replica.partition,
       epoch: leader.epoch,
-      number: copy.number,
-      chunk: copy.chunk,
-      last: copy.last,
-      rows: copy.rows,
+      number: snapshot.number,
+      chunk: snapshot.chunk,
+      last: snapshot.last,
+      rows: snapshot.rows,
     });
   }
 
   end(progress: FollowerProgress): void {
-    const { copy } = progress;
-    if (copy === null) return;
-    progress.copy = null;
-    this.context.copiesSent -= 1;
+    const { snapshot } = progress;
+    if (snapshot === null) return;
+    progress.snapshot = null;
+    this.context.activeTransfers -= 1;
     if (progress.state === 'copying') progress.state = 'unknown';
-    if (copy.handle >= 0) this.context.emit({ type: 'closeCopy', handle: copy.handle });
+    if (snapshot.handle >= 0) this.context.emit({ type: 'closeCopy', handle: snapshot.handle });
   }
 
   tick(progress: FollowerProgress): void {
-    if (progress.copy === null || this.context.now - progress.copy.usedAt < idleMs) return;
+    if (progress.snapshot === null || this.context.now - progress.snapshot.usedAt < idleMs) return;
     this.end(progress);
   }
 }

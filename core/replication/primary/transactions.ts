@@ -80,7 +80,7 @@ export interface EvaluatedTransaction {
 
 const noValue = new Uint8Array(0);
 /** Allows the trailing newline of a counter that was written with `echo` or an editor. */
-const wholeNumber = /^-?\d{1,16}(?:\r?\n)?$/;
+const integerPattern = /^-?\d{1,16}(?:\r?\n)?$/;
 
 /**
  * Evaluates a transaction against the latest state of its partition.
@@ -92,7 +92,7 @@ export function evaluateTransaction(
   leader: Leader,
   transaction: Transaction,
   stored: StoredRows,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
   headOnly = false,
 ): EvaluatedTransaction {
   const state = new CurrentState(replica, leader, stored, transaction.operations, headOnly);
@@ -116,7 +116,7 @@ export function evaluateTransaction(
   const jobs: TransactionRow[] = [];
   let deadLettered = 0;
   for (const operation of operations) {
-    const done = perform(operation, state, moment);
+    const done = perform(operation, state, evaluation);
     // A dependent key can be written without permission to read it, so its row is not returned.
     if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
     // A skipped release is still due, and a later entry will perform it.
@@ -171,7 +171,7 @@ interface Performed extends JobChanges {
 function perform(
   operation: TransactionOperation,
   state: CurrentState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): Performed | Exclude<TransactionResult['outcome'], 'done'> {
   const { key, type, by, contentType, value } = operation;
   const current = state.of(key);
@@ -181,57 +181,57 @@ function perform(
       return { changes: [{ ...put, contentType, value }] };
     case 'delete':
       if (current === null) return { changes: [] };
-      state.holdIfTied(key, current, null);
+      state.blockIfOwner(key, current, null);
       return { changes: [{ kind: 'delete', created: false, key, contentType: '', value: noValue }] };
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
       const change = { ...put, contentType: current?.contentType ?? contentType, value: textOf(number) };
       return {
-        changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), moment)],
+        changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation)],
         number,
       };
     }
     case 'limit':
-      return { changes: limit(operation, state, moment) };
+      return { changes: limit(operation, state, evaluation) };
     case 'expire':
       return state.pending(key) === undefined
-        ? renew(operation, state, moment)
-        : setTtl(operation, state, moment);
+        ? renew(operation, state, evaluation)
+        : setTtl(operation, state, evaluation);
     case 'keep':
     case 'left': {
       if (type === 'keep' && current === null) return 'condition';
-      const hidden = state.of(expiryRecordKey(key));
-      const changes = type === 'keep' ? preserveExpiry(key, current, hidden, moment) : [];
-      return { changes, number: remainingTtlMs(current, hidden, moment) };
+      const expiryRow = state.of(expiryRecordKey(key));
+      const changes = type === 'keep' ? preserveExpiry(key, current, expiryRow, evaluation) : [];
+      return { changes, number: remainingTtlMs(current, expiryRow, evaluation) };
     }
     case 'end': {
-      const changes = expireIfDue(key, by, current, state.of(expiryRecordKey(key)), moment);
-      if (changes.some((change) => change.key === key)) state.holdIfTied(key, current, by);
+      const changes = expireIfDue(key, by, current, state.of(expiryRecordKey(key)), evaluation);
+      if (changes.some((change) => change.key === key)) state.blockIfOwner(key, current, by);
       return { changes };
     }
     case 'tie':
-      return attachToOwner(operation, state, moment);
+      return attachToOwner(operation, state, evaluation);
     case 'endTied':
       return { changes: deleteDependent(key, value, current, state.of(expiryRecordKey(key))) };
     case 'close': {
-      const changes = sealExpiredOwner(key, by, current, state.of(expiryRecordKey(key)), moment);
+      const changes = sealExpiredOwner(key, by, current, state.of(expiryRecordKey(key)), evaluation);
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return enqueueJob(operation, state.nextJobKey(key, moment.version), moment);
+      return enqueueJob(operation, state.nextJobKey(key, evaluation.version), evaluation);
     case 'claim': {
       const job = state.freeJob(key);
-      return job === null ? { changes: [] } : claimJob(operation, job, state, moment);
+      return job === null ? { changes: [] } : claimJob(operation, job, state, evaluation);
     }
     case 'defer':
       return state.pending(key) === undefined
-        ? deferJob(operation, state, moment)
-        : delayWrittenJob(operation, state, moment);
+        ? deferJob(operation, state, evaluation)
+        : delayWrittenJob(operation, state, evaluation);
     case 'release':
-      return releaseJob(operation, state, moment);
+      return releaseJob(operation, state, evaluation);
     case 'redrive':
-      return redriveJob(key, state, moment) ?? 'condition';
+      return redriveJob(key, state, evaluation) ?? 'condition';
     case 'checkpointClock':
       return { changes: [deleteChange(logClockKey)] };
   }
@@ -241,52 +241,56 @@ function perform(
 function setTtl(
   { key, by }: TransactionOperation,
   state: CurrentState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): Performed {
   const current = state.of(key);
-  const hidden = state.of(expiryRecordKey(key));
-  if (isOwnerSealed(current, hidden))
-    state.holdIfTied(key, current, parseExpiryRecord(hidden?.value ?? noValue).at);
-  return { changes: expireAfter(key, by, moment.version, hidden, moment) };
+  const expiryRow = state.of(expiryRecordKey(key));
+  if (isOwnerSealed(current, expiryRow))
+    state.blockIfOwner(key, current, parseExpiryRecord(expiryRow?.value ?? noValue).at);
+  return { changes: expireAfter(key, by, evaluation.version, expiryRow, evaluation) };
 }
 
 /** Extends the claim of a job, or else the TTL of a key. Fails if the key has neither. */
 function renew(
   { key, by }: TransactionOperation,
   state: CurrentState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): Performed | 'condition' {
   const current = state.of(key);
   if (current === null) return 'condition';
-  const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), current, state, moment);
-  if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, moment) };
-  const hidden = state.of(expiryRecordKey(key));
-  if (isOwnerSealed(current, hidden)) return 'condition';
-  if (remainingTtlMs(current, hidden, moment) < 0 && isRuleEnabled('renewal-only-extends'))
+  const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), current, state, evaluation);
+  if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, evaluation) };
+  const expiryRow = state.of(expiryRecordKey(key));
+  if (isOwnerSealed(current, expiryRow)) return 'condition';
+  if (remainingTtlMs(current, expiryRow, evaluation) < 0 && isRuleEnabled('renewal-only-extends'))
     return 'condition';
-  const changes = expireAfter(key, by, current.version, hidden, moment);
+  const changes = expireAfter(key, by, current.version, expiryRow, evaluation);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
-  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, moment)] } : { changes };
+  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, evaluation)] } : { changes };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */
-function limit({ key, by }: TransactionOperation, state: CurrentState, moment: EvaluationContext): Change[] {
+function limit(
+  { key, by }: TransactionOperation,
+  state: CurrentState,
+  evaluation: EvaluationContext,
+): Change[] {
   if (state.pending(key)?.created !== true) return [];
-  return expireAfter(key, by, moment.version, state.of(expiryRecordKey(key)), moment);
+  return expireAfter(key, by, evaluation.version, state.of(expiryRecordKey(key)), evaluation);
 }
 
 /** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
 function attachToOwner(
   { key, value: owner }: TransactionOperation,
   state: CurrentState,
-  moment: EvaluationContext,
+  evaluation: EvaluationContext,
 ): Performed | 'noOwner' {
   const latest = (name: Uint8Array): Row | null => {
     const change = state.pending(name);
     if (change === undefined) return state.of(name);
-    return change.kind === 'delete' ? null : { ...change, version: moment.version };
+    return change.kind === 'delete' ? null : { ...change, version: evaluation.version };
   };
-  const changes = attachDependent(key, owner, latest, moment);
+  const changes = attachDependent(key, owner, latest, evaluation);
   if (changes === null) return 'noOwner';
   // Dependents of one owner share its marker, and an entry changes each key at most once.
   return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
@@ -308,7 +312,7 @@ export function findBlockingOwners(
   current: Version,
 ): readonly BlockingOwner[] {
   const state = new CurrentState(replica, leader, stored);
-  state.holdIfTied(key, { version: current }, null);
+  state.blockIfOwner(key, { version: current }, null);
   return state.owners;
 }
 
@@ -318,7 +322,7 @@ function incremented(
   current: Row | null,
 ): number | 'notNumber' | 'outOfBounds' {
   const text = current === null ? '0' : String.fromCharCode(...current.value.subarray(0, 20));
-  const number = wholeNumber.test(text) ? Number(text) : NaN;
+  const number = integerPattern.test(text) ? Number(text) : NaN;
   if (!Number.isSafeInteger(number)) return 'notNumber';
   const sum = number + by;
   const isWithin = Number.isSafeInteger(sum) && sum >= (min ?? -Infinity) && sum <= (max ?? Infinity);
@@ -394,7 +398,7 @@ class CurrentState {
     return jobKey(queue, version, number - 1);
   }
 
-  holdIfTied(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
+  blockIfOwner(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
     // Epoch 0 is a placeholder, used when the write does not need the real version.
     const version = current === null || current.version.epoch === 0 ? null : current.version;
     if (isOwner(this.of(dependentsMarkerKey(key)))) this.owners.push({ key, version, dueAt });

@@ -44,17 +44,17 @@ export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next
 }
 
 /**
- * Returns the changes that make `version` of a key expire after `ttlMs`. `hidden` is its current expiry
+ * Returns the changes that make `version` of a key expire after `ttlMs`. `expiryRow` is its current expiry
  * record.
  */
 export function expireAfter(
   key: Uint8Array,
   ttlMs: number,
   version: Version,
-  hidden: Row | null,
+  expiryRow: Row | null,
   { logTime }: EvaluationContext,
 ): Change[] {
-  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
   // A delayed renewal must not shorten the TTL that a later renewal has set.
   const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
   return replaceExpiry(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
@@ -64,10 +64,10 @@ export function expireAfter(
 export function preserveExpiry(
   key: Uint8Array,
   current: Row | null,
-  hidden: Row | null,
+  expiryRow: Row | null,
   { version }: EvaluationContext,
 ): Change[] {
-  const before = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
   if (before === null || !isSameVersion(current?.version, before.version)) return [];
   return replaceExpiry(key, before, { ...before, version });
 }
@@ -75,18 +75,18 @@ export function preserveExpiry(
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
 export function remainingTtlMs(
   current: Row | null,
-  hidden: Row | null,
+  expiryRow: Row | null,
   { logTime }: EvaluationContext,
 ): number {
-  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
-  const isTimed = deadline !== null && deadline.owner === undefined;
-  if (!isTimed || !isSameVersion(current?.version, deadline.version)) return -1;
-  return Math.max(0, Math.floor(deadline.at - logTime));
+  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+  const isTimed = expiry !== null && expiry.owner === undefined;
+  if (!isTimed || !isSameVersion(current?.version, expiry.version)) return -1;
+  return Math.max(0, Math.floor(expiry.at - logTime));
 }
 
 /** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
-export function remainingTtlMsAfter([deadline]: readonly Change[], { logTime }: EvaluationContext): number {
-  return parseExpiryRecord(deadline?.value ?? noValue).at - Math.ceil(logTime);
+export function remainingTtlMsAfter([expiry]: readonly Change[], { logTime }: EvaluationContext): number {
+  return parseExpiryRecord(expiry?.value ?? noValue).at - Math.ceil(logTime);
 }
 
 /**
@@ -98,15 +98,15 @@ export function expireIfDue(
   key: Uint8Array,
   at: number,
   current: Row | null,
-  hidden: Row | null,
-  moment: EvaluationContext,
+  expiryRow: Row | null,
+  evaluation: EvaluationContext,
 ): Change[] {
-  const deadline = hidden === null ? null : parseExpiryRecord(hidden.value);
+  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
   // The index entry may be left over from an earlier expiry time.
-  const wasRenewed = deadline?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
-  if (deadline === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
-  if (at > moment.logTime) return [];
-  const ends = isSameVersion(current?.version, deadline.version);
+  const wasRenewed = expiry?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
+  if (expiry === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
+  if (at > evaluation.logTime) return [];
+  const ends = isSameVersion(current?.version, expiry.version);
   return [
     ...(ends ? [deleteChange(key)] : []),
     deleteChange(expiryRecordKey(key)),

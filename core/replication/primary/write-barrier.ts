@@ -24,7 +24,7 @@ import { confirmingRound, isServing } from './read-lease.js';
 import type { ReadHandler } from './reads.js';
 
 /** A pause request and the positions that were reported for it. */
-interface Told {
+interface PauseRequest {
   controller: string;
   requestId: number;
   until: number;
@@ -35,8 +35,8 @@ interface Told {
  * A confirmation in progress. It completes outside the state machine's steps, so the response is sent on the
  * next tick.
  */
-interface Vouching {
-  told: Told;
+interface Confirmation {
+  pause: PauseRequest;
   /** Number of partitions that are not yet confirmed or rejected. */
   open: number;
   refused: string;
@@ -46,56 +46,56 @@ const waitingMax = 10_000;
 
 /** Pauses writes for a consistent cut and confirms the reported positions. */
 export class WriteBarrier {
-  private told: Told | null = null;
-  private vouching: Vouching[] = [];
+  private pause: PauseRequest | null = null;
+  private vouching: Confirmation[] = [];
 
   constructor(
     private readonly context: ReplicaContext,
     private readonly reads: ReadHandler,
   ) {}
 
-  take(controller: string, { requestId, step }: ConsistentCutRequest): void {
+  handleRequest(controller: string, { requestId, step }: ConsistentCutRequest): void {
     if (step === 'hold') this.hold(controller, requestId);
-    else this.letGo(controller, requestId);
+    else this.resume(controller, requestId);
   }
 
   /** Pauses new writes until the controller releases them, for at most `holdMs`. */
   hold(controller: string, requestId: number, holdMs = writePauseMs): void {
     const { context } = this;
-    if (context.heldWrites !== null) {
+    if (context.pausedWrites !== null) {
       const refused = 'it holds its writes for another mark';
       return this.answer({ controller, requestId }, { step: 'held', refused, positions: [] });
     }
-    const items: Told['items'] = [];
+    const items: PauseRequest['items'] = [];
     for (const replica of context.replicas.values()) {
       const { leader, partition, log } = replica;
       if (leader === null || !isServing(replica)) continue;
       items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
     }
-    context.heldWrites = [];
-    this.told = { controller, requestId, until: context.now + Math.min(holdMs, maxWritePauseMs), items };
+    context.pausedWrites = [];
+    this.pause = { controller, requestId, until: context.now + Math.min(holdMs, maxWritePauseMs), items };
     const positions = items.map(({ position }) => position);
-    this.answer(this.told, { step: 'held', refused: '', positions });
+    this.answer(this.pause, { step: 'held', refused: '', positions });
   }
 
-  private letGo(controller: string, requestId: number): void {
-    const { told, context } = this;
-    if (told?.controller !== controller || told.requestId !== requestId) return;
-    this.told = null;
-    const isHeld = context.heldWrites !== null;
+  private resume(controller: string, requestId: number): void {
+    const { pause, context } = this;
+    if (pause?.controller !== controller || pause.requestId !== requestId) return;
+    this.pause = null;
+    const isHeld = context.pausedWrites !== null;
     this.release();
-    if (isHeld || !isRuleEnabled('cut-needs-write-pause')) return this.vouch(told);
-    this.answer(told, { step: 'vouched', refused: writePauseExpiredReason, positions: [] });
+    if (isHeld || !isRuleEnabled('cut-needs-write-pause')) return this.confirm(pause);
+    this.answer(pause, { step: 'vouched', refused: writePauseExpiredReason, positions: [] });
   }
 
-  private vouch(told: Told): void {
-    const vouching: Vouching = { told, open: told.items.length, refused: '' };
+  private confirm(pause: PauseRequest): void {
+    const vouching: Confirmation = { pause, open: pause.items.length, refused: '' };
     this.vouching.push(vouching);
     const settle = (reason: string) => {
       vouching.open -= 1;
       if (vouching.refused === '') vouching.refused = reason;
     };
-    for (const { replica, leader, position } of told.items) {
+    for (const { replica, leader, position } of pause.items) {
       if (replica.leader !== leader || !isServing(replica)) {
         settle('a partition has changed its primary');
         continue;
@@ -114,37 +114,37 @@ export class WriteBarrier {
   }
 
   get isBusy(): boolean {
-    return this.context.heldWrites !== null || this.vouching.length > 0;
+    return this.context.pausedWrites !== null || this.vouching.length > 0;
   }
 
   tick(): void {
     // The controller may have failed, so the pause ends at its deadline.
-    if (this.told !== null && this.context.now >= this.told.until) this.release();
+    if (this.pause !== null && this.context.now >= this.pause.until) this.release();
     if (this.vouching.length === 0) return;
     const settled = this.vouching.filter(({ open }) => open === 0);
     this.vouching = this.vouching.filter(({ open }) => open > 0);
-    for (const { told, refused } of settled) {
-      const positions = told.items.map(({ position }) => position);
-      this.answer(told, { step: 'vouched', refused, positions });
+    for (const { pause, refused } of settled) {
+      const positions = pause.items.map(({ position }) => position);
+      this.answer(pause, { step: 'vouched', refused, positions });
     }
   }
 
   private release(): void {
-    const waiting = this.context.heldWrites ?? [];
-    this.context.heldWrites = null;
+    const waiting = this.context.pausedWrites ?? [];
+    this.context.pausedWrites = null;
     for (const run of waiting) this.context.answer(run);
   }
 
   /** Calls `run` when writes resume. Returns false if writes are not paused or too many are waiting. */
   wait(run: () => void): boolean {
-    const waiting = this.context.heldWrites;
+    const waiting = this.context.pausedWrites;
     if (waiting === null || waiting.length >= waitingMax) return false;
     waiting.push(run);
     return true;
   }
 
   private answer(
-    { controller, requestId }: Pick<Told, 'controller' | 'requestId'>,
+    { controller, requestId }: Pick<PauseRequest, 'controller' | 'requestId'>,
     report: Omit<ConsistentCutReport, 'requestId'>,
   ): void {
     this.context.report(controller, { type: 'mark', requestId, ...report });

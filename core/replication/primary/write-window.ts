@@ -18,7 +18,7 @@ const growth = { first: 1, later: 1 / 4 };
  * Time without large writes after which the window is reset, in milliseconds. Conditions may have changed by
  * then.
  */
-const forgottenMs = 10_000;
+const idleResetMs = 10_000;
 
 export class WriteWindow {
   /** Bytes in flight. */
@@ -31,12 +31,12 @@ export class WriteWindow {
   constructor(private readonly targetMs: number) {}
 
   /** Returns whether a write fits in the window. A single write always fits, regardless of its size. */
-  hasRoomFor(bytes: number): boolean {
+  fits(bytes: number): boolean {
     return this.bytes === 0 || this.bytes + bytes <= this.limit;
   }
 
   began(bytes: number, now: number): void {
-    if (now - this.usedAt > forgottenMs) {
+    if (now - this.usedAt > idleResetMs) {
       this.limit = bytesAtFirst;
       this.shrunkAt = -Infinity;
     }

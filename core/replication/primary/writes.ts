@@ -71,7 +71,7 @@ export class WriteHandler {
     if (refuse !== null) return this.context.answer(() => done(refuse));
 
     const before = isRuleEnabled('idempotency-before-precondition');
-    if (before && this.answerRepeat(replica, leader, operation, stored, done)) return;
+    if (before && this.answerRetry(replica, leader, operation, stored, done)) return;
     if (operation.transaction !== undefined)
       return this.transact(replica, leader, operation, operation.transaction, stored, done);
     const key = operationKeyString(operation);
@@ -81,11 +81,11 @@ export class WriteHandler {
       const outcome: WriteOutcome = { type: 'preconditionFailed', current };
       return this.answerAsRead(replica, leader, newestSeq ?? 0, outcome, done);
     }
-    if (!before && this.answerRepeat(replica, leader, operation, stored, done)) return;
+    if (!before && this.answerRetry(replica, leader, operation, stored, done)) return;
     if (operation.type === 'delete') {
       if (current === null)
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
-      const rows = operation.mayHaveTies === true ? stored.rows : undefined;
+      const rows = operation.mayHaveDependents === true ? stored.rows : undefined;
       const owners =
         rows === undefined
           ? []
@@ -109,7 +109,7 @@ export class WriteHandler {
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
       return this.context.answer(() => done(notApplied('unavailable', 'the store is not upgraded yet')));
-    const moment = {
+    const evaluation = {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
     };
@@ -118,7 +118,7 @@ export class WriteHandler {
       leader,
       transaction,
       stored.rows ?? new Map(),
-      moment,
+      evaluation,
       operation.headOnly,
     );
     const { changes, result, needSeq, owners } = evaluated;
@@ -133,7 +133,7 @@ export class WriteHandler {
       result,
     } as const;
     const seq = this.add(replica, leader, operation, stored, part, done);
-    this.context.measured.jobsDeadLettered += evaluated.deadLettered ?? 0;
+    this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
     for (const { key, kind } of changes) {
       const text = toKeyString(key);
       addUnapplied(leader, text, seq);
@@ -145,7 +145,7 @@ export class WriteHandler {
    * Responds to a retry with the outcome of the first attempt, regardless of its precondition, and rejects a
    * different request that reuses the idempotency key. Returns false if there is no record of the key.
    */
-  private answerRepeat(
+  private answerRetry(
     replica: Replica,
     leader: Leader,
     operation: WriteOperation,
@@ -158,9 +158,9 @@ export class WriteHandler {
     const content = first === undefined ? undefined : entryContent(first);
     const inFlight = seq !== undefined && seq > replica.log.commitSeq;
     if (inFlight && !isRuleEnabled('idempotency-in-flight')) return false;
-    const remembered = content ?? lookup.reply;
-    if (remembered === null) return false;
-    if (!isRetryOf(this.context, remembered, operation, lookup)) {
+    const record = content ?? lookup.reply;
+    if (record === null) return false;
+    if (!isRetryOf(this.context, record, operation, lookup)) {
       const text = 'the idempotency key was used for another request';
       this.context.answer(() => done(notApplied('idempotencyConflict', text)));
       return true;
@@ -168,17 +168,17 @@ export class WriteHandler {
     if (inFlight) {
       const pending = leader.pending.find((write) => write.seq === seq);
       if (pending !== undefined) {
-        pending.repeats.push(done);
+        pending.retries.push(done);
         return true;
       }
     }
     const outcome: AppliedOutcome = {
       type: 'applied',
-      version: remembered.version,
+      version: record.version,
       partition: replica.partition,
-      created: remembered.created,
+      created: record.created,
       replayed: true,
-      acks: this.ackCount(leader, remembered.version.seq),
+      acks: this.ackCount(leader, record.version.seq),
     };
     if (operation.type === 'transaction')
       outcome.result = first === undefined ? bytesOfText(lookup.reply?.result) : entryResult(first);
@@ -226,13 +226,13 @@ export class WriteHandler {
       created,
       bytes: entry.bytes.length,
       acceptedAt: context.now,
-      handedOutAt: context.now,
+      submittedAt: context.now,
       done,
       result,
-      repeats: [],
+      retries: [],
     });
     leader.pendingBytes += entry.bytes.length;
-    context.took(entry);
+    context.recordEntry(entry);
     context.wantFlush(replica);
     return entry.seq;
   }
@@ -273,13 +273,13 @@ export class WriteHandler {
       assert(seq <= replica.log.lastSeq, 'nothing beyond the log is committed');
       replica.log.markCommitted(seq);
       this.answerCommitted(replica, leader);
-      if (replica.commitWaiters.length > 0) this.tellWaiters(replica);
+      if (replica.commitWaiters.length > 0) this.notifyWaiters(replica);
       this.applier.wake(replica);
     }
     this.reads.answerWaiting(replica, leader);
   }
 
-  private tellWaiters(replica: Replica): void {
+  private notifyWaiters(replica: Replica): void {
     for (const waiter of replica.commitWaiters.splice(0)) this.context.answer(waiter);
   }
 
@@ -289,7 +289,7 @@ export class WriteHandler {
       if (write.seq > replica.log.commitSeq) break;
       count += 1;
       leader.pendingBytes -= write.bytes;
-      this.context.measured.committed(write.acceptedAt, this.context.now);
+      this.context.stats.committed(write.acceptedAt, this.context.now);
       const outcome: AppliedOutcome = {
         type: 'applied',
         version: write.version,
@@ -299,12 +299,12 @@ export class WriteHandler {
         acks: this.ackCount(leader, write.seq),
       };
       if (write.result !== null) outcome.result = write.result;
-      if (this.context.measured.keepsTimes) {
-        const { acceptedAt, handedOutAt } = write;
-        outcome.times = { acceptedAt, handedOutAt, quorumAt: this.context.now };
+      if (this.context.stats.keepsTimes) {
+        const { acceptedAt, submittedAt } = write;
+        outcome.times = { acceptedAt, submittedAt, quorumAt: this.context.now };
       }
       this.context.answer(() => write.done(outcome));
-      for (const repeat of write.repeats) this.context.answer(() => repeat({ ...outcome, replayed: true }));
+      for (const repeat of write.retries) this.context.answer(() => repeat({ ...outcome, replayed: true }));
     }
     leader.pending.splice(0, count);
   }

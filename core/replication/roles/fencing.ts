@@ -18,7 +18,7 @@ interface Fence {
   requestId: number;
   epoch: number;
   waiting: { replica: Replica; durable: boolean }[];
-  answered: FencedItem[];
+  items: FencedItem[];
   giveUpAt: number;
 }
 
@@ -37,17 +37,17 @@ export class Fencing {
     const { context } = this;
     const known = context.ring?.version ?? 0;
     if (request.ringVersion < known && isRuleEnabled('stale-fence-rejected')) {
-      return this.reply(controller, request.requestId, request.epoch, [], 'knows a newer ring');
+      return this.respond(controller, request.requestId, request.epoch, [], 'knows a newer ring');
     }
     // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
     if (!context.mayFollow(request.epoch, controller))
-      return this.reply(controller, request.requestId, request.epoch, [], 'such an epoch is impossible');
+      return this.respond(controller, request.requestId, request.epoch, [], 'such an epoch is impossible');
     const fence: Fence = {
       controller,
       requestId: request.requestId,
       epoch: request.epoch,
       waiting: [],
-      answered: [],
+      items: [],
       giveUpAt: context.now + 2 * context.limits.fenceTimeoutMs,
     };
     for (const partition of request.partitions) {
@@ -55,7 +55,7 @@ export class Fencing {
       const replica = context.replica(partition);
       if (replica.stalled || replica.deleting) continue;
       if (isReplicaSuspended(context, replica)) continue;
-      if (request.epoch < replica.promisedEpoch) fence.answered.push(fencedItem(replica));
+      if (request.epoch < replica.promisedEpoch) fence.items.push(fencedItem(replica));
       else this.promise(fence, replica);
     }
     if (this.fences.length >= fencesMax) this.fences.shift();
@@ -85,18 +85,18 @@ export class Fencing {
         const grantsRun =
           isRuleEnabled('fence-waits-for-grants') && grantedLeasesExpireAt(replica.grants) > now;
         const quiet = isRuleEnabled('fence-waits-after-restart') && quietUntil > now;
-        const maySpeak = this.context.standing.mayVote(replica.partition);
-        if (!waiting.durable || grantsRun || quiet || !maySpeak) return true;
-        fence.answered.push(fencedItem(replica));
+        const mayVote = this.context.eligibility.mayVote(replica.partition);
+        if (!waiting.durable || grantsRun || quiet || !mayVote) return true;
+        fence.items.push(fencedItem(replica));
         return false;
       });
       if (fence.waiting.length > 0 && now < fence.giveUpAt) return true;
-      this.reply(fence.controller, fence.requestId, fence.epoch, fence.answered, '');
+      this.respond(fence.controller, fence.requestId, fence.epoch, fence.items, '');
       return false;
     });
   }
 
-  private reply(
+  private respond(
     controller: string,
     requestId: number,
     epoch: number,
@@ -104,8 +104,8 @@ export class Fencing {
     refused: string,
   ): void {
     const { storeId, bootCount, runId } = this.context.self;
-    this.context.measured.fencesPromised += items.length;
-    if (refused !== '') this.context.measured.fencesRefused += 1;
+    this.context.stats.fencesPromised += items.length;
+    if (refused !== '') this.context.stats.fencesRefused += 1;
     this.context.report(controller, {
       type: 'fenced',
       requestId,
@@ -114,7 +114,7 @@ export class Fencing {
       bootCount,
       runId,
       refused,
-      peerRuns: this.context.peerMemory.all(),
+      peerRuns: this.context.peerBoots.all(),
       items,
     });
   }

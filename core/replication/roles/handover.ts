@@ -28,8 +28,8 @@ export class Handover {
         continue;
       }
       const giveUpAt = this.context.now + this.context.limits.writePauseTimeoutMs;
-      leader.pause = { controller, requestId: request.requestId, target, giveUpAt, told: false };
-      this.tellIfCaughtUp(replica, leader, leader.pause);
+      leader.pause = { controller, requestId: request.requestId, target, giveUpAt, reported: false };
+      this.reportIfCaughtUp(replica, leader, leader.pause);
     }
   }
 
@@ -43,10 +43,10 @@ export class Handover {
   tick(replica: Replica, leader: Leader): void {
     const { pause } = leader;
     if (pause === null) return;
-    if (!pause.told) this.tellIfCaughtUp(replica, leader, pause);
+    if (!pause.reported) this.reportIfCaughtUp(replica, leader, pause);
     if (this.context.now < pause.giveUpAt) return;
     leader.pause = null;
-    if (pause.told) return;
+    if (pause.reported) return;
     const { partition } = replica;
     const refused = 'the target did not catch up in time';
     this.answer(pause.controller, pause.requestId, { partition, epoch: leader.epoch, lastSeq: 0, refused });
@@ -56,9 +56,9 @@ export class Handover {
    * Releases the read leases and notifies the controller, once all entries are committed and the target has
    * them.
    */
-  tellIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
+  reportIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
     if (
-      pause.told ||
+      pause.reported ||
       replica.log.durable.lastSeq < replica.log.lastSeq ||
       replica.log.commitSeq < replica.log.lastSeq
     )
@@ -68,7 +68,7 @@ export class Handover {
     const isSelf = sameIdentity(pause.target, self);
     const caughtUp = progress?.storeId === pause.target.storeId && progress.matchSeq >= replica.log.lastSeq;
     if (!isSelf && !caughtUp) return;
-    pause.told = true;
+    pause.reported = true;
     pause.giveUpAt = this.context.now + 2 * this.context.limits.writePauseTimeoutMs;
     this.releaseLeases(replica, leader);
     const { partition } = replica;

@@ -33,7 +33,7 @@ export class Leadership {
   constructor(
     private readonly context: ReplicaContext,
     private readonly applier: Applier,
-    private readonly copies: SnapshotSender,
+    private readonly snapshots: SnapshotSender,
   ) {}
 
   lead(controller: string, request: ControlRequestOf<'lead'>): void {
@@ -41,15 +41,15 @@ export class Leadership {
     for (const item of request.items) {
       if (!this.context.isPartition(item.partition)) continue;
       const replica = this.context.replica(item.partition);
-      const order = { controller, requestId: request.requestId };
+      const origin = { controller, requestId: request.requestId };
       const current = replica.leader;
       if (current?.epoch === request.epoch) {
-        current.order = order;
+        current.origin = origin;
         items.push(this.progressItem(replica, current));
         continue;
       }
       const refused = this.refusal(replica, request, item);
-      if (refused === '') this.start(replica, request.epoch, item.voters, order);
+      if (refused === '') this.start(replica, request.epoch, item.voters, origin);
       else items.push({ partition: item.partition, refused, synced: [], progress: 0 });
     }
     if (items.length > 0) this.reportItems(controller, request.requestId, request.epoch, items);
@@ -58,10 +58,10 @@ export class Leadership {
   private refusal(replica: Replica, request: ControlRequestOf<'lead'>, item: LeadItem): string {
     const { durable } = replica.log;
     if (replica.stalled || replica.deleting || replica.tableBusy) return 'busy';
-    if (!this.context.standing.mayVote(replica.partition)) return 'its store has no vote';
+    if (!this.context.eligibility.mayVote(replica.partition)) return 'its store has no vote';
     if (isReplicaSuspended(this.context, replica)) return 'lost what its log held';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';
-    if (replica.lostPlaceEpoch >= request.epoch) return 'lost its place';
+    if (replica.failedAppendEpoch >= request.epoch) return 'lost its place';
     if (!isRuleEnabled('lead-matches-selection')) return '';
     if (request.storeId !== this.context.self.storeId) return 'another store';
     if (replica.durablePromise !== request.epoch) return 'did not promise this epoch';
@@ -69,10 +69,10 @@ export class Leadership {
     return same && replica.log.lastSeq === item.lastSeq ? '' : 'not the log that was chosen';
   }
 
-  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], order: Leader['order']): void {
+  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], origin: Leader['origin']): void {
     replica.receiver = null;
     initializeLogTime(this.context, replica);
-    this.context.measured.epochsStarted += 1;
+    this.context.stats.epochsStarted += 1;
     const startSeq = replica.log.lastSeq + 1;
     const leader: Leader = {
       epoch,
@@ -84,7 +84,7 @@ export class Leadership {
       peers: new Map(),
       round: 0,
       loggedSeq: replica.log.lastSeq,
-      handedOut: [],
+      submitted: [],
       pending: [],
       pendingBytes: 0,
       reads: [],
@@ -95,7 +95,7 @@ export class Leadership {
       readAt: -Infinity,
       pause: null,
       wantsRound: false,
-      order,
+      origin,
       progress: 0,
     };
     setConfiguration(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
@@ -112,7 +112,7 @@ export class Leadership {
       cutTo,
       epochStarts,
       entries: [],
-      copy: null,
+      snapshot: null,
     };
     replica.log.sync(command);
     this.context.persist(replica, command, {
@@ -129,7 +129,7 @@ export class Leadership {
 
   /** Reports the progress of a pending reconfiguration to the controller. */
   attemptProgressed(replica: Replica, leader: Leader): void {
-    const { controller, requestId } = leader.order;
+    const { controller, requestId } = leader.origin;
     this.reportItems(controller, requestId, leader.epoch, [this.progressItem(replica, leader)]);
   }
 
@@ -153,7 +153,7 @@ export class Leadership {
    */
   activate(replica: Replica, leader: Leader, record: PartitionRecord): void {
     leader.active = true;
-    this.context.measured.epochsServed += 1;
+    this.context.stats.epochsServed += 1;
     this.configure(replica, leader, record);
     replica.log.markCommitted(leader.startSeq - 1);
     for (const entry of replica.log.tail) {
@@ -171,7 +171,7 @@ export class Leadership {
   configure(replica: Replica, leader: Leader, record: PartitionRecord): void {
     const nextSeq = replica.log.lastSeq + 1;
     const gone = setConfiguration(leader, this.context.self.id, record, nextSeq, this.context.now);
-    for (const progress of gone) this.copies.end(progress);
+    for (const progress of gone) this.snapshots.end(progress);
     this.context.changed(replica);
     this.context.wantFlush(replica);
     for (const progress of leader.peers.values()) progress.sentAt = -Infinity;
@@ -181,12 +181,12 @@ export class Leadership {
    * Returns whether the replica may serve: the ring lists this boot of this local store as primary, the log
    * is synced in that epoch, no append has failed in it, and no higher epoch was promised.
    */
-  isNamed(replica: Replica, record: PartitionRecord): boolean {
+  isListedPrimary(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;
     if (record.primary.id !== self.id || record.primary.storeId !== self.storeId) return false;
     const sameRun = record.primary.bootCount === self.bootCount || !isRuleEnabled('restart-ends-leadership');
     if (!sameRun && isRuleEnabled('boot-count-in-record')) return false;
-    if (replica.log.durable.syncedEpoch !== record.epoch || replica.lostPlaceEpoch >= record.epoch)
+    if (replica.log.durable.syncedEpoch !== record.epoch || replica.failedAppendEpoch >= record.epoch)
       return false;
     return replica.promisedEpoch <= record.epoch || !isRuleEnabled('fenced-primary-stops');
   }
@@ -212,17 +212,17 @@ export class Leadership {
     if (leader === null) return;
     replica.acks = new Map(acknowledgedPositions(replica).map((memory) => [localStoreKey(memory), memory]));
     replica.leader = null;
-    this.context.measured.stepDowns += 1;
+    this.context.stats.stepDowns += 1;
     const giveUpAt = this.context.now + 2 * this.context.limits.requestDeadlineMs;
     for (const write of leader.pending) {
-      for (const done of [write.done, ...write.repeats]) {
+      for (const done of [write.done, ...write.retries]) {
         const { seq, created, result } = write;
         if (seq > leader.loggedSeq) this.context.answer(() => done(notApplied('moved', reason)));
         else replica.unresolved.push({ epoch: leader.epoch, seq, created, result, giveUpAt, done });
       }
     }
     for (const read of leader.reads) this.context.answer(() => read.refuse(reason));
-    for (const progress of leader.peers.values()) this.copies.end(progress);
+    for (const progress of leader.peers.values()) this.snapshots.end(progress);
     this.dropUnlogged(replica, leader);
     this.context.changed(replica);
     const { partition } = replica;
@@ -244,8 +244,8 @@ export class Leadership {
   resolve(replica: Replica, record: PartitionRecord): void {
     if (replica.unresolved.length === 0) return;
     const { syncedEpoch } = replica.log.durable;
-    const told = syncedEpoch === record.epoch || !isRuleEnabled('not-applied-needs-ring');
-    const settledEpoch = told ? syncedEpoch : 0;
+    const isConfirmed = syncedEpoch === record.epoch || !isRuleEnabled('not-applied-needs-ring');
+    const settledEpoch = isConfirmed ? syncedEpoch : 0;
     replica.unresolved = replica.unresolved.filter((write) => {
       if (write.epoch < settledEpoch) return this.settle(replica, write, record);
       if (this.context.now < write.giveUpAt) return true;
@@ -277,7 +277,7 @@ export class Leadership {
   }
 
   /** Returns whether the configuration lists this local store as neither voter nor learner. */
-  isIdle(record: PartitionRecord, self: ReplicaIdentity): boolean {
+  isExcluded(record: PartitionRecord, self: ReplicaIdentity): boolean {
     return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
   }
 }

@@ -38,6 +38,6 @@ export class ReplicaRemoval {
     fresh.durablePromise = old.durablePromise;
     fresh.grants = old.grants;
     fresh.reportVersion = old.reportVersion + 1;
-    fresh.lostPlaceEpoch = old.lostPlaceEpoch;
+    fresh.failedAppendEpoch = old.failedAppendEpoch;
   }
 }

@@ -47,7 +47,7 @@ export class RingReconciler {
     // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;
     const highest = context.ring === null ? 0 : highestRingCounter(context.ring);
-    if (!context.isPossible(highestRingCounter(ring), highest, from, wall)) return;
+    if (!context.checkEpochRange(highestRingCounter(ring), highest, from, wall)) return;
     if (from === 'controller' && ring.version >= known && !context.addressesKnown) {
       context.addressesKnown = true;
       if (ring.version === known) this.connect(ring);
@@ -85,10 +85,10 @@ export class RingReconciler {
     if (record === undefined) return;
     this.leadership.resolve(replica, record);
     if (replica.stalled || replica.deleting) return;
-    const { doubt } = this.context.standing;
-    if (doubt !== '') this.leadership.stepDown(replica, doubt);
+    const { distrustReason } = this.context.eligibility;
+    if (distrustReason !== '') this.leadership.stepDown(replica, distrustReason);
     const { leader } = replica;
-    const named = this.leadership.isNamed(replica, record);
+    const named = this.leadership.isListedPrimary(replica, record);
     if (leader === null) {
       const mayResume =
         !isRuleEnabled('restart-ends-leadership') || !isRuleEnabled('failed-append-ends-leadership');
@@ -113,7 +113,8 @@ export class RingReconciler {
       const replica = this.context.replicas.get(partition);
       const record = this.context.ring?.partitions[partition];
       if (replica === undefined || record === undefined || record.epoch < epoch) continue;
-      if (replica.stalled || replica.deleting || !this.leadership.isIdle(record, this.context.self)) continue;
+      if (replica.stalled || replica.deleting || !this.leadership.isExcluded(record, this.context.self))
+        continue;
       if (this.isSpare(replica, record)) this.deleteIfLeftOut(replica, record);
     }
   }
@@ -127,7 +128,7 @@ export class RingReconciler {
     const { partition, shared } = replica;
     const { durable } = replica.log;
     if (shared.epoch === epoch && shared.lastSeq === durable.lastSeq)
-      return !this.context.standing.wouldLose(replica, shared.throughSeq);
+      return !this.context.eligibility.wouldLose(replica, shared.throughSeq);
     const epochStarts = durable.epochStarts.slice(-epochStartsMax);
     if (this.context.peers.has(primary.id))
       this.context.send(primary.id, {
@@ -148,7 +149,7 @@ export class RingReconciler {
   }
 
   private deleteIfLeftOut(replica: Replica, record: PartitionRecord): void {
-    if (!this.leadership.isIdle(record, this.context.self)) return;
+    if (!this.leadership.isExcluded(record, this.context.self)) return;
     if (record.epoch < replica.promisedEpoch && isRuleEnabled('delete-at-promise')) return;
     if (holdsNothing(replica) && !replica.stagedRows) return;
     if (replica.tableBusy || replica.writesInFlight > 0 || replica.unresolved.length > 0) return;

@@ -27,9 +27,9 @@ export class VoteEligibility {
   private runs: readonly BootRecord[] = [];
   /** The deployment ID under which a controller last confirmed the local store. */
   private home = '';
-  private isVouched = false;
+  private isVerified = false;
   /** Why the local store is distrusted, or '' if it is not. */
-  doubt = '';
+  distrustReason = '';
   /** Why the local store must be replaced although it is still trusted, or '' if it need not be. */
   private defect = '';
   /** Why the store must be replaced once every partition can do without its vote; '' if it need not. */
@@ -55,13 +55,13 @@ export class VoteEligibility {
 
   /** True if a controller has verified the local store and it is not distrusted. */
   get isConfirmed(): boolean {
-    return (this.isVouched && this.doubt === '') || !isRuleEnabled('no-vote-until-verified');
+    return (this.isVerified && this.distrustReason === '') || !isRuleEnabled('no-vote-until-verified');
   }
 
   mayVote(partition: number): boolean {
     if (!isRuleEnabled('no-vote-until-verified')) return true;
-    if (this.doubt !== '') return false;
-    return this.isVouched || this.isComparedByVoters(partition);
+    if (this.distrustReason !== '') return false;
+    return this.isVerified || this.isComparedByVoters(partition);
   }
 
   /**
@@ -80,23 +80,23 @@ export class VoteEligibility {
   }
 
   /** Returns whether a command addresses the current boot of this local store. */
-  isMeant({ storeId, runId }: { storeId: string; runId: string }): boolean {
+  isAddressed({ storeId, runId }: { storeId: string; runId: string }): boolean {
     const { self } = this.context;
     return storeId === self.storeId && runId === self.runId;
   }
 
   comparedByController(answer: ControlRequestOf<'compared'>): void {
-    if (!this.isMeant(answer)) return;
+    if (!this.isAddressed(answer)) return;
     this.mayBeOnlyCopy ||= answer.isOfAnotherCluster;
     for (const { partition, epoch } of answer.losses) this.losses.set(partition, epoch);
-    if (answer.doubt === '') this.confirm();
-    else this.distrust(answer.doubt);
+    if (answer.distrustReason === '') this.confirm();
+    else this.distrust(answer.distrustReason);
   }
 
   comparedByPeer(from: WorkerId, answer: PeerMessageOf<'compared'>): void {
-    if (!this.isMeant(answer)) return;
+    if (!this.isAddressed(answer)) return;
     const peer = this.context.peers.get(from);
-    if (answer.doubt !== '') this.distrust(answer.doubt);
+    if (answer.distrustReason !== '') this.distrust(answer.distrustReason);
     else if (peer !== undefined) peer.hasCompared = true;
   }
 
@@ -104,26 +104,26 @@ export class VoteEligibility {
    * Accepts these boots as the latest state of their local stores, after an unsafe recovery. The list may
    * include this worker's own.
    */
-  believe(stores: ControlRequestOf<'believe'>['stores']): void {
+  trustBoots(stores: ControlRequestOf<'believe'>['stores']): void {
     const { context } = this;
     for (const { position, ...run } of stores) {
       if (run.id === context.self.id) {
-        if (!this.isMeant(run)) continue;
-        if (this.doubt !== '')
-          context.logEvent('a loss was accepted: the store has a vote again', { was: this.doubt });
-        this.doubt = '';
+        if (!this.isAddressed(run)) continue;
+        if (this.distrustReason !== '')
+          context.logEvent('a loss was accepted: the store has a vote again', { was: this.distrustReason });
+        this.distrustReason = '';
         this.confirm();
-      } else if (context.peerMemory.of(run.id, run.storeId)?.runId !== run.runId) {
-        context.peerMemory.heard(run.id, run.storeId, { ...run, position });
-        context.peerMemory.remember(run);
+      } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {
+        context.peerBoots.recordPosition(run.id, run.storeId, { ...run, position });
+        context.peerBoots.remember(run);
         context.submit({ type: 'peerRun', run });
       }
     }
   }
 
   private confirm(): void {
-    if (this.isVouched || this.doubt !== '') return;
-    this.isVouched = true;
+    if (this.isVerified || this.distrustReason !== '') return;
+    this.isVerified = true;
     const home = parseDeploymentId(this.context.self.runId);
     if (home !== this.home) this.context.submit({ type: 'home', home });
     this.home = home;
@@ -139,8 +139,8 @@ export class VoteEligibility {
   }
 
   distrust(reason: string): void {
-    if (this.doubt !== '') return;
-    this.doubt = reason;
+    if (this.distrustReason !== '') return;
+    this.distrustReason = reason;
     this.context.logEvent('the store has no vote', { event: 'vote_suspended', reason });
   }
 
@@ -148,7 +148,7 @@ export class VoteEligibility {
    * Records a defect that no snapshot can repair. The local store stays in use, because it may be needed,
    * until the other workers have all its data and the controller orders its quarantine.
    */
-  breaks(defect: string): void {
+  recordDefect(defect: string): void {
     if (this.defect !== '') return;
     this.defect = defect;
     this.context.logEvent('the store has to be replaced', {
@@ -165,7 +165,7 @@ export class VoteEligibility {
    * @param keptThrough - The last position that the leader's log shares with this replica.
    */
   wouldLose(replica: Replica, keptThrough: number): boolean {
-    const known = this.isOfBefore(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
+    const known = this.predatesRecovery(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
     const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, known);
     if (keptThrough >= committed || !isRuleEnabled('committed-never-truncated')) return false;
     this.mayBeOnlyCopy = true;
@@ -184,22 +184,22 @@ export class VoteEligibility {
    * Returns whether the replica missed an unsafe recovery of its partition. After a restart, a replica does
    * not know how much of its log tail was committed, so the whole log must be treated as committed.
    */
-  private isOfBefore({ partition, log }: Replica): boolean {
-    const hasBegun = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;
-    return hasBegun && log.syncedEpoch <= (this.losses.get(partition) ?? 0);
+  private predatesRecovery({ partition, log }: Replica): boolean {
+    const isConfigured = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;
+    return isConfigured && log.syncedEpoch <= (this.losses.get(partition) ?? 0);
   }
 
   /** Quarantines the local store and stops the worker, on the controller's command. */
-  giveUp(reason: string): void {
-    const isKept = this.mayBeOnlyCopy || this.isFromElsewhere;
-    this.context.stop(`the controller orders this store to be given up: ${reason}`, isKept);
+  quarantine(reason: string): void {
+    const isRetained = this.mayBeOnlyCopy || this.isFromOtherDeployment;
+    this.context.stop(`the controller orders this store to be given up: ${reason}`, isRetained);
   }
 
   /**
    * True if the local store was last confirmed in another deployment. Data written there does not exist in
    * this cluster, whatever the reason for the quarantine.
    */
-  private get isFromElsewhere(): boolean {
+  private get isFromOtherDeployment(): boolean {
     const home = parseDeploymentId(this.context.self.runId);
     return home !== '' && this.home !== '' && home !== this.home;
   }
@@ -207,19 +207,19 @@ export class VoteEligibility {
   /**
    * Deletes quarantined files on the controller's command, unless they are retained for review. Idempotent.
    */
-  deletePutAside(number: number): void {
+  deleteQuarantined(number: number): void {
     const { context } = this;
-    const found = context.diskPressure.putAside.find((store) => store.number === number);
-    if (found === undefined || found.isKept) return;
+    const found = context.diskPressure.quarantined.find((store) => store.number === number);
+    if (found === undefined || found.isRetained) return;
     context.logEvent('files put aside are deleted: the disk lacks room', { number, bytes: found.bytes });
-    context.emit({ type: 'deletePutAside', number });
+    context.emit({ type: 'deleteQuarantined', number });
     // A snapshot that did not fit may fit now.
-    for (const replica of context.replicas.values()) replica.copyRestUntil = -Infinity;
+    for (const replica of context.replicas.values()) replica.snapshotRetryAt = -Infinity;
   }
 
   private get hasDiskPressure(): boolean {
     const { diskPressure, replicas, now } = this.context;
-    return diskPressure.isHigh || [...replicas.values()].some(({ copyRestUntil }) => now < copyRestUntil);
+    return diskPressure.isHigh || [...replicas.values()].some(({ snapshotRetryAt }) => now < snapshotRetryAt);
   }
 
   /** Builds the report on this local store that is sent to peers. */
@@ -230,8 +230,9 @@ export class VoteEligibility {
 
   report(): WorkerReportOf<'store'> {
     const { storeId, bootCount, runId } = this.context.self;
-    const { home, isVouched: votes } = this;
-    const doubt = [this.doubt, this.defect, this.retirement].find((reason) => reason !== '') ?? '';
+    const { home, isVerified: votes } = this;
+    const distrustReason =
+      [this.distrustReason, this.defect, this.retirement].find((reason) => reason !== '') ?? '';
     const runs = this.runs.map((run) => ({ ...run }));
     return {
       type: 'store',
@@ -242,9 +243,9 @@ export class VoteEligibility {
       position: this.position(),
       runs,
       votes,
-      doubt,
+      distrustReason,
       hasDiskPressure: this.hasDiskPressure,
-      putAside: this.context.diskPressure.putAside
+      quarantined: this.context.diskPressure.quarantined
         .slice(0, maxReportedQuarantines)
         .map((store) => ({ ...store })),
     };

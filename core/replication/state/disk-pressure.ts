@@ -45,7 +45,7 @@ const outsideShare = 0.25;
  * Hysteresis: free space must recover to this multiple of a threshold. Otherwise the level would flap with
  * every checkpoint.
  */
-const enoughAgain = 1.5;
+const hysteresis = 1.5;
 /**
  * Thresholds for the log's free space, as fractions of the reserve: new values are rejected below `least` and
  * accepted again at `again`. Both are below 1, because a table that has grown to its limit leaves only the
@@ -77,11 +77,11 @@ const spareMs = 300;
 const transactionShare = 0.25;
 const transactionBytesLeast = 1024 * 1024;
 /**
- * Interval at which low disk space is announced, in milliseconds. An announcement expires after `believedMs`,
+ * Interval at which low disk space is announced, in milliseconds. An announcement expires after `announcementTtlMs`,
  * because the message that ends it may be lost.
  */
-const tellEveryMs = 1_000;
-const believedMs = 5_000;
+const announceIntervalMs = 1_000;
+const announcementTtlMs = 5_000;
 
 /** Space usage inside the database files. */
 export interface DatabaseFileUsage {
@@ -97,7 +97,7 @@ export interface DiskSpace extends DatabaseFileUsage {
   freeBytes: number;
   totalBytes: number;
   /** Quarantined local stores in the data directory, oldest first. */
-  putAside: readonly QuarantinedStore[];
+  quarantined: readonly QuarantinedStore[];
 }
 
 /** Returns the size of the disk reserve. New values are rejected when less space is available. */
@@ -119,10 +119,10 @@ export class DiskPressure {
   private emptyInTableBytes = 0;
   /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
   isLogTooLarge = false;
-  putAside: readonly QuarantinedStore[] = [];
+  quarantined: readonly QuarantinedStore[] = [];
   /** Peers that are low on disk space, with the time of their last announcement. */
   private readonly shortPeers = new Map<WorkerId, number>();
-  private toldAt = -Infinity;
+  private announcedAt = -Infinity;
 
   constructor(private readonly context: Dependencies) {}
 
@@ -151,15 +151,15 @@ export class DiskPressure {
    * space.
    */
   get isScarce(): boolean {
-    return this.isHigh || this.tableRoomBytes < scarce * this.reserveBytes;
+    return this.isHigh || this.tableFreeBytes < scarce * this.reserveBytes;
   }
 
-  private get logRoomBytes(): number {
+  private get logFreeBytes(): number {
     return this.freeBytes + this.emptyInLogBytes;
   }
 
   /** Space available to the table after the log's pending growth. */
-  private get tableRoomBytes(): number {
+  private get tableFreeBytes(): number {
     return this.freeBytes + Math.min(0, this.emptyInLogBytes) + this.emptyInTableBytes;
   }
 
@@ -168,14 +168,14 @@ export class DiskPressure {
     return Math.max(transactionShare * this.freeBytes, transactionBytesLeast);
   }
 
-  /** Records a disk measurement. `untakenBytes` is the total size of the unapplied entries. */
-  measured(space: DiskSpace, untakenBytes: number): void {
+  /** Records a disk measurement. `unappliedBytes` is the total size of the unapplied entries. */
+  recordMeasurement(space: DiskSpace, unappliedBytes: number): void {
     const { freeBytes, totalBytes, emptyInTableBytes, emptyInLogBytes, keptInLogBytes } = space;
     this.reserveBytes = diskReserveBytes(this.context.limits.diskReserveBytes, totalBytes);
     this.freeBytes = freeBytes;
-    this.putAside = space.putAside;
+    this.quarantined = space.quarantined;
     this.emptyInLogBytes = emptyInLogBytes;
-    this.emptyInTableBytes = emptyInTableBytes - tableBytesPerEntryByte * untakenBytes;
+    this.emptyInTableBytes = emptyInTableBytes - tableBytesPerEntryByte * unappliedBytes;
     this.isLogTooLarge = keptInLogBytes > logShareMax * totalBytes;
     this.assess();
   }
@@ -183,14 +183,14 @@ export class DiskPressure {
   /**
    * Accounts for new entries, so that a burst of writes cannot exhaust the reserve between two measurements.
    */
-  took(entryBytes: number): void {
+  recordEntry(entryBytes: number): void {
     this.emptyInLogBytes -= logBytesPerEntryByte * entryBytes;
     this.emptyInTableBytes -= tableBytesPerEntryByte * entryBytes;
-    if (Math.min(this.logRoomBytes, this.tableRoomBytes) < this.reserveBytes) this.assess();
+    if (Math.min(this.logFreeBytes, this.tableFreeBytes) < this.reserveBytes) this.assess();
   }
 
   /** Records the outcome of a write to the log or the table. */
-  tried(outcome: 'done' | 'full' | 'locked'): void {
+  recordWrite(outcome: 'done' | 'full' | 'locked'): void {
     const failure = outcome === 'done' ? null : outcome;
     if (failure === this.failure) return;
     // A lock uses no space, so continue from the level that applied before it.
@@ -202,40 +202,40 @@ export class DiskPressure {
 
   /** Recomputes the level. `level` is the previous level, which selects the hysteresis thresholds. */
   private assess(level = this.level): void {
-    const { reserveBytes, freeBytes, logRoomBytes, tableRoomBytes } = this;
-    const least = reserveBytes * (level === 'none' ? enoughAgain : 1);
+    const { reserveBytes, freeBytes, logFreeBytes, tableFreeBytes } = this;
+    const least = reserveBytes * (level === 'none' ? hysteresis : 1);
     const isLow =
-      tableRoomBytes < reserveBytes * (level === 'enough' ? 1 : enoughAgain) ||
-      logRoomBytes < reserveBytes * (level === 'enough' ? logShare.least : logShare.again);
-    const isFull = logRoomBytes < keptShare * least || freeBytes < outsideShare * least;
-    if (this.failure !== null || isFull) this.become('none');
-    else this.become(isLow ? 'little' : 'enough');
+      tableFreeBytes < reserveBytes * (level === 'enough' ? 1 : hysteresis) ||
+      logFreeBytes < reserveBytes * (level === 'enough' ? logShare.least : logShare.again);
+    const isFull = logFreeBytes < keptShare * least || freeBytes < outsideShare * least;
+    if (this.failure !== null || isFull) this.setLevel('none');
+    else this.setLevel(isLow ? 'little' : 'enough');
   }
 
-  private become(level: Level): void {
+  private setLevel(level: Level): void {
     const { context, isHigh, level: before } = this;
     if (level === before) return;
     this.level = level;
     if (isHigh === this.isHigh) return;
-    const { freeBytes, logRoomBytes, tableRoomBytes, failure } = this;
+    const { freeBytes, logFreeBytes, tableFreeBytes, failure } = this;
     const full = this.isLocked ? 'nothing can be written: a file is locked' : 'disk full';
     context.logEvent(isHigh ? 'disk has room again' : full, {
       freeBytes,
-      forLogBytes: Math.round(logRoomBytes),
-      forTableBytes: Math.round(tableRoomBytes),
+      forLogBytes: Math.round(logFreeBytes),
+      forTableBytes: Math.round(tableFreeBytes),
       writeFailed: failure !== null,
     });
-    this.tell();
+    this.announce();
   }
 
   /** Repeats the low-space announcement before it expires on the peers. */
   tick(): void {
-    if (this.isHigh && this.context.now - this.toldAt >= tellEveryMs) this.tell();
+    if (this.isHigh && this.context.now - this.announcedAt >= announceIntervalMs) this.announce();
   }
 
-  private tell(): void {
+  private announce(): void {
     const { context, isHigh } = this;
-    this.toldAt = context.now;
+    this.announcedAt = context.now;
     for (const peer of context.peers.keys()) context.send(peer, { type: 'disk', full: isHigh });
   }
 
@@ -245,14 +245,14 @@ export class DiskPressure {
     if (this.isHigh) this.context.send(peer, { type: 'disk', full: true });
   }
 
-  told(peer: WorkerId, full: boolean): void {
+  handleAnnouncement(peer: WorkerId, full: boolean): void {
     if (full) this.shortPeers.set(peer, this.context.now);
     else this.shortPeers.delete(peer);
   }
 
   private isShort(peer: WorkerId): boolean {
-    const toldAt = this.shortPeers.get(peer);
-    return toldAt !== undefined && this.context.now - toldAt < believedMs;
+    const announcedAt = this.shortPeers.get(peer);
+    return announcedAt !== undefined && this.context.now - announcedAt < announcementTtlMs;
   }
 
   /** Returns why a write on this leader cannot be stored, or '' if it can. */

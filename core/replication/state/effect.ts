@@ -38,7 +38,7 @@ export type Effect =
       dataFormat: number;
       done: (outcome: 'applied' | 'full') => void;
     }
-  | { type: 'openCopy'; partition: number; done: (copy: { handle: number; atSeq: number }) => void }
+  | { type: 'openCopy'; partition: number; done: (snapshot: { handle: number; atSeq: number }) => void }
   | {
       type: 'readCopy';
       handle: number;
@@ -63,16 +63,16 @@ export type Effect =
   | { type: 'flush' }
   | { type: 'note'; message: string; fields: LogFields }
   /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
-  | { type: 'keepAccess'; copy: SerializedPolicy; done: (isGood: boolean) => void }
+  | { type: 'keepAccess'; policy: SerializedPolicy; done: (isValid: boolean) => void }
   /** Starts enforcing an access policy. */
-  | { type: 'adoptAccess'; copy: SerializedPolicy }
+  | { type: 'adoptAccess'; policy: SerializedPolicy }
   /** Deletes the files of the quarantined local store with this number. */
-  | { type: 'deletePutAside'; number: number }
+  | { type: 'deleteQuarantined'; number: number }
   /**
-   * Quarantines the local store and exits the process. If `isKept` is set, it may hold the only copy of some
+   * Quarantines the local store and exits the process. If `isRetained` is set, it may hold the only copy of some
    * data, and is never deleted automatically.
    */
-  | { type: 'stop'; reason: string; isKept: boolean };
+  | { type: 'stop'; reason: string; isRetained: boolean };
 
 export type WriteCallback = (outcome: WriteOutcome) => void;
 export type ReadCallback = (outcome: ReadOutcome) => void;

@@ -73,7 +73,7 @@ export interface FollowerProgress {
   /** Rejections up to this round have already been handled by resending. */
   rewoundAtRound: number;
   /** After a `busy` rejection, no entries are sent before this time. */
-  restUntil: number;
+  retryAt: number;
   /** True if it rejected the last entries. Only small batches are sent until it accepts one. */
   refusedEntries: boolean;
   /**
@@ -98,18 +98,18 @@ export interface FollowerProgress {
   syncNumber: number;
   /** Sends the next segment of a throttled sync on the next tick. Null if none is pending. */
   nextPart: (() => void) | null;
-  copy: OutgoingSnapshot | null;
+  snapshot: OutgoingSnapshot | null;
   /**
    * The most chunks that any snapshot transfer to it has reached. A restarted transfer counts as progress
    * only beyond this.
    */
-  copiedChunks: number;
+  sentChunks: number;
   /** While its disk is full, no new snapshot is offered before this time. */
-  offerAnewAt: number;
+  reofferAt: number;
   /** Its replication lag, for status and metrics. */
-  readonly mark: LagSample;
+  readonly lag: LagSample;
   /** Whether the latest heartbeat reported it as caught up. */
-  toldCaughtUp: boolean;
+  reportedCaughtUp: boolean;
 }
 
 /** The leader's state for one outgoing snapshot transfer. */
@@ -144,12 +144,12 @@ export interface PendingWrite {
   bytes: number;
   /** Monotonic time, in milliseconds. */
   acceptedAt: number;
-  handedOutAt: number;
+  submittedAt: number;
   done: WriteCallback;
   /** The encoded result of a transaction; null for other writes. */
   result: Uint8Array | null;
   /** Callbacks of retries with the same idempotency key. They receive the same outcome. */
-  repeats: WriteCallback[];
+  retries: WriteCallback[];
 }
 
 /** A response that is waiting for a commit position, a read lease or a quorum confirmation. */
@@ -168,7 +168,7 @@ export interface WritePause {
   target: ReplicaIdentity;
   giveUpAt: number;
   /** True once the leases are released and the controller was notified that the target has all entries. */
-  told: boolean;
+  reported: boolean;
 }
 
 export interface Leader {
@@ -186,7 +186,7 @@ export interface Leader {
   /** Entries up to this position have been submitted to the local log writer and may be sent to peers. */
   loggedSeq: number;
   /** Batches that no follower has acknowledged yet, in order. Used only for metrics. */
-  handedOut: { throughSeq: number; count: number; at: number }[];
+  submitted: { throughSeq: number; count: number; at: number }[];
   pending: PendingWrite[];
   pendingBytes: number;
   reads: PendingRead[];
@@ -204,7 +204,7 @@ export interface Leader {
   /** True if the next flush must send a confirmation round for waiting reads. */
   wantsRound: boolean;
   /** The `lead` command that started this leadership. Progress is reported to its controller. */
-  order: { controller: string; requestId: number };
+  origin: { controller: string; requestId: number };
   progress: number;
 }
 
@@ -225,7 +225,7 @@ export function createFollowerProgress(
     mustHoldSeq: 0,
     nextSeq,
     rewoundAtRound: 0,
-    restUntil: -Infinity,
+    retryAt: -Infinity,
     refusedEntries: false,
     leaseUntil: -Infinity,
     ackedRound: 0,
@@ -236,11 +236,11 @@ export function createFollowerProgress(
     reading: false,
     syncNumber: 0,
     nextPart: null,
-    copy: null,
-    copiedChunks: 0,
-    offerAnewAt: -Infinity,
-    mark: createLagSample(),
-    toldCaughtUp: false,
+    snapshot: null,
+    sentChunks: 0,
+    reofferAt: -Infinity,
+    lag: createLagSample(),
+    reportedCaughtUp: false,
   };
 }
 
@@ -315,14 +315,14 @@ export function releaseAppliedEntries(
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
     if (isMultiKeyEntry(entry)) {
-      for (const key of changedKeys(entry)) forgetChange(leader, key, entry, appliedSeq, known, settled);
+      for (const key of changedKeys(entry)) releaseChange(leader, key, entry, appliedSeq, known, settled);
     } else {
-      forgetChange(leader, toKeyString(entryKey(entry)), entry, appliedSeq, known, settled);
+      releaseChange(leader, toKeyString(entryKey(entry)), entry, appliedSeq, known, settled);
     }
   }
 }
 
-function forgetChange(
+function releaseChange(
   leader: Leader,
   key: string,
   entry: Entry,
@@ -332,7 +332,7 @@ function forgetChange(
 ): void {
   const newest = leader.unapplied.get(key);
   if (newest === undefined || settled.has(key)) return;
-  if (isRuleEnabled('row-cache-follows-table')) know(known, leader.generation, key, entry);
+  if (isRuleEnabled('row-cache-follows-table')) cacheChange(known, leader.generation, key, entry);
   if (newest.seq <= appliedSeq) {
     leader.unapplied.delete(key);
     return;
@@ -343,7 +343,7 @@ function forgetChange(
   settled.add(key);
 }
 
-function know(known: RowCache, generation: CacheGeneration, key: string, entry: Entry): void {
+function cacheChange(known: RowCache, generation: CacheGeneration, key: string, entry: Entry): void {
   const change = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
   const { version, contentType, value } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {

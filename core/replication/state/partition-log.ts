@@ -149,10 +149,10 @@ export class PartitionLog {
   }
 
   /** Applies a sync in memory. Call `markSynced` when it is durable, or `reset` if it fails. */
-  sync({ epoch, epochStarts, cutTo, entries, copy }: SyncCommand): void {
+  sync({ epoch, epochStarts, cutTo, entries, snapshot }: SyncCommand): void {
     this.beforeSync = { entries: [...this.entries], tailBase: this.tailBase };
-    if (copy !== null) {
-      assert(copy.atSeq === cutTo, 'the log of a copy begins where the copy ends');
+    if (snapshot !== null) {
+      assert(snapshot.atSeq === cutTo, 'the log of a copy begins where the copy ends');
       this.entries = [];
       this.tailBase = cutTo;
       this.lastSeq = cutTo;

@@ -17,11 +17,11 @@ export class PeerBootHistory {
   private readonly positions = new Map<WorkerId, LastKnownBoot & { storeId: LocalStoreId }>();
 
   positionOf(id: WorkerId, storeId: LocalStoreId): LastKnownBoot | undefined {
-    const heard = this.positions.get(id);
-    return heard?.storeId === storeId ? heard : undefined;
+    const known = this.positions.get(id);
+    return known?.storeId === storeId ? known : undefined;
   }
 
-  heard(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot): void {
+  recordPosition(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot): void {
     const before = this.positionOf(id, storeId);
     // Ignore a message that arrived out of order.
     if (before?.runId === run.runId && before.position > run.position) return;

@@ -44,10 +44,10 @@ export interface PeerState {
   /** True if the peer has verified this worker's local store and found no problem. */
   hasCompared: boolean;
   /** The position of this worker's store that was last sent to the peer; -1 if none was. */
-  toldPosition: number;
+  sentPosition: number;
   /** Its boot count is out of range, so its messages are ignored. */
   distrusted: boolean;
-  heardAt: number;
+  lastSeenAt: number;
   clock: PeerClock;
   /** Flow control for log data sent to the peer. */
   share: PeerFlowControl;
@@ -61,7 +61,7 @@ export interface ControllerConnectionState {
   reported: Map<number, number>;
   full: boolean;
   /** Summary of the last local store report sent, or '' if there was none. */
-  toldOfStore: string;
+  lastStoreReport: string;
   /** True if the controller accepts reports of rejected configuration. */
   takesConfiguration: boolean;
   /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */
@@ -73,7 +73,7 @@ export interface LocalIdentity extends PrimaryIdentity {
   runId: string;
 }
 
-const seldomMs = 60_000;
+const logThrottleMs = 60_000;
 
 export class ReplicaContext {
   /** Returns the kinds of configuration that this worker rejects; null if it reports none. */
@@ -92,7 +92,7 @@ export class ReplicaContext {
   readonly replicas = new Map<number, Replica>();
   /** Connected peers. */
   readonly peers = new Map<WorkerId, PeerState>();
-  readonly peerMemory = new PeerBootHistory();
+  readonly peerBoots = new PeerBootHistory();
   /** Cached by `buildIdempotencyFields`; reset to null when the ring changes or a peer connects. */
   writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
@@ -104,7 +104,7 @@ export class ReplicaContext {
   takenBytes = Infinity;
   leaving = false;
   /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-barrier.ts`. */
-  heldWrites: (() => void)[] | null = null;
+  pausedWrites: (() => void)[] | null = null;
   /** The read mode of this worker. */
   reads: ReadMode = 'lease';
   stopped = false;
@@ -119,15 +119,15 @@ export class ReplicaContext {
   quietUntil = 0;
   /** Time of the last clock anomaly. Only leases requested after it are valid. */
   leasesFrom = -Infinity;
-  copyCounter = 0;
+  transferCounter = 0;
   /** Number of snapshot transfers that this worker is sending, across all partitions. */
-  copiesSent = 0;
+  activeTransfers = 0;
   private readonly loggedAt = new Map<string, number>();
-  /** Commands that could not be written and must be retried, keyed by `factIn`. */
+  /** Commands that could not be written and must be retried, keyed by `settingKey`. */
   private readonly unwritten = new Map<string, LogCommand>();
   readonly diskPressure = new DiskPressure(this);
   readonly rowCache: RowCache;
-  readonly standing: VoteEligibility;
+  readonly eligibility: VoteEligibility;
   /** Replicas whose leaders have something to write or send at the next flush. */
   dirty: Replica[] = [];
 
@@ -136,11 +136,11 @@ export class ReplicaContext {
     readonly clusterId: string,
     readonly limits: Limits,
     readonly checksum: Checksum,
-    readonly measured = new ReplicaStats(),
+    readonly stats = new ReplicaStats(),
     position: () => number = () => 0,
   ) {
     this.rowCache = new RowCache(limits.rowCacheSize);
-    this.standing = new VoteEligibility(this, position);
+    this.eligibility = new VoteEligibility(this, position);
   }
 
   takeEffects(): Effect[] {
@@ -177,15 +177,15 @@ export class ReplicaContext {
   }
 
   /** Accounts for an entry that was added to memory and will soon be written to disk. */
-  took(entry: Entry): void {
+  recordEntry(entry: Entry): void {
     this.takenBytes += entry.bytes.length;
-    this.diskPressure.took(entry.bytes.length);
+    this.diskPressure.recordEntry(entry.bytes.length);
   }
 
   /** Stops the machine and requests the quarantine of the local store. */
-  stop(reason: string, isKept: boolean): void {
+  stop(reason: string, isRetained: boolean): void {
     this.stopped = true;
-    this.effects.push({ type: 'stop', reason, isKept });
+    this.effects.push({ type: 'stop', reason, isRetained });
   }
 
   replica(partition: number): Replica {
@@ -209,21 +209,21 @@ export class ReplicaContext {
   mayFollow(epoch: number, from: string): boolean {
     let known = this.ring?.epochCounter ?? 0;
     for (const { promisedEpoch } of this.replicas.values()) known = Math.max(known, promisedEpoch);
-    return this.isPossible(epoch, known, from);
+    return this.checkEpochRange(epoch, known, from);
   }
 
-  isPossible(epoch: number, known: number, from: string, wall = this.wall): boolean {
+  checkEpochRange(epoch: number, known: number, from: string, wall = this.wall): boolean {
     if (isEpochInRange(epoch, known, wall)) return true;
-    this.measured.impossibleEpochs += 1;
-    this.logSeldom('impossible epoch refused', { from, epoch, known });
+    this.stats.outOfRangeEpochs += 1;
+    this.logThrottled('impossible epoch refused', { from, epoch, known });
     return false;
   }
 
   /**
    * Logs a message at most once per minute. Use this for events that other processes can trigger at any rate.
    */
-  logSeldom(message: string, fields: LogFields): void {
-    if (this.now - (this.loggedAt.get(message) ?? -Infinity) < seldomMs) return;
+  logThrottled(message: string, fields: LogFields): void {
+    if (this.now - (this.loggedAt.get(message) ?? -Infinity) < logThrottleMs) return;
     this.loggedAt.set(message, this.now);
     this.logEvent(message, fields);
   }
@@ -271,12 +271,12 @@ export class ReplicaContext {
    * disk accepts it.
    */
   submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
-    const fact = factIn(command);
+    const key = settingKey(command);
     const done = (result: LogResult) => {
       this.tried(result);
-      this.unwritten.delete(fact);
+      this.unwritten.delete(key);
       if (result.status !== 'full' && result.status !== 'locked') return;
-      if (fact !== '') this.unwritten.set(fact, command);
+      if (key !== '') this.unwritten.set(key, command);
       onDiskFull();
     };
     this.emit({ type: 'log', command, done });
@@ -294,7 +294,7 @@ export class ReplicaContext {
   }
 
   private tried({ status }: LogResult): void {
-    if (status !== 'refused') this.diskPressure.tried(status);
+    if (status !== 'refused') this.diskPressure.recordWrite(status);
   }
 }
 
@@ -302,7 +302,7 @@ export class ReplicaContext {
  * Returns the key of the setting that a command persists for the next boot, of which only the latest value
  * matters. Returns '' if the next boot does not need the command.
  */
-function factIn(command: LogCommand): string {
+function settingKey(command: LogCommand): string {
   switch (command.type) {
     case 'peerRun':
       return `run of ${command.run.id} ${command.run.storeId}`;

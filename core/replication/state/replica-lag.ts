@@ -6,19 +6,19 @@ import type { Leader, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';
 
 /** Updates a follower's lag sample. Called on each tick of the leader. */
-export function recordLag(replica: Replica, { mark, matchSeq }: FollowerProgress, now: number): void {
+export function recordLag(replica: Replica, { lag, matchSeq }: FollowerProgress, now: number): void {
   if (matchSeq >= replica.log.commitSeq) {
-    mark.seq = 0;
-    mark.lagMs = 0;
-  } else if (mark.seq === 0) {
-    mark.seq = replica.log.commitSeq;
-    mark.setAt = now;
-  } else if (matchSeq >= mark.seq) {
-    mark.lagMs = now - mark.setAt;
-    mark.seq = replica.log.commitSeq;
-    mark.setAt = now;
+    lag.seq = 0;
+    lag.lagMs = 0;
+  } else if (lag.seq === 0) {
+    lag.seq = replica.log.commitSeq;
+    lag.setAt = now;
+  } else if (matchSeq >= lag.seq) {
+    lag.lagMs = now - lag.setAt;
+    lag.seq = replica.log.commitSeq;
+    lag.setAt = now;
   } else {
-    mark.lagMs = Math.max(mark.lagMs, now - mark.setAt);
+    lag.lagMs = Math.max(lag.lagMs, now - lag.setAt);
   }
 }
 
@@ -28,11 +28,11 @@ export function recordLag(replica: Replica, { mark, matchSeq }: FollowerProgress
  */
 export function slowestLag(replica: Replica, leader: Leader): { entries: number; lagMs: number } {
   const slowest = { entries: 0, lagMs: 0 };
-  for (const { voter, synced, matchSeq, mark } of leader.peers.values()) {
+  for (const { voter, synced, matchSeq, lag } of leader.peers.values()) {
     if (!voter) continue;
     const held = synced ? matchSeq : Math.max(matchSeq, leader.startSeq - 1);
     slowest.entries = Math.max(slowest.entries, replica.log.commitSeq - held);
-    slowest.lagMs = Math.max(slowest.lagMs, mark.lagMs);
+    slowest.lagMs = Math.max(slowest.lagMs, lag.lagMs);
   }
   return slowest;
 }

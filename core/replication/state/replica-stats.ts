@@ -14,7 +14,7 @@ export class ReplicaStats {
   readonly quorumWrite = new BucketHistogram(latencyBuckets);
   readonly queue = new BucketHistogram(latencyBuckets);
   readonly localFsync = new BucketHistogram(latencyBuckets);
-  readonly firstBackup = new BucketHistogram(latencyBuckets);
+  readonly firstFollower = new BucketHistogram(latencyBuckets);
   readonly reply = new BucketHistogram(latencyBuckets);
   readsByLease = 0;
   readsByRound = 0;
@@ -22,17 +22,17 @@ export class ReplicaStats {
   clockJumps = 0;
   fencesPromised = 0;
   fencesRefused = 0;
-  impossibleEpochs = 0;
-  strangersIgnored = 0;
+  outOfRangeEpochs = 0;
+  nonMemberRejections = 0;
   epochsStarted = 0;
   epochsServed = 0;
   stepDowns = 0;
   catchUpBytesSent = 0;
   catchUpBytesReceived = 0;
-  copyBytesSent = 0;
-  copyBytesReceived = 0;
-  copiesTakenOver = 0;
-  copiesGivenUp = 0;
+  snapshotBytesSent = 0;
+  snapshotBytesReceived = 0;
+  snapshotsInstalled = 0;
+  snapshotsAborted = 0;
   jobsDeadLettered = 0;
   /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;
@@ -49,28 +49,28 @@ export class ReplicaStats {
   /** Records that the entries after `afterSeq` are submitted to the local log and the followers. */
   handedOut(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
     if (!this.timesWrites && !this.keepsTimes) return;
-    const { pending, handedOut } = leader;
+    const { pending, submitted: handedOut } = leader;
     for (let index = pending.length - 1; index >= 0; index -= 1) {
       const write = pending[index];
       if (write === undefined || write.seq <= afterSeq) break;
-      write.handedOutAt = now;
+      write.submittedAt = now;
       this.queue.record((now - write.acceptedAt) / msPerSecond);
     }
     if (leader.voters.length > 1) handedOut.push({ throughSeq, count: throughSeq - afterSeq, at: now });
   }
 
-  durableHere(count: number, handedOutAt: number, now: number): void {
-    if (this.timesWrites) this.localFsync.record((now - handedOutAt) / msPerSecond, count);
+  recordLocalFsync(count: number, submittedAt: number, now: number): void {
+    if (this.timesWrites) this.localFsync.record((now - submittedAt) / msPerSecond, count);
   }
 
   /**
    * Records that a voter has all entries up to `seq`. Only the first voter to acknowledge an entry is
    * measured.
    */
-  durableThere(leader: Leader, seq: number, now: number): void {
-    const { handedOut } = leader;
+  recordFollowerAck(leader: Leader, seq: number, now: number): void {
+    const { submitted: handedOut } = leader;
     for (let first = handedOut[0]; first !== undefined && first.throughSeq <= seq; first = handedOut[0]) {
-      this.firstBackup.record((now - first.at) / msPerSecond, first.count);
+      this.firstFollower.record((now - first.at) / msPerSecond, first.count);
       handedOut.shift();
     }
   }
@@ -82,12 +82,12 @@ export class ReplicaStats {
     this.answering += 1;
   }
 
-  /** True if {@link answered} must be called at the end of this event loop iteration. */
+  /** True if {@link recordResponses} must be called at the end of this event loop iteration. */
   get isAnswering(): boolean {
     return this.answering > 0;
   }
 
-  answered(now: number): void {
+  recordResponses(now: number): void {
     this.reply.record((now - this.answeringSince) / msPerSecond, this.answering);
     this.answering = 0;
   }

@@ -51,7 +51,7 @@ export interface ReceiverState {
   cutTo: number;
   gathered: Entry[];
   gatheredBytes: number;
-  copy: IncomingSnapshot | null;
+  snapshot: IncomingSnapshot | null;
 }
 
 /** The receiver's state for an incoming snapshot transfer. */
@@ -93,7 +93,7 @@ export interface Replica {
    * The latest epoch in which a local append failed, after the entries may have reached other replicas. In
    * this boot, the replica may lead only in higher epochs.
    */
-  lostPlaceEpoch: number;
+  failedAppendEpoch: number;
   /** The latest epoch in which it released its read leases. It acquires no further lease in that epoch. */
   releasedEpoch: number;
   leader: Leader | null;
@@ -106,7 +106,7 @@ export interface Replica {
   /** True if snapshot rows have been staged since the table was last emptied. */
   stagedRows: boolean;
   /** After a snapshot ran out of disk space, no other is accepted before this time. */
-  copyRestUntil: number;
+  snapshotRetryAt: number;
   /** Incremented when a snapshot replaces the table, so that results for the old table are ignored. */
   tableGeneration: number;
   /** True while the replica is being deleted. */
@@ -177,13 +177,13 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
     logTimeAtZero: -Infinity,
     allSeq: 0,
     grants: { epoch: 0, until: -Infinity, olderUntil: -Infinity },
-    lostPlaceEpoch: 0,
+    failedAppendEpoch: 0,
     releasedEpoch: 0,
     leader: null,
     receiver: null,
     tableBusy: false,
     stagedRows: false,
-    copyRestUntil: -Infinity,
+    snapshotRetryAt: -Infinity,
     tableGeneration: 0,
     deleting: false,
     corrupt: false,
@@ -243,8 +243,8 @@ export function bytesUpTo(seq: number, entries: readonly Entry[]): number {
 
 /** Releases applied entries from memory, except those that must follow an incoming snapshot. */
 export function releaseApplied({ receiver, log }: Replica): void {
-  const copy = receiver?.epoch === log.syncedEpoch ? receiver.copy : null;
-  log.release(copy?.atSeq);
+  const snapshot = receiver?.epoch === log.syncedEpoch ? receiver.snapshot : null;
+  log.release(snapshot?.atSeq);
 }
 
 /**
@@ -270,7 +270,7 @@ export function isIdle(replica: Replica): boolean {
   if (leader === null) return true;
   if (!leader.active || leader.pause !== null || leader.reads.length > 0) return false;
   for (const progress of leader.peers.values()) {
-    if (progress.state !== 'inSync' || progress.copy !== null) return false;
+    if (progress.state !== 'inSync' || progress.snapshot !== null) return false;
     if (progress.nextSeq - 1 > progress.matchSeq || progress.matchSeq < replica.log.lastSeq) return false;
   }
   return true;

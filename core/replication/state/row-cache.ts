@@ -50,9 +50,9 @@ export class RowCache {
   private readonly versions: VersionCache;
   private readonly rowBytesMax: number;
   /** Generations that have rows in their young map. */
-  private readonly learning = new Set<CacheGeneration>();
+  private readonly withYoungRows = new Set<CacheGeneration>();
   /** Generations that have rows in their old map. */
-  private ageing: CacheGeneration[] = [];
+  private withOldRows: CacheGeneration[] = [];
   private youngBytes = 0;
   private generations = 0;
 
@@ -99,7 +99,7 @@ export class RowCache {
       old.delete(key);
       return false;
     }
-    if (young.size === 0) this.learning.add(generation);
+    if (young.size === 0) this.withYoungRows.add(generation);
     young.set(key, { version: row.version, row });
     this.youngBytes += sizeOf(key, row);
     if (this.youngBytes > this.rowBytesMax / 2) this.age();
@@ -107,10 +107,10 @@ export class RowCache {
   }
 
   private age(): void {
-    for (const generation of this.ageing) generation.old = new Map();
-    this.ageing = [...this.learning];
-    this.learning.clear();
-    for (const generation of this.ageing) {
+    for (const generation of this.withOldRows) generation.old = new Map();
+    this.withOldRows = [...this.withYoungRows];
+    this.withYoungRows.clear();
+    for (const generation of this.withOldRows) {
       generation.old = generation.young;
       generation.young = new Map();
     }

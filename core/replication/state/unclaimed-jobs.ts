@@ -40,7 +40,7 @@ export class UnclaimedJobs {
   found(jobs: string[], unread: string | null): void {
     this.free = jobs;
     this.unread = unread === null ? null : skipDeadLetters(this.queue, unread);
-    this.forgetMany();
+    this.evictExcess();
   }
 
   /**
@@ -52,22 +52,22 @@ export class UnclaimedJobs {
     if (isClaim && (isDelete || !isRuleEnabled('one-claim-per-job'))) return;
     const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
     if (!belongsToQueue(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
-    const at = this.placeOf(job);
+    const at = this.indexOf(job);
     const isKnown = this.free[at] === job;
     const isFree = !isClaim && !isDelete;
     if (isFree && !isKnown) this.free.splice(at, 0, job);
     if (!isFree && isKnown) this.free.splice(at, 1);
-    this.forgetMany();
+    this.evictExcess();
   }
 
-  private forgetMany(): void {
+  private evictExcess(): void {
     if (this.free.length <= knownMax) return;
     this.unread = this.free[knownMax / 2] ?? null;
     this.free.length = knownMax / 2;
   }
 
   /** Returns the index of the first cached job that is not less than `job`. */
-  private placeOf(job: string): number {
+  private indexOf(job: string): number {
     const { free } = this;
     const last = free.at(-1);
     if (last === undefined || last < job) return free.length;

@@ -16,9 +16,9 @@ import type { Version } from '../../protocol/model/operation.js';
 const epochAt = 2;
 const seqAt = 10;
 const headBytes = 18;
-const bucketPlaces = 8;
+const bucketSlots = 8;
 /** Words per index slot: the hash, and the record's offset plus 1 (0 for an empty slot). */
-const placeWords = 2;
+const slotWords = 2;
 /** Memory per bucket, including the index. With 24-byte keys, about half of the slots are used. */
 const bytesPerBucket = 256;
 
@@ -60,13 +60,13 @@ class Half {
   private end = 0;
 
   constructor(private readonly buckets: number) {
-    this.index = new Int32Array(buckets * bucketPlaces * placeWords);
+    this.index = new Int32Array(buckets * bucketSlots * slotWords);
     this.bytes = new Uint8Array(buckets * bytesPerBucket - this.index.byteLength);
     this.numbers = new DataView(this.bytes.buffer);
   }
 
   get(hash: number, key: string): Version | null | undefined {
-    const at = this.recordAt(this.placeOf(hash, key));
+    const at = this.recordAt(this.findSlot(hash, key));
     if (at < 0) return undefined;
     const seq = this.numbers.getFloat64(at + seqAt);
     return seq === 0 ? null : { epoch: this.numbers.getFloat64(at + epochAt), seq };
@@ -74,15 +74,15 @@ class Half {
 
   /** Updates the version of a key. Returns false if this half does not contain the key. */
   replace(hash: number, key: string, version: Version | null): boolean {
-    const at = this.recordAt(this.placeOf(hash, key));
+    const at = this.recordAt(this.findSlot(hash, key));
     if (at < 0) return false;
     this.setVersion(at, version);
     return true;
   }
 
   forget(hash: number, key: string): void {
-    const place = this.placeOf(hash, key);
-    if (place >= 0) this.index[place + 1] = 0;
+    const slot = this.findSlot(hash, key);
+    if (slot >= 0) this.index[slot + 1] = 0;
   }
 
   /**
@@ -97,9 +97,9 @@ class Half {
     const { bytes } = this;
     for (let i = 0, to = at + headBytes; i < key.length; i += 1, to += 1) bytes[to] = key.charCodeAt(i);
     this.end += headBytes + key.length;
-    const place = this.freePlace(hash);
-    this.index[place] = hash;
-    this.index[place + 1] = at + 1;
+    const slot = this.freeSlot(hash);
+    this.index[slot] = hash;
+    this.index[slot + 1] = at + 1;
     return true;
   }
 
@@ -113,15 +113,15 @@ class Half {
     this.numbers.setFloat64(at + seqAt, version?.seq ?? 0);
   }
 
-  private recordAt(place: number): number {
-    return place < 0 ? -1 : (this.index[place + 1] ?? 0) - 1;
+  private recordAt(slot: number): number {
+    return slot < 0 ? -1 : (this.index[slot + 1] ?? 0) - 1;
   }
 
-  private placeOf(hash: number, key: string): number {
+  private findSlot(hash: number, key: string): number {
     const { index } = this;
     const from = this.bucketOf(hash);
-    for (let place = from; place < from + bucketPlaces * placeWords; place += placeWords) {
-      if (index[place] === hash && this.isRecordOf(this.recordAt(place), key)) return place;
+    for (let slot = from; slot < from + bucketSlots * slotWords; slot += slotWords) {
+      if (index[slot] === hash && this.isRecordOf(this.recordAt(slot), key)) return slot;
     }
     return -1;
   }
@@ -136,16 +136,16 @@ class Half {
   }
 
   /** Returns an empty slot in the bucket or, if it is full, a slot to evict, chosen by the hash. */
-  private freePlace(hash: number): number {
+  private freeSlot(hash: number): number {
     const from = this.bucketOf(hash);
-    for (let place = from; place < from + bucketPlaces * placeWords; place += placeWords) {
-      if (this.index[place + 1] === 0) return place;
+    for (let slot = from; slot < from + bucketSlots * slotWords; slot += slotWords) {
+      if (this.index[slot + 1] === 0) return slot;
     }
-    return from + (hash & (bucketPlaces - 1)) * placeWords;
+    return from + (hash & (bucketSlots - 1)) * slotWords;
   }
 
   private bucketOf(hash: number): number {
-    return ((hash >>> 3) % this.buckets) * bucketPlaces * placeWords;
+    return ((hash >>> 3) % this.buckets) * bucketSlots * slotWords;
   }
 }
 

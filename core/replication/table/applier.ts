@@ -50,7 +50,7 @@ interface Batch {
 
 /** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
 export class Applier {
-  private underWay = false;
+  private isApplying = false;
   /** The parts of the current batch that are applied but not yet released from memory. */
   private finishing: Batch[] = [];
   private readonly waiting = new Set<Replica>();
@@ -59,7 +59,7 @@ export class Applier {
    * Maximum estimated WAL usage of one transaction. It is reduced after a transaction runs out of disk space.
    */
   private aheadBytesMax = Infinity;
-  private restUntil = -Infinity;
+  private retryAt = -Infinity;
   private waitingSinceTurn = 0;
   private readonly turns: ApplySchedule;
   /** Number of entries in memory at the last measurement. */
@@ -89,7 +89,7 @@ export class Applier {
    */
   wake(replica: Replica): void {
     if (this.target(replica) <= replica.log.applyingSeq) return;
-    if (this.waiting.size === 0) this.gatherAnew();
+    if (this.waiting.size === 0) this.resetBatchTimer();
     this.waiting.add(replica);
   }
 
@@ -109,7 +109,7 @@ export class Applier {
     for (const { log } of context.replicas.values()) this.entries += log.tail.length;
     this.bytesAtMost += context.takenBytes;
     context.takenBytes = 0;
-    const bytesThatMatter = this.underWay ? maxApplyLagBytes : maxApplyLagBytes * gatheredShare.bytes;
+    const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * gatheredShare.bytes;
     if (this.bytesAtMost >= bytesThatMatter) this.bytesAtMost = this.countBytes();
     context.lagging = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
   }
@@ -118,7 +118,7 @@ export class Applier {
    * True if a large value may be admitted. Half of the byte limit is reserved for small values. Bytes are
    * recounted only near that threshold, and at most once per tick.
    */
-  get hasRoomForLarge(): boolean {
+  get canAdmitLargeValue(): boolean {
     const { context } = this;
     const bytesMax = context.limits.maxApplyLagBytes / 2;
     if (this.bytesAtMost + context.takenBytes < bytesMax) return true;
@@ -134,15 +134,15 @@ export class Applier {
    * Handles a disk measurement. If space is short, the logs are compacted immediately, because there may be
    * no further writes to trigger compaction.
    */
-  measured(space: DiskSpace): void {
+  handleDiskSpace(space: DiskSpace): void {
     const { diskPressure, replicas } = this.context;
-    diskPressure.measured(space, this.untakenBytes(space));
+    diskPressure.recordMeasurement(space, this.unappliedBytes(space));
     if (diskPressure.isLogTooLarge || diskPressure.isHigh)
       for (const replica of replicas.values()) this.trim(replica);
   }
 
   /** Returns an upper bound on the size of the entries in memory. It is exact if disk space is short. */
-  private untakenBytes({ freeBytes }: DiskSpace): number {
+  private unappliedBytes({ freeBytes }: DiskSpace): number {
     const atMost = this.bytesAtMost + this.context.takenBytes;
     const isPlenty = atMost * clearlyEnough <= freeBytes && !this.context.diskPressure.isHigh;
     return isPlenty ? atMost : this.countBytes();
@@ -158,8 +158,8 @@ export class Applier {
   /** Continues the current batch, or starts the next one if it is due. Called on every tick. */
   run(): void {
     if (this.finishing.length > 0) this.finishSome();
-    if (this.underWay || this.waiting.size === 0 || !this.isDue()) return;
-    this.gatherAnew();
+    if (this.isApplying || this.waiting.size === 0 || !this.isDue()) return;
+    this.resetBatchTimer();
     const batches: Batch[] = [];
     let count = 0;
     let bytes = 0;
@@ -196,7 +196,7 @@ export class Applier {
     if (batches.length > 0) this.start(batches, aheadBytes());
   }
 
-  private gatherAnew(): void {
+  private resetBatchTimer(): void {
     this.waitingSince = this.context.now;
     this.waitingSinceTurn = this.turn();
   }
@@ -207,7 +207,7 @@ export class Applier {
 
   private isDue(): boolean {
     const { now, limits, diskPressure } = this.context;
-    if (now < this.restUntil) return false;
+    if (now < this.retryAt) return false;
     return (
       now - this.waitingSince >= limits.applyDelayMs ||
       this.turn() !== this.waitingSinceTurn ||
@@ -218,7 +218,7 @@ export class Applier {
   }
 
   private start(batches: Batch[], aheadBytes: number): void {
-    this.underWay = true;
+    this.isApplying = true;
     this.context.emit({
       type: 'apply',
       batches: batches.map(({ replica, entries }) => ({ partition: replica.partition, entries })),
@@ -230,17 +230,17 @@ export class Applier {
           this.run();
           return;
         }
-        this.underWay = false;
+        this.isApplying = false;
         this.aheadBytesMax = aheadBytes / 2;
-        this.restUntil = this.context.now + fullRetryMs;
-        for (const batch of batches) this.takeBack(batch);
-        this.context.diskPressure.tried('full');
+        this.retryAt = this.context.now + fullRetryMs;
+        for (const batch of batches) this.requeue(batch);
+        this.context.diskPressure.recordWrite('full');
       },
     });
   }
 
   /** Reschedules a batch that the table rejected for lack of space. None of its entries were applied. */
-  private takeBack({ replica, entries, generation }: Batch): void {
+  private requeue({ replica, entries, generation }: Batch): void {
     if (replica.tableGeneration !== generation) return;
     replica.log.revertApply(entries.length);
     this.waiting.add(replica);
@@ -260,7 +260,7 @@ export class Applier {
       this.finish({ ...batch, entries: entries.slice(0, left) });
       left -= entries.length;
     }
-    this.underWay = this.isFinishing;
+    this.isApplying = this.isFinishing;
     if (this.isFinishing) this.context.emit({ type: 'flush' });
   }
 
@@ -285,11 +285,11 @@ export class Applier {
       replica.log.markCheckpointed(seq);
       this.trim(replica);
     }
-    this.writeNotes(positions);
+    this.persistCommits(positions);
   }
 
   /** Persists commit positions and peer acknowledgements, for the next boot and the next leader selection. */
-  private writeNotes(positions: { partition: number }[]): void {
+  private persistCommits(positions: { partition: number }[]): void {
     const commits = [];
     for (const { partition } of positions) {
       const replica = this.context.replicas.get(partition);
@@ -347,7 +347,7 @@ export class Applier {
     const kept = isTooLarge
       ? pinnedSeq(replica)
       : diskPressure.isHigh
-        ? seqOfThose(replica, peers)
+        ? connectedPeersSeq(replica, peers)
         : everyone;
     const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
     const historySeq = isScarce ? Infinity : this.historySeq(log);
@@ -390,7 +390,7 @@ export function fullyReplicatedSeq(replica: Replica): number {
  * Returns the position up to which the log can be compacted without affecting a connected follower, as far as
  * this replica knows.
  */
-function seqOfThose(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>): number {
+function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>): number {
   let least = pinnedSeq(replica);
   for (const { id, matchSeq } of replica.leader?.peers.values() ?? [])
     if (connected.has(id)) least = Math.min(least, matchSeq);
@@ -404,7 +404,7 @@ function seqOfThose(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>)
 function pinnedSeq(replica: Replica): number {
   let least = replica.log.checkpointedSeq;
   for (const progress of replica.leader?.peers.values() ?? []) {
-    if (progress.copy !== null) least = Math.min(least, progress.copy.atSeq);
+    if (progress.snapshot !== null) least = Math.min(least, progress.snapshot.atSeq);
   }
   return least;
 }

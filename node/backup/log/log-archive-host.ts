@@ -77,15 +77,15 @@ export class LogArchiveSupervisor {
   }
 
   private gather(controller: string, order: LogArchiveCommandOf<'gather'>, own: Hosted | undefined): void {
-    const { target, folder, branch, run } = order;
+    const { target, directory, branch, run } = order;
     const isSame = ({ place }: Hosted) =>
-      place.target === target && place.folder === folder && place.branch === branch;
+      place.target === target && place.directory === directory && place.branch === branch;
     const left = this.runs.find((hosted) => isLeft(hosted) && isSame(hosted));
     const report = (told: LogArchiveReport) => this.options.report(controller, told);
     if (left === undefined) return report({ type: 'gathered', run });
     // The new controller's own session has only looked up the latest restore point, so it can be discarded.
     if (own !== left) this.end(own);
-    Object.assign(left, { controller, place: { run, target, folder, branch } });
+    Object.assign(left, { controller, place: { run, target, directory, branch } });
     left.run.gather(run, report);
   }
 
@@ -106,8 +106,8 @@ export class LogArchiveSupervisor {
         this.end(link.hosted, reason);
       },
     );
-    const { run: id, target, folder, branch } = order;
-    const place = { run: id, target, folder, branch };
+    const { run: id, target, directory, branch } = order;
+    const place = { run: id, target, directory, branch };
     const run = new LogArchiveSession(id, replicas(), child, (told) => report(controller, told));
     link.hosted = { controller, run, place, turnsLeft: turnsAlone };
     this.runs.push(link.hosted);

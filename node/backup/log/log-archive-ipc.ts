@@ -2,7 +2,7 @@
 import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 
 /** Identifies an archiving session and its location. */
-export type LogArchiveLocation = Pick<LogArchiveCommandOf<'look'>, 'run' | 'target' | 'folder' | 'branch'>;
+export type LogArchiveLocation = Pick<LogArchiveCommandOf<'look'>, 'run' | 'target' | 'directory' | 'branch'>;
 
 export type LogArchiverCommand =
   | { type: 'begin'; place: LogArchiveLocation; worker: string }

@@ -139,7 +139,7 @@ export class LogArchiver {
     const { target, place, restMs = usualRestMs } = this.options;
     for (;;) {
       try {
-        const folder = `${logArchiveDirectory(place.folder)}/`;
+        const folder = `${logArchiveDirectory(place.directory)}/`;
         const stored = await writeDataFile(target, folder + name, content);
         return { ...stored, name: stored.name.slice(folder.length) };
       } catch (error) {
@@ -152,7 +152,7 @@ export class LogArchiver {
 
   private async writeMark(order: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
     const { target, place, attempt } = this.options;
-    const { run, folder } = place;
+    const { run, directory: folder } = place;
     const { number, wallMs, content } = order;
     const name = `${logArchiveDirectory(folder)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
@@ -173,9 +173,9 @@ export class LogArchiver {
     base,
   }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { target, place } = this.options;
-    const problem = base === '' ? null : await checkBaseBackup(target, place.folder, base);
+    const problem = base === '' ? null : await checkBaseBackup(target, place.directory, base);
     if (problem !== null) this.report({ type: 'unusableBase', run: place.run, id: base, problem });
-    return !continues || hasRestorePoint(target, place.folder, number - 1, this.lastMark);
+    return !continues || hasRestorePoint(target, place.directory, number - 1, this.lastMark);
   }
 
   private async gather(): Promise<void> {
@@ -191,7 +191,7 @@ export class LogArchiver {
       newest: null,
     };
     const reason = await failureOf(async () => {
-      found.mark = (await listRestorePoints(target, place.folder)).at(-1);
+      found.mark = (await listRestorePoints(target, place.directory)).at(-1);
       if (found.mark !== undefined) found.newest = await this.newest(found.mark);
     });
     const number = found.mark?.number ?? 0;

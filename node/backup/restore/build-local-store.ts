@@ -46,7 +46,7 @@ const chunkBytes = 1024 * 1024;
 /** Approximate size of a record excluding its content, in bytes. */
 const recordBytes = 200;
 /** Snapshot number of the restored data. Later snapshot transfers use much higher numbers. */
-const copyNumber = 1;
+const snapshotNumber = 1;
 
 /**
  * Creates the local store in `folder`, or resumes creating it, and returns its ID.
@@ -96,7 +96,7 @@ function refuseHalfFiles(folder: string): void {
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
-  const isInstalled = table.replica(partition)?.copyNumber === copyNumber;
+  const isInstalled = table.replica(partition)?.snapshotNumber === snapshotNumber;
   return isInstalled && log.replica(partition)?.syncedEpoch === epoch;
 }
 
@@ -107,7 +107,7 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   let records: SnapshotRecord[] = [];
   let bytes = 0;
   const stage = (last: boolean) => {
-    const place = { number: copyNumber, atSeq: seq, chunk, last };
+    const place = { number: snapshotNumber, atSeq: seq, chunk, last };
     const outcome = table.stageRecords(partition, place, records);
     if (outcome === 'full') throw new StorageError('there is no room on the disk for the backup');
     assert(outcome === 'staged', 'the parts of a copy come in their order');
@@ -121,13 +121,21 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
     if (bytes >= chunkBytes) stage(false);
   }
   stage(true);
-  const copy = { number: copyNumber, atSeq: seq };
+  const copy = { number: snapshotNumber, atSeq: seq };
   // All restored versions are in this epoch.
   const epochStarts = [{ epoch, firstSeq: 1 }];
   const entries: Entry[] = [];
-  const command: LogCommand = { type: 'sync', partition, epoch, cutTo: seq, epochStarts, entries, copy };
+  const command: LogCommand = {
+    type: 'sync',
+    partition,
+    epoch,
+    cutTo: seq,
+    epochStarts,
+    entries,
+    snapshot: copy,
+  };
   const [result] = log.commit([command]);
-  const isFull = result?.status !== 'done' || table.installCopy(partition, copyNumber) === 'full';
+  const isFull = result?.status !== 'done' || table.installCopy(partition, snapshotNumber) === 'full';
   if (isFull) throw new StorageError(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
 }
 

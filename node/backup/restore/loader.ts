@@ -116,7 +116,7 @@ async function choose(target: BackupTarget, wanted: RestoreSpec): Promise<FoundB
   const warning = catalog.newerPartialWarning(wanted, instant);
   if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
   const { manifest } = instant.backup;
-  const mark = instant.mark === null ? null : await catalog.readMark(instant.mark);
+  const mark = instant.restorePoint === null ? null : await catalog.readMark(instant.restorePoint);
   const highestEpoch = Math.max(manifest.highestEpoch, mark?.highestEpoch ?? 0);
   return foundBackup(formatRecoveryPoint(instant), manifest, { instantMs: instant.wallMs, highestEpoch });
 }

@@ -49,9 +49,9 @@ export class BackupSupervisor {
       return this.options.report(controller, { type: 'lost', run: order.run, partitions, reason });
     }
     const id = 'busy' in order ? order.busy : order.id;
-    const { run, target, folder } = order;
+    const { run, target, directory: folder } = order;
     if (this.runs.size >= runsMax) return this.refuse(controller, order);
-    this.begin(controller, { run, target, folder, id }).order(order);
+    this.begin(controller, { run, target, directory: folder, id }).order(order);
   }
 
   /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */

@@ -2,7 +2,7 @@
 import type { BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
 
 /** Identifies a backup and its location. */
-export type BackupLocation = Pick<BackupCommandOf<'archive'>, 'run' | 'target' | 'folder' | 'id'>;
+export type BackupLocation = Pick<BackupCommandOf<'archive'>, 'run' | 'target' | 'directory' | 'id'>;
 
 export type BackupWriterCommand =
   | { type: 'begin'; place: BackupLocation; worker: string; tablePath: string }

@@ -184,7 +184,7 @@ export class BackupWriter {
 
   private async store(name: string, { content, ...about }: SealedFile): Promise<BackupFile> {
     const { place, target } = this.options;
-    const folder = backupDirectory(place.folder, place.id);
+    const folder = backupDirectory(place.directory, place.id);
     const stored = await writeDataFile(target, `${folder}/${name}`, content);
     return { ...stored, name: path.posix.basename(stored.name), ...about };
   }
@@ -248,7 +248,7 @@ export class BackupWriter {
 
   private async publish(manifest: Uint8Array): Promise<void> {
     const { place, target } = this.options;
-    const reason = await publishManifest(target, backupDirectory(place.folder, place.id), manifest);
+    const reason = await publishManifest(target, backupDirectory(place.directory, place.id), manifest);
     this.report({ type: 'published', run: place.run, reason: sanitizeReason(reason) });
   }
 }

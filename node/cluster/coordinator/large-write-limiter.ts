@@ -73,7 +73,7 @@ export class LargeWriteLimiter {
   ): void {
     const now = this.options.clock.now();
     const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
-    const isFree = this.waiting.length === 0 && this.window.hasRoomFor(operation.value.length);
+    const isFree = this.waiting.length === 0 && this.window.fits(operation.value.length);
     // If nothing is in flight, always admit the write, to find out whether commits are faster now.
     const hasTime = this.outstanding === 0 || timeLeftMs >= this.slowCommitMs(now);
     if (isFree && hasTime) return this.submit(write, now);
@@ -125,7 +125,7 @@ export class LargeWriteLimiter {
     const now = this.options.clock.now();
     for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
       const isLate = next.deadline - now < this.commitMs(now);
-      if (!isLate && !this.window.hasRoomFor(next.operation.value.length)) break;
+      if (!isLate && !this.window.fits(next.operation.value.length)) break;
       this.waiting.shift();
       if (isLate) next.done(overloaded);
       else this.submit(next, now);

@@ -138,7 +138,7 @@ export class CascadeDeleter {
       this.withoutDependents.delete(partition);
       this.countInFlight(partition, 1);
     }
-    if (!this.withoutDependents.has(partition)) operation.mayHaveTies = true;
+    if (!this.withoutDependents.has(partition)) operation.mayHaveDependents = true;
     this.local.write(partition, epoch, operation, (outcome) => {
       if (dependents) this.countInFlight(partition, -1);
       done(outcome);

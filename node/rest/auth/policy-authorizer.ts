@@ -96,7 +96,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
       return this.denyUnauthenticated(auth, apiRequest, error);
     }
     auth.client = client;
-    const permission = client.permissions.lacking(requiredPermissions(apiRequest));
+    const permission = client.permissions.findMissing(requiredPermissions(apiRequest));
     if (permission === null) return;
     const error = new KvorumError(
       'forbidden',
@@ -116,7 +116,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     return (
       this.mode === 'disabled' ||
       this.mode === 'permissive' ||
-      client?.permissions.lacking([permission]) === null
+      client?.permissions.findMissing([permission]) === null
     );
   }
 

@@ -28,7 +28,7 @@ export interface ReplicaRow {
   epochStarts: EpochStart[];
   baseSeq: number;
   commitSeq: number;
-  copyNumber: number;
+  snapshotNumber: number;
   firstRecord: number;
   lostLog: boolean;
   acks: AcknowledgedPosition[];
@@ -66,7 +66,7 @@ export function decodeStoreRow(columns: StoreColumns, name: string): StoreRow {
 }
 
 export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
-  const { partition, promisedEpoch, syncedEpoch, baseSeq, commitSeq, copyNumber, firstRecord } = row;
+  const { partition, promisedEpoch, syncedEpoch, baseSeq, commitSeq, snapshotNumber, firstRecord } = row;
   const starts = JSON.stringify(row.epochStarts.map(({ epoch, firstSeq }) => [epoch, firstSeq]));
   const acks = JSON.stringify(row.acks);
   const fields: ReplicaFields = [
@@ -76,7 +76,7 @@ export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
     starts,
     baseSeq,
     commitSeq,
-    copyNumber,
+    snapshotNumber,
     firstRecord,
     row.lostLog ? 1 : 0,
     acks,
@@ -87,7 +87,7 @@ export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
 /** Verifies and decodes a replica row. `name` is the file name for errors. @throws DataLossError */
 export function decodeReplicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
   const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
-  const [commitSeq, copyNumber, firstRecord, lostLog, acks, sum] = rest;
+  const [commitSeq, snapshotNumber, firstRecord, lostLog, acks, sum] = rest;
   proved(sum === fieldsChecksum(columns.slice(0, -1)), name, `partition ${partition}`);
   return {
     partition,
@@ -96,7 +96,7 @@ export function decodeReplicaRow(columns: ReplicaColumns, name: string): Replica
     epochStarts: (JSON.parse(starts) as [number, number][]).map(([epoch, firstSeq]) => ({ epoch, firstSeq })),
     baseSeq,
     commitSeq,
-    copyNumber,
+    snapshotNumber,
     firstRecord,
     lostLog: lostLog === 1,
     acks: JSON.parse(acks) as AcknowledgedPosition[],

@@ -121,7 +121,7 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
 }
 
 function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
-  const { partition, epoch, cutTo, copy, entries } = command;
+  const { partition, epoch, cutTo, snapshot: copy, entries } = command;
   const found = log.replica(partition);
   if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
   const start = copy === null ? cutTo : copy.atSeq;
@@ -142,7 +142,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   } else {
     log.empty(replica, copy.atSeq);
     const commitSeq = Math.max(replica.commitSeq, copy.atSeq);
-    log.change(replica, { copyNumber: copy.number, commitSeq });
+    log.change(replica, { snapshotNumber: copy.number, commitSeq });
   }
   log.append(replica, entries);
   log.change(replica, {
@@ -211,7 +211,7 @@ function clear(replica: LogReplica, log: LogTransaction): void {
     syncedEpoch: 0,
     epochStarts: [],
     commitSeq: 0,
-    copyNumber: 0,
+    snapshotNumber: 0,
     lostLog: false,
     acks: [],
   });

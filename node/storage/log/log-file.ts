@@ -61,7 +61,7 @@ export interface LogSummary {
   baseSeq: number;
   lastSeq: number;
   commitSeq: number;
-  copyNumber: number;
+  snapshotNumber: number;
   lostLog: boolean;
 }
 
@@ -215,7 +215,7 @@ export class LogFile {
     this.change((state) => {
       state.changeStore({ bootCount, endedCleanly: false });
       if (state.ownership.worker !== worker) state.changeOwner({ worker });
-      state.keepRun({ bootCount, runId, begunAt: state.position });
+      state.keepRun({ bootCount, runId, startPosition: state.position });
     });
   }
 
@@ -269,8 +269,8 @@ export class LogFile {
 
   summaries(): LogSummary[] {
     return this.state.all().map((replica) => {
-      const { partition, syncedEpoch, baseSeq, commitSeq, copyNumber, lostLog, places } = replica;
-      return { partition, syncedEpoch, baseSeq, lastSeq: places.lastSeq, commitSeq, copyNumber, lostLog };
+      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, places } = replica;
+      return { partition, syncedEpoch, baseSeq, lastSeq: places.lastSeq, commitSeq, snapshotNumber, lostLog };
     });
   }
 

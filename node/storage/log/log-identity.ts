@@ -15,7 +15,7 @@ export interface OwnerRow {
 }
 
 export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
-export type BootColumns = [bootCount: number, runId: string, begunAt: number, checksum: number];
+export type BootColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
 
 /** Number of latest boots that a store retains. */
 export const maxRecordedBoots = 64;
@@ -24,8 +24,8 @@ export function encodeOwnerRow({ worker, home, changes }: OwnerRow): OwnerColumn
   return [worker, home, changes, fieldsChecksum([worker, home, changes])];
 }
 
-export function encodeBootRow({ bootCount, runId, begunAt }: BootRecord): BootColumns {
-  return [bootCount, runId, begunAt, fieldsChecksum([bootCount, runId, begunAt])];
+export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): BootColumns {
+  return [bootCount, runId, startPosition, fieldsChecksum([bootCount, runId, startPosition])];
 }
 
 export class LogIdentity {
@@ -65,8 +65,10 @@ export class LogIdentity {
   runs(): BootRecord[] {
     const rows = this.database.prepare<[], BootColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
     return rows
-      .filter(([bootCount, runId, begunAt, sum]) => sum === fieldsChecksum([bootCount, runId, begunAt]))
-      .map(([bootCount, runId, begunAt]) => ({ bootCount, runId, begunAt }));
+      .filter(
+        ([bootCount, runId, startPosition, sum]) => sum === fieldsChecksum([bootCount, runId, startPosition]),
+      )
+      .map(([bootCount, runId, startPosition]) => ({ bootCount, runId, startPosition }));
   }
 }
 

@@ -201,7 +201,7 @@ export class LogState implements LogTransaction {
       epochStarts: [],
       baseSeq: 0,
       commitSeq: 0,
-      copyNumber: 0,
+      snapshotNumber: 0,
       firstRecord: this.slots.next,
       lostLog: false,
       acks: [],

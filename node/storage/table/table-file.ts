@@ -289,7 +289,7 @@ export class TableFile {
    */
   installCopy(partition: number, stageNumber: number): 'installed' | 'full' {
     const stage = this.slots.stage(partition);
-    const installed = this.slots.replica(partition)?.copyNumber === stageNumber;
+    const installed = this.slots.replica(partition)?.snapshotNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'a stage is installed under its own number');
     assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a stage is installed whole');

@@ -12,7 +12,7 @@ export interface TableReplica {
   appliedLogTime: number;
   replyCount: number;
   /** Number of the snapshot that the partition was last installed from, or 0 if it was built from the log. */
-  copyNumber: number;
+  snapshotNumber: number;
 }
 
 export interface TableStage {
@@ -61,10 +61,10 @@ export class TableSlots {
     this.stages.clear();
     for (const columns of this.rawRows<[...ReplicaColumns, number]>('replicas')) {
       const checksum = columns.pop();
-      const [partition, slot, appliedSeq, appliedLogTime, replyCount, copyNumber] =
+      const [partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber] =
         columns as unknown as ReplicaColumns;
       this.prove(fieldsChecksum(columns) === checksum, `partition ${partition}`);
-      const replica = { partition, slot, appliedSeq, appliedLogTime, replyCount, copyNumber };
+      const replica = { partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber };
       this.replicas.set(partition, replica);
     }
     for (const columns of this.rawRows<[...StageColumns, number]>('stages')) {
@@ -111,14 +111,14 @@ export class TableSlots {
     const found = this.replicas.get(partition);
     if (found !== undefined) return found;
     const slot = this.takeSlot();
-    const fresh = { partition, slot, appliedSeq: 0, appliedLogTime: 0, replyCount: 0, copyNumber: 0 };
+    const fresh = { partition, slot, appliedSeq: 0, appliedLogTime: 0, replyCount: 0, snapshotNumber: 0 };
     this.replicas.set(partition, fresh);
     return fresh;
   }
 
   saveReplica(replica: TableReplica): void {
-    const { partition, slot, appliedSeq, appliedLogTime, replyCount, copyNumber } = replica;
-    const columns: ReplicaColumns = [partition, slot, appliedSeq, appliedLogTime, replyCount, copyNumber];
+    const { partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber } = replica;
+    const columns: ReplicaColumns = [partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber];
     this.replicas.set(partition, replica);
     this.putReplica.run(...columns, fieldsChecksum(columns));
   }
@@ -170,7 +170,14 @@ export class TableSlots {
     this.dropReplica(partition);
     this.stages.delete(partition);
     this.deleteStage.run(partition);
-    this.saveReplica({ partition, slot, appliedSeq: atSeq, appliedLogTime, replyCount, copyNumber: number });
+    this.saveReplica({
+      partition,
+      slot,
+      appliedSeq: atSeq,
+      appliedLogTime,
+      replyCount,
+      snapshotNumber: number,
+    });
   }
 
   /** Returns a discarded slot that may still have rows, or undefined if there is none. */

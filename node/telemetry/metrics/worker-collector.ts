@@ -54,7 +54,7 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
   metrics.histogram(replicationMetrics.phases, () => [
     [{ phase: 'queue' }, stats.queue],
     [{ phase: 'local_fsync' }, stats.localFsync],
-    [{ phase: 'first_follower' }, stats.firstBackup],
+    [{ phase: 'first_follower' }, stats.firstFollower],
     [{ phase: 'reply' }, stats.reply],
   ]);
   metrics.total(replicationMetrics.reads, () => [
@@ -68,8 +68,8 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
     [{ result: 'rejected' }, stats.fencesRefused],
   ]);
   metrics.total(replicationMetrics.rejectedMessages, () => [
-    [{ reason: 'non_member' }, stats.strangersIgnored],
-    [{ reason: 'epoch_out_of_range' }, stats.impossibleEpochs],
+    [{ reason: 'non_member' }, stats.nonMemberRejections],
+    [{ reason: 'epoch_out_of_range' }, stats.outOfRangeEpochs],
   ]);
   metrics.total(replicationMetrics.epochsStarted, () => stats.epochsStarted);
   metrics.total(replicationMetrics.epochsServed, () => stats.epochsServed);
@@ -80,12 +80,12 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
     [{ direction: 'received' }, stats.catchUpBytesReceived],
   ]);
   metrics.total(replicationMetrics.snapshotBytes, () => [
-    [{ direction: 'sent' }, stats.copyBytesSent],
-    [{ direction: 'received' }, stats.copyBytesReceived],
+    [{ direction: 'sent' }, stats.snapshotBytesSent],
+    [{ direction: 'received' }, stats.snapshotBytesReceived],
   ]);
   metrics.total(replicationMetrics.snapshots, () => [
-    [{ result: 'installed' }, stats.copiesTakenOver],
-    [{ result: 'aborted' }, stats.copiesGivenUp],
+    [{ result: 'installed' }, stats.snapshotsInstalled],
+    [{ result: 'aborted' }, stats.snapshotsAborted],
   ]);
 }
 
@@ -121,7 +121,7 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
     replicationMetrics.corrupt,
     sum(({ corrupt }) => (corrupt ? 1 : 0)),
   );
-  const receiving = sum(({ receiver }) => ((receiver?.copy ?? null) === null ? 0 : 1));
+  const receiving = sum(({ receiver }) => ((receiver?.snapshot ?? null) === null ? 0 : 1));
   metrics.gauge(replicationMetrics.snapshotsInProgress, () => [
     [{ direction: 'sent' }, worker.snapshotsBeingSent],
     [{ direction: 'received' }, receiving()],

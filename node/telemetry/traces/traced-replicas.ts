@@ -31,9 +31,9 @@ export class TracedReplicas implements LocalReplicas {
     this.inner.write(partition, epoch, operation, (outcome) => {
       const times = outcome.type === 'applied' ? outcome.times : undefined;
       if (times !== undefined) {
-        const { acceptedAt, handedOutAt, quorumAt } = times;
-        tracer.start('queue', 'internal', commit.traceparent, acceptedAt).end(handedOutAt, {});
-        tracer.start('replicate', 'internal', commit.traceparent, handedOutAt).end(quorumAt, {});
+        const { acceptedAt, submittedAt, quorumAt } = times;
+        tracer.start('queue', 'internal', commit.traceparent, acceptedAt).end(submittedAt, {});
+        tracer.start('replicate', 'internal', commit.traceparent, submittedAt).end(quorumAt, {});
       }
       commit.end(clock.now(), spanAttributes(operation, outcome), spanError(outcome));
       done(outcome);

@@ -11,7 +11,7 @@ import { clientPort, peerPort, workerName } from './object-names.js';
 import type { ObservedCluster, ObservedState } from './observed-state.js';
 
 /** The desired state of a worker: stay, restart or be removed. */
-export type DesiredWorkerState = ExpectedWorker['wish'];
+export type DesiredWorkerState = ExpectedWorker['desiredState'];
 
 /** Returns the expected workers with the ordinals from 0 to `count - 1`. */
 export function expectedWorkers(
@@ -38,7 +38,7 @@ export function expectedWorkers(
       isSecure,
       zone: zoneOf(pod) ?? known?.zone ?? '',
       ready: worker?.podReady ?? false,
-      wish: desiredStates.get(id) ?? 'stay',
+      desiredState: desiredStates.get(id) ?? 'stay',
     };
   });
 }

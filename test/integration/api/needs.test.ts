@@ -85,7 +85,7 @@ class Subject {
       if (authorization === 'everything') return;
       const rules = this.rules.map((rule) => ({ ...rule, keys: rule.keys.map(keyPatternRange) }));
       const known = call.type === this.forgotten?.type ? this.forgotten.asked : Infinity;
-      if (new Permissions(rules).lacking(requiredPermissions(call).slice(0, known)) !== null)
+      if (new Permissions(rules).findMissing(requiredPermissions(call).slice(0, known)) !== null)
         throw new KvorumError('forbidden', 'No.');
     };
     const identify = () => ({ subject: '', access: [], rules: [] });

@@ -100,9 +100,9 @@ describe('the byte limit', () => {
 
 describe('the audit log', () => {
   it('names the client of a write whose token was revoked before it completed', async () => {
-    secured.heldWrites = [];
+    secured.pausedWrites = [];
     const response = secured.send(put, secured.limitedToken({}));
-    await until(() => secured.heldWrites?.length === 1);
+    await until(() => secured.pausedWrites?.length === 1);
     secured.adopt([]);
     secured.releaseWrites();
     await response;

@@ -127,7 +127,7 @@ export class SecuredApi {
   /** The rate limiter's clock, in milliseconds. It advances only when a test changes it. */
   now = 0;
   /** While not null, writes are applied and their outcomes wait here. */
-  heldWrites: (() => void)[] | null = null;
+  pausedWrites: (() => void)[] | null = null;
   readonly gate = new PolicyAuthorizer({
     isInternal: () => false,
     audit: { level: 'writes', tell: (line) => void this.audit.push(line) },
@@ -139,8 +139,8 @@ export class SecuredApi {
     const store: KvBackend = {
       write: (operation, done) =>
         this.store.write(operation, (outcome) => {
-          if (this.heldWrites === null) done(outcome);
-          else this.heldWrites.push(() => done(outcome));
+          if (this.pausedWrites === null) done(outcome);
+          else this.pausedWrites.push(() => done(outcome));
         }),
       read: (operation, done) => this.store.read(operation, done),
       list: (query, done) => this.store.list(query, done),
@@ -175,8 +175,8 @@ export class SecuredApi {
   }
 
   releaseWrites(): void {
-    const held = this.heldWrites ?? [];
-    this.heldWrites = null;
+    const held = this.pausedWrites ?? [];
+    this.pausedWrites = null;
     for (const release of held) release();
   }
 

@@ -146,14 +146,14 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
 /** Pipelines a write behind a read, and resets the connection after the write is applied. */
 async function checkDisconnect(entry: Entry): Promise<void> {
   secured.reset();
-  secured.heldWrites = [];
+  secured.pausedWrites = [];
   const token = secured.limitedToken({ requestsPerSecond: 1 });
   let isClosed = false;
   secured.api.api.server.once('connection', (socket) => socket.once('close', () => (isClosed = true)));
   const connection = secured.api.connect();
   const read = { method: 'GET', target: '/v1/kv/absent' };
   connection.send(serialize(read, admin) + serialize(entry, token));
-  await until(() => (secured.heldWrites?.length ?? 0) > 0);
+  await until(() => (secured.pausedWrites?.length ?? 0) > 0);
   connection.socket.resetAndDestroy();
   await until(() => isClosed);
   secured.releaseWrites();

@@ -21,7 +21,7 @@ import { TableFile } from '../../../node/storage/table/table-file.js';
 import { entry, type EntryParts } from './entries.js';
 import { newFolder, removeFolder } from './folder.js';
 
-const place = { run: 'r', target: '', folder: 'c/life', id: '2026-12-18T03-17-02Z' };
+const place = { run: 'r', target: '', directory: 'c/life', id: '2026-12-18T03-17-02Z' };
 const epoch = 5;
 
 export class ArchivedTable implements BackupReplicas {
@@ -121,7 +121,7 @@ export class ArchivedTable implements BackupReplicas {
   }
 
   get backupFolder(): string {
-    return `${place.folder}/backups/${place.id}`;
+    return `${place.directory}/backups/${place.id}`;
   }
 
   close(): void {

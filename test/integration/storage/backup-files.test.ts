@@ -83,7 +83,7 @@ async function backUp(source: ArchivedTable, next: (below: number) => number): P
       await nextTurn();
     }
   })();
-  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0, 1] });
+  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0, 1] });
   await source.report('archived', 2);
   const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
   const items = [...positions].map(([partition, seq]) => ({ partition, seq }));
@@ -195,7 +195,7 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
   opened.push(source);
   for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
   source.apply(0);
-  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('lost');
   expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
 });
@@ -205,7 +205,7 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     await source.report('archived');
     const inspect = source.inspect.bind(source);
     source.inspect = () => {
@@ -224,7 +224,7 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     await source.report('archived');
     for (let count = 0; count < 5; count += 1) source.write(0, {});
     source.trimmed.set(0, 4);
@@ -238,7 +238,7 @@ describe('backup failure handling', () => {
     const inspect = source.inspect.bind(source);
     source.inspect = () =>
       inspect().map((found) => ({ ...found, log: { ...found.log, appliedSeq: 3 } }) as never);
-    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
   });
 
@@ -306,7 +306,7 @@ describe('backup failure handling', () => {
       sent.length = 0;
       const archiver = new BackupWriter({
         ...{
-          place: { run: 'r', target: '', folder: 'f', id: 'i' },
+          place: { run: 'r', target: '', directory: 'f', id: 'i' },
           worker: 'w',
           tablePath: source.tablePath,
         },
@@ -329,7 +329,7 @@ describe('backup failure handling', () => {
     source.write(0, { key: 'a' });
     source.apply(0);
     source.table.database.prepare('UPDATE rows SET value = ?').run(bytesOf('other'));
-    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
     expect(source.damaged).toEqual([0]);
   });

@@ -24,7 +24,7 @@ async function encryptedBackup(): Promise<ArchivedTable> {
   source.write(0, { key: 'users/42', value: 'Ada' });
   source.apply(0);
   source.write(0, { key: 'orders/7', value: 'a secret' });
-  source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('archived');
   source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
   const [finished] = await source.report('finished');
@@ -67,7 +67,7 @@ it('exposes no keys or values in any file, and lists the backup without the priv
     expect(text).not.toMatch(/users|orders|Ada|secret/);
     if (name !== 'manifest.json') expect(text).toMatch(/^age-encryption\.org\/v1\n/);
   }
-  const order = { run: 'r', folder: 'c/life', wallMs: Date.now(), busy: '', keep: null, logMs: null };
+  const order = { run: 'r', directory: 'c/life', wallMs: Date.now(), busy: '', keep: null, logMs: null };
   expect(await survey(source.target, order)).toMatchObject({ reason: '', backups: [{ outcome: 'good' }] });
 });
 
@@ -77,7 +77,7 @@ it('rejects a missing or wrong private key before the restore starts', async () 
   const [backup] = found;
   if (backup === undefined) throw new Error('there is no backup');
   const checkKeys = async (target: BackupTarget) =>
-    (await BackupCatalog.open(target)).checkKeys({ backup, mark: null });
+    (await BackupCatalog.open(target)).checkKeys({ backup, restorePoint: null });
   await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
   const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
   await expect(checkKeys(stranger)).rejects.toThrow('encrypted to other keys');

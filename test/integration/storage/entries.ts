@@ -48,7 +48,7 @@ export function sized(seq: number, bytes: number): Entry {
 
 export function sync(partition: number, epoch: number, cutTo = 0, added: Entry[] = []): LogCommand {
   const epochStarts = [{ epoch, firstSeq: cutTo + 1 }];
-  return { type: 'sync', partition, epoch, cutTo, epochStarts, entries: added, copy: null };
+  return { type: 'sync', partition, epoch, cutTo, epochStarts, entries: added, snapshot: null };
 }
 
 export function append(partition: number, epoch: number, added: Entry[]): LogCommand {

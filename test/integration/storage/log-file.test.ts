@@ -84,7 +84,7 @@ describe('LogFile', () => {
           cutTo: 40,
           epochStarts: [],
           entries: entries(6, 41, 42),
-          copy: { number: 3, atSeq: 40 },
+          snapshot: { number: 3, atSeq: 40 },
         },
         status: 'done',
         last: 42,

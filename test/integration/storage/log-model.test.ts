@@ -48,12 +48,12 @@ class Model {
       known.epochs.push(...epochs);
       return true;
     }
-    const cutsNothing = command.copy !== null && from + epochs.length >= end;
+    const cutsNothing = command.snapshot !== null && from + epochs.length >= end;
     const atLeast = (known?.synced ?? 0) + (cutsNothing ? 0 : 1);
     if (known !== undefined && command.epoch < atLeast) return false;
-    if (command.copy === null && (from > end || from < (known?.base ?? 0))) return false;
+    if (command.snapshot === null && (from > end || from < (known?.base ?? 0))) return false;
     const replica = this.of(command.partition);
-    if (command.copy !== null) Object.assign(replica, { base: from, epochs: [] });
+    if (command.snapshot !== null) Object.assign(replica, { base: from, epochs: [] });
     replica.epochs.length = from - replica.base;
     replica.epochs.push(...epochs);
     Object.assign(replica, { synced: command.epoch, promised: command.epoch, lostLog: false });
@@ -120,10 +120,10 @@ function commandOf(plan: Step, model: Model): LogCommand {
     case 'append':
       return { type: 'append', ...common, entries: added };
     case 'sync':
-      return { type: 'sync', ...common, cutTo: from, epochStarts, entries: added, copy: null };
+      return { type: 'sync', ...common, cutTo: from, epochStarts, entries: added, snapshot: null };
     case 'copy': {
       const copy = { number: plan.count + 1, atSeq: from };
-      return { type: 'sync', ...common, cutTo: from, epochStarts, entries: added, copy };
+      return { type: 'sync', ...common, cutTo: from, epochStarts, entries: added, snapshot: copy };
     }
     case 'trim':
       return { type: 'trim', partition: plan.partition, throughSeq: from };
@@ -208,7 +208,7 @@ describe('LogFile against a model', () => {
     log.database.pragma(`max_page_count = ${pages + 20}`);
     const large = entry(9, 1, { value: 'x'.repeat(200_000) });
     const filler: LogCommand[] = [
-      { type: 'sync', partition: 9, epoch: 9, cutTo: 0, epochStarts: [], entries: [large], copy: null },
+      { type: 'sync', partition: 9, epoch: 9, cutTo: 0, epochStarts: [], entries: [large], snapshot: null },
     ];
     const results = log.commit([...commands, ...filler]);
     log.database.pragma('max_page_count = 1000000');

@@ -15,7 +15,7 @@ import type { BackupTarget } from '../../../backup/targets/target.js';
 import { ArchivedTable } from './archived-table.js';
 import { textOf } from './entries.js';
 
-const place = { run: 'r', target: '', folder: 'c/life', branch: 0 };
+const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
 
 export class LoggedTable {
   readonly source: ArchivedTable;
@@ -103,7 +103,7 @@ export class LoggedTable {
   async backUp(): Promise<void> {
     const { source } = this;
     const partitions = [...source.logs.keys()];
-    source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions });
+    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
     await source.report('archived', partitions.length);
     source.run.order({ type: 'finish', run: 'r', round: 1, items: this.positions() });
     const [finished] = await source.report('finished');

@@ -237,7 +237,7 @@ describe('openStore', () => {
     expect([outcome, chunk.last]).toEqual(['staged', true]);
     const base = { type: 'sync', partition: 1, epoch: 5, cutTo: 1, epochStarts: [], entries: [] } as const;
     if (switched) {
-      await submitDone(store, [{ ...base, epochStarts: [], entries: [], copy: { number: 9, atSeq: 1 } }]);
+      await submitDone(store, [{ ...base, epochStarts: [], entries: [], snapshot: { number: 9, atSeq: 1 } }]);
     }
     const image = imageOf(target);
     await store.close();
@@ -318,7 +318,7 @@ describe('openStore', () => {
     await new Promise((done) => filled.table.stage(1, chunk, done));
     const copy = { number: 7, atSeq: 5 };
     const log6 = { epoch: 6, cutTo: 5, epochStarts: [{ epoch: 6, firstSeq: 6 }], entries: [] };
-    await submitDone(filled, [{ type: 'sync', partition: 1, ...log6, copy }]);
+    await submitDone(filled, [{ type: 'sync', partition: 1, ...log6, snapshot: copy }]);
     await filled.close();
     const whole = await open(image);
     expect(whole.recovered.replicas[0]).toMatchObject({ lostLog: false, lastSeq: 5, appliedSeq: 5 });

@@ -37,7 +37,7 @@ describe('quarantined local stores', () => {
     await fill('a1', 'b2');
     quarantineLocalStore(folder, 'c', 'w', 'kept');
     const found = await listQuarantinedStores(folder);
-    expect(found.map(({ number, isKept }) => [number, isKept])).toEqual([
+    expect(found.map(({ number, isRetained: isKept }) => [number, isKept])).toEqual([
       [1, false],
       [2, true],
     ]);
@@ -71,7 +71,9 @@ describe('crash between the two file renames', () => {
     await fill('a1', 'b2');
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
-    expect((await listQuarantinedStores(folder)).map(({ number, isKept }) => [number, isKept])).toEqual([
+    expect(
+      (await listQuarantinedStores(folder)).map(({ number, isRetained: isKept }) => [number, isKept]),
+    ).toEqual([
       [1, false],
       [2, true],
     ]);

@@ -49,7 +49,7 @@ describeWith('versitygw')('versitygw', () => {
     try {
       for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
       source.apply(0, 250);
-      source.run.order({ type: 'archive', run: 'r', target: '', folder: '', id: '', partitions: [0] });
+      source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
       await source.report('archived');
       source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
       const [finished] = await source.report('finished');
@@ -58,7 +58,7 @@ describeWith('versitygw')('versitygw', () => {
       expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
       expect(manifest.files.length).toBeGreaterThan(2);
       const [found] = await listBackups(source.target);
-      const reader = await BackupReader.open(source.target, found?.folder ?? '', folder);
+      const reader = await BackupReader.open(source.target, found?.directory ?? '', folder);
       const restored = await reader.partition(0);
       const keys = new Set([...restored.rows()].map(({ key }) => textOf(key)));
       expect(keys.size).toBe(300);

@@ -79,8 +79,8 @@ describe('metadata for stale disk detection', () => {
     const second = await open(folder, { run: { worker: 'w', runId: 'run-2' } });
     expect(second.log.position).toBe(reached);
     expect(second.recovered.runs).toEqual([
-      { bootCount: 1, runId: 'run-1', begunAt: found[0] },
-      { bootCount: 2, runId: 'run-2', begunAt: reached },
+      { bootCount: 1, runId: 'run-1', startPosition: found[0] },
+      { bootCount: 2, runId: 'run-2', startPosition: reached },
     ]);
     await second.close();
   });

@@ -186,7 +186,7 @@ describe('TableFile', () => {
     expect(valueOf(target, 1, 'old')).toBe('value-1');
     expect(target.installCopy(1, 7)).toBe('installed');
     expect(contents(target, 1)).toBe(contents(source, 1));
-    expect(target.replica(1)).toMatchObject({ appliedSeq: 42, copyNumber: 7, replyCount: 2 });
+    expect(target.replica(1)).toMatchObject({ appliedSeq: 42, snapshotNumber: 7, replyCount: 2 });
     expect(target.installCopy(1, 7)).toBe('installed');
     while (target.reclaim(3));
     expect(target.database.prepare('SELECT count(*) FROM rows').pluck().get()).toBe(42);

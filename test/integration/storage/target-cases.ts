@@ -42,7 +42,14 @@ export function targetCases(open: () => Promise<BackupTarget>, workFolder: () =>
       if (index < 2) await target.put(`${at(id)}/manifest.json`, Buffer.from(manifestOf(id, index)));
     }
     const look = (wallMs: number, busy = '') =>
-      survey(target, { run: 'r', folder: 'c/life', wallMs, busy, keep: emptyRetentionCounts, logMs: null });
+      survey(target, {
+        run: 'r',
+        directory: 'c/life',
+        wallMs,
+        busy,
+        keep: emptyRetentionCounts,
+        logMs: null,
+      });
     const now = Date.now();
     const first = await look(now);
     expect(first).toMatchObject({ reason: '', expired: [ids[0]], backups: [{ id: ids[1] }] });

@@ -51,7 +51,7 @@ interface PartitionTruth {
   committedEpochs: Map<number, number>;
   serving: Map<number, string>;
   /** The first epoch after accepted data loss. A returning disk may hold more entries of earlier epochs. */
-  begunAt: number;
+  startPosition: number;
 }
 
 export function epochAt(starts: readonly EpochStart[], seq: number): number {
@@ -79,7 +79,7 @@ function forgetLost(truth: PartitionTruth, epoch: number): void {
   for (const [key, seq] of truth.requests) if (seq > kept) truth.requests.delete(key);
   truth.committedSeq = Math.min(truth.committedSeq, kept);
   truth.configurations.clear();
-  truth.begunAt = epoch;
+  truth.startPosition = epoch;
   truth.held = new Map([[epoch, truth.held.get(epoch) ?? new Map<string, number>()]]);
 }
 
@@ -277,7 +277,8 @@ export class ProtocolInvariants {
   /** Checks that entries about to be applied to a table are committed. */
   applied(storeId: string, partition: number, entries: readonly Entry[]): void {
     const truth = this.truth(partition);
-    if ((this.stores.get(storeId)?.get(partition)?.syncedEpoch ?? truth.begunAt) < truth.begunAt) return;
+    if ((this.stores.get(storeId)?.get(partition)?.syncedEpoch ?? truth.startPosition) < truth.startPosition)
+      return;
     for (const { epoch, seq } of entries) {
       if (truth.committedEpochs.get(seq) === epoch) continue;
       fail(`partition ${partition} of store ${storeId}: applied ${epoch}-${seq}, which is not committed`);
@@ -287,7 +288,7 @@ export class ProtocolInvariants {
   /** Checks the in-memory state of a replica after a step of its worker process. */
   believed(run: RunIdentity, belief: ReplicaBelief): void {
     const truth = this.truth(belief.partition);
-    if (belief.syncedEpoch < truth.begunAt) return;
+    if (belief.syncedEpoch < truth.startPosition) return;
     if (belief.commitSeq > truth.committedSeq) {
       fail(
         `partition ${belief.partition} of ${run.id}: commit position is ${belief.commitSeq}, but only ${truth.committedSeq} is committed`,
@@ -361,7 +362,7 @@ export class ProtocolInvariants {
         committedSeq: 0,
         committedEpochs: new Map(),
         serving: new Map(),
-        begunAt: 0,
+        startPosition: 0,
       };
       this.partitions.set(partition, truth);
     }

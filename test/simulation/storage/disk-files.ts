@@ -41,7 +41,7 @@ export class DiskFiles {
       emptyInLogBytes: log - content.log,
       emptyInTableBytes: table - content.table,
       keptInLogBytes: content.log,
-      putAside: [],
+      quarantined: [],
     };
   }
 

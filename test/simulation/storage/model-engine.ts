@@ -210,7 +210,7 @@ export class ModelEngine implements StorageEngine {
 
   /** Recovers a partition. Returns the reason to quarantine the local store, or '' if there is none. */
   private recoverPartition(log: ModelLog, replica: LogReplica): string {
-    const { partition, copyNumber } = replica;
+    const { partition, snapshotNumber } = replica;
     if (replica.syncedEpoch === 0) {
       const left = this.table.partitions.get(partition);
       if (replica.lostLog && left !== undefined) left.stage = null;
@@ -218,16 +218,16 @@ export class ModelEngine implements StorageEngine {
       return '';
     }
     const found = partitionOfTable(this.table, partition);
-    if (found.copyNumber !== copyNumber) {
+    if (found.snapshotNumber !== snapshotNumber) {
       if (
-        found.stage?.number === copyNumber &&
+        found.stage?.number === snapshotNumber &&
         (found.stage.complete || !isRuleEnabled('snapshot-before-log'))
       ) {
-        adoptStage(found, copyNumber);
+        adoptStage(found, snapshotNumber);
       } else if (isRuleEnabled('snapshot-before-log')) {
-        return `the table lacks copy ${copyNumber}`;
+        return `the table lacks copy ${snapshotNumber}`;
       } else {
-        Object.assign(found, emptyPartition(), { copyNumber, appliedSeq: replica.baseSeq });
+        Object.assign(found, emptyPartition(), { snapshotNumber, appliedSeq: replica.baseSeq });
       }
     }
     found.stage = null;
@@ -254,7 +254,7 @@ export class ModelEngine implements StorageEngine {
       ring: log.ring?.slice() ?? null,
       home: log.home,
       runs: log.runs.map((run) => ({ ...run })),
-      peerRuns: log.peerMemory.all().map((run) => ({ ...run })),
+      peerRuns: log.peerBoots.all().map((run) => ({ ...run })),
       replicas: log.partitions().map((partition) => this.recoveredReplica(present(log.replica(partition)))),
     };
   }

@@ -35,7 +35,7 @@ export class ModelLog implements LogTransaction {
   home = '';
   runs: BootRecord[] = [];
   position = 0;
-  readonly peerMemory = new PeerBootHistory();
+  readonly peerBoots = new PeerBootHistory();
   private readonly stored = new Map<number, StoredReplica>();
   private nextId = 1;
 
@@ -50,7 +50,7 @@ export class ModelLog implements LogTransaction {
   startRun({ worker, runId }: StartingBoot): void {
     this.worker = worker;
     this.bootCount += 1;
-    this.runs = [...this.runs, { bootCount: this.bootCount, runId, begunAt: this.position }].slice(
+    this.runs = [...this.runs, { bootCount: this.bootCount, runId, startPosition: this.position }].slice(
       -maxRecordedBoots,
     );
   }
@@ -67,7 +67,7 @@ export class ModelLog implements LogTransaction {
     copy.runs = [...this.runs];
     copy.position = this.position;
     copy.nextId = this.nextId;
-    for (const run of this.peerMemory.all()) copy.peerMemory.remember(run);
+    for (const run of this.peerBoots.all()) copy.peerBoots.remember(run);
     for (const [partition, { row, entries }] of this.stored) {
       const places = new EntryIndex(row.baseSeq);
       for (let seq = row.baseSeq + 1; seq <= row.places.lastSeq; seq += 1) places.push((copy.nextId += 1));
@@ -114,7 +114,7 @@ export class ModelLog implements LogTransaction {
       epochStarts: [],
       baseSeq: 0,
       commitSeq: 0,
-      copyNumber: 0,
+      snapshotNumber: 0,
       firstRecord: 0,
       lostLog: false,
       acks: [],
@@ -174,7 +174,7 @@ export class ModelLog implements LogTransaction {
   }
 
   keepPeerRun(run: PeerBoot): void {
-    this.peerMemory.remember(run);
+    this.peerBoots.remember(run);
   }
 
   private entriesOf(replica: LogReplica): Map<number, Entry> {

@@ -49,7 +49,7 @@ export interface ModelContents {
 export interface ModelTablePartition extends ModelContents {
   appliedSeq: number;
   /** The number of the snapshot that the partition was installed from; 0 if none. */
-  copyNumber: number;
+  snapshotNumber: number;
   stage: (ModelContents & { number: number; atSeq: number; nextChunk: number; complete: boolean }) | null;
 }
 
@@ -95,7 +95,7 @@ function bytesOf(text: string): Uint8Array {
 }
 
 export function emptyPartition(): ModelTablePartition {
-  return { rows: new Map(), replies: new Map(), logTime: 0, appliedSeq: 0, copyNumber: 0, stage: null };
+  return { rows: new Map(), replies: new Map(), logTime: 0, appliedSeq: 0, snapshotNumber: 0, stage: null };
 }
 
 export function copyTable(state: ModelTableState): ModelTableState {
@@ -107,7 +107,7 @@ export function copyTable(state: ModelTableState): ModelTableState {
         {
           ...copyContents(partition),
           appliedSeq: partition.appliedSeq,
-          copyNumber: partition.copyNumber,
+          snapshotNumber: partition.snapshotNumber,
           stage: partition.stage && { ...partition.stage, ...copyContents(partition.stage) },
         },
       ]),
@@ -241,7 +241,7 @@ export function adoptStage(partition: ModelTablePartition, stageNumber: number):
   partition.replies = stage.replies;
   partition.logTime = stage.logTime;
   partition.appliedSeq = stage.atSeq;
-  partition.copyNumber = stageNumber;
+  partition.snapshotNumber = stageNumber;
   partition.stage = null;
 }
 

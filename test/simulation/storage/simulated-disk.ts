@@ -67,7 +67,7 @@ export class SimulatedDisk {
 
   /** Returns the disk space as the worker measures it. */
   space(): DiskSpace {
-    const nothing = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, putAside: [] };
+    const nothing = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, quarantined: [] };
     const space = this.files?.space() ?? { freeBytes: plentyBytes, totalBytes: plentyBytes, ...nothing };
     if (!this.full && !this.low) return space;
     const freeBytes = this.full ? 0 : littleRoom * space.totalBytes;

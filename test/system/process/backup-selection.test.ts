@@ -33,7 +33,7 @@ beforeEach(async () => {
   recorded = unpackFixture(archive, folder);
   target = new DirectoryTarget(folder);
   [newest] = (await listBackups(target)) as [StoredBackup];
-  marks = await listRestorePoints(target, parentTimelineDirectory(newest.folder));
+  marks = await listRestorePoints(target, parentTimelineDirectory(newest.directory));
   [lastMark] = marks.slice(-1) as [RestorePointFile];
 });
 afterEach(() => removeFolder(folder));
@@ -51,7 +51,7 @@ async function makePartial(): Promise<void> {
     partitions: newest.manifest.partitions.filter(({ partition }) => partition !== 0),
     files: newest.manifest.files.filter(({ name }) => !name.startsWith('p000')),
   };
-  await target.put(`${newest.folder}/manifest.json`, encodeManifest(manifest));
+  await target.put(`${newest.directory}/manifest.json`, encodeManifest(manifest));
 }
 
 it('restores a partial backup by name, with its missing partitions empty and writable', async () => {
@@ -95,7 +95,7 @@ it('warns about a partial backup that is newer than the latest recovery point', 
   const empty = { mark: null, partitions: [], files: [] };
   const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
   await target.put(
-    `${parentTimelineDirectory(newest.folder)}/backups/${id}/manifest.json`,
+    `${parentTimelineDirectory(newest.directory)}/backups/${id}/manifest.json`,
     encodeManifest(manifest),
   );
   const warningsOf = async (wanted: object) => {
@@ -123,7 +123,7 @@ it('explains restore points that have no base backup yet, and suggests a point t
     seq + 9,
   ]);
   const afterGap = { ...last, number, first: number, wallMs, sinceMs: wallMs, partitions, files: [] };
-  const timeline = parentTimelineDirectory(newest.folder);
+  const timeline = parentTimelineDirectory(newest.directory);
   const name = `${timeline}/log/${restorePointFileName(number, formatTimestamp(wallMs), 'abcdef')}`;
   await target.put(name, encodeRestorePoint(afterGap, timeline));
 

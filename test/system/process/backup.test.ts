@@ -68,7 +68,7 @@ async function rowsIn(place: string): Promise<Map<number, string>> {
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
   const [found] = await listBackups(target);
-  const reader = await BackupReader.open(target, found?.folder ?? '', folder);
+  const reader = await BackupReader.open(target, found?.directory ?? '', folder);
   const rows = new Map<number, string>();
   for (const { partition } of reader.manifest.partitions) {
     const restored = await reader.partition(partition);
@@ -169,7 +169,7 @@ it('does not revive a key that expired after the backup of an idle partition', a
     new DirectoryTarget(place),
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
-  const reader = await BackupReader.open(target, (await listBackups(target))[0]?.folder ?? '', folder);
+  const reader = await BackupReader.open(target, (await listBackups(target))[0]?.directory ?? '', folder);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
   let expired = 0;
   const wanted = { prefix: Buffer.from('session'), passedMs: 0, wallMs: 0, ended: () => void (expired += 1) };

@@ -139,7 +139,7 @@ export class ClusterWithApi {
       clientPort: this.processes.portOf(index + 1),
       zone: '',
       ready: null,
-      wish: 'stay' as const,
+      desiredState: 'stay' as const,
     }));
   }
 

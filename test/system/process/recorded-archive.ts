@@ -111,7 +111,8 @@ export async function recordArchive(folder: string, ...options: string[]): Promi
   }
   // Depending on timing, the schedule takes another backup at startup.
   for (const backup of (await listBackups(target)).slice(1))
-    if (backup.folder !== base?.folder) rmSync(path.join(folder, backup.folder), { recursive: true });
+    if (backup.directory !== base?.directory)
+      rmSync(path.join(folder, backup.directory), { recursive: true });
   return describeArchive(folder);
 }
 
@@ -119,7 +120,7 @@ async function describeArchive(folder: string): Promise<RecordedArchive> {
   const target = new DirectoryTarget(folder);
   const [newer, older] = await listBackups(target);
   if (newer === undefined || older === undefined) throw new Error('the archive has fewer than two backups');
-  const timeline = path.dirname(path.dirname(newer.folder));
+  const timeline = path.dirname(path.dirname(newer.directory));
   const marks = (await listRestorePoints(target, timeline)).map((mark, index, all) => ({
     ...mark,
     previousMs: all[index - 1]?.wallMs ?? 0,
@@ -129,7 +130,7 @@ async function describeArchive(folder: string): Promise<RecordedArchive> {
   const early = withSegment.find(({ wallMs }) => wallMs > (older.manifest.mark?.wallMs ?? 0));
   const [late, newest] = [withSegment.at(-2), marks.at(-1)];
   if (early === undefined || late === undefined || newest === undefined) throw new Error('marks are missing');
-  const fileOf = ({ folder: own, manifest }: typeof newer, kind: string) => {
+  const fileOf = ({ directory: own, manifest }: typeof newer, kind: string) => {
     const file = manifest.files.find((one) => one.kind === kind);
     if (file === undefined) throw new Error(`${own} has no ${kind} file`);
     return `${own}/${file.name}`;
@@ -139,13 +140,13 @@ async function describeArchive(folder: string): Promise<RecordedArchive> {
     ...{ folder, timeline, clusterId: newer.manifest.clusterId, latestMs: newest.wallMs },
     backups: { older: older.manifest.id, newer: newer.manifest.id },
     files: {
-      manifest: bypassed(`${newer.folder}/manifest.json`),
+      manifest: bypassed(`${newer.directory}/manifest.json`),
       'partition file': bypassed(fileOf(newer, 'partition')),
       tail: bypassed(fileOf(newer, 'tail')),
       'log segment': { name: `${timeline}/log/${late.segment ?? ''}`, intactMs: late.previousMs },
       mark: { name: late.name, intactMs: late.previousMs },
       'newest mark': { name: newest.name, intactMs: newest.previousMs },
-      'older manifest': bypassed(`${older.folder}/manifest.json`),
+      'older manifest': bypassed(`${older.directory}/manifest.json`),
       'older partition file': bypassed(fileOf(older, 'partition')),
       'older log segment': bypassed(`${timeline}/log/${early.segment ?? ''}`),
       'older mark': bypassed(early.name),

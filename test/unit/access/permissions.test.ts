@@ -9,9 +9,9 @@ import '../../support/property-seed.js';
 const rightsOf = (...keys: string[]) =>
   new Permissions([{ verbs: ['read'], keys: keys.map(keyPatternRange) }]);
 const mayRead = (rights: Permissions, key: string) =>
-  rights.lacking([{ verb: 'read', keys: Buffer.from(key) }]) === null;
+  rights.findMissing([{ verb: 'read', keys: Buffer.from(key) }]) === null;
 const mayList = (rights: Permissions, prefix: string) =>
-  rights.lacking([{ verb: 'read', keys: rangeOfPrefix(Buffer.from(prefix)) }]) === null;
+  rights.findMissing([{ verb: 'read', keys: rangeOfPrefix(Buffer.from(prefix)) }]) === null;
 
 describe('permissions', () => {
   it('cover only the keys that a pattern matches', () => {
@@ -27,17 +27,17 @@ describe('permissions', () => {
     expect(['a', 'ab', 'b', 'd/', 'd/x'].filter((prefix) => !mayList(rights, prefix))).toEqual([]);
     expect(['', 'c', 'd'].filter((prefix) => mayList(rights, prefix))).toEqual([]);
     const both = { start: Buffer.from('a'), end: Buffer.from('c') };
-    expect(rights.lacking([{ verb: 'read', keys: both }])).toBeNull();
-    expect(rights.lacking([{ verb: 'write', keys: both }])).toEqual({ verb: 'write', keys: both });
-    expect(rights.lacking([{ verb: 'read', keys: { ...both, end: null } }])).not.toBeNull();
+    expect(rights.findMissing([{ verb: 'read', keys: both }])).toBeNull();
+    expect(rights.findMissing([{ verb: 'write', keys: both }])).toEqual({ verb: 'write', keys: both });
+    expect(rights.findMissing([{ verb: 'read', keys: { ...both, end: null } }])).not.toBeNull();
     expect(mayList(rightsOf('*'), '')).toBe(true);
   });
 
   it('for keys are independent of cluster-wide permissions', () => {
     const view = [{ verb: 'view', keys: null }] as const;
-    expect(rightsOf('*').lacking(view)).toEqual(view[0]);
+    expect(rightsOf('*').findMissing(view)).toEqual(view[0]);
     const viewer = new Permissions([{ verbs: ['view'], keys: [] }]);
-    expect([viewer.lacking(view), mayRead(viewer, 'a')]).toEqual([null, false]);
+    expect([viewer.findMissing(view), mayRead(viewer, 'a')]).toEqual([null, false]);
   });
 
   it('agree with a reference implementation of pattern matching', () => {

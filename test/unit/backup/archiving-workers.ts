@@ -160,5 +160,5 @@ export function deliver(
   workers: ReadonlyMap<WorkerId, ArchivingWorker>,
   orders: readonly AddressedBackupCommand[],
 ): void {
-  for (const { worker, order } of orders) workers.get(worker)?.take(order);
+  for (const { worker, command: order } of orders) workers.get(worker)?.take(order);
 }

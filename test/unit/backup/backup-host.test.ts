@@ -39,7 +39,7 @@ class Scene {
 
   archive(run: string, partitions: number[]): void {
     const order: BackupCommandOf<'archive'> = {
-      ...{ type: 'archive', run, target: '{}', folder: 'c/life', id: '2026-12-18T03-17-02Z' },
+      ...{ type: 'archive', run, target: '{}', directory: 'c/life', id: '2026-12-18T03-17-02Z' },
       partitions,
     };
     this.host.order('controller', order);

@@ -45,11 +45,11 @@ class Story {
           id: '2026-12-18T03-17-02Z',
           run: 'run',
           target: '{}',
-          folder: 'c/life',
+          directory: 'c/life',
           release: '0',
           clusterId: 'c',
         },
-        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, mark, ...change },
+        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut: mark, ...change },
       },
       partitionCount,
       0,
@@ -73,7 +73,8 @@ class Story {
   }
 
   private hear(worker: ArchivingWorker): void {
-    for (const report of worker.reports.splice(0)) this.run.reported(worker.id, report, this.now, this.now);
+    for (const report of worker.reports.splice(0))
+      this.run.handleReport(worker.id, report, this.now, this.now);
   }
 
   withoutTarget(forMs: number): void {
@@ -97,7 +98,7 @@ class Story {
    * step.
    */
   toItsEnd(ticks = 1): string {
-    for (let step = 0; step < 100 && !this.run.isOver; step += 1) {
+    for (let step = 0; step < 100 && !this.run.isFinished; step += 1) {
       for (let tick = 0; tick < ticks; tick += 1) this.tick();
       for (const worker of this.workers.values()) this.work(worker);
     }
@@ -143,7 +144,7 @@ describe('a backup', () => {
       const next = numbers(seed);
       const story = new Story();
       const everybody = [...story.workers.values()];
-      for (let step = 0; step < 400 && !story.run.isOver; step += 1) {
+      for (let step = 0; step < 400 && !story.run.isFinished; step += 1) {
         story.seq += next(3);
         if (next(4) === 0) story.tick();
         const worker = everybody[next(everybody.length)];

@@ -26,7 +26,7 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
     ...{ id: String(second), clusterId, life, release: '9', begunAtMs: second * 1_000, highestEpoch: 1 },
     ...{ mark: { wallMs: second * 1_000 }, partitionCount: 0, partitions: [], ...changes },
   } as Manifest;
-  return { folder: `${timeline}/backups/${second}`, manifest };
+  return { directory: `${timeline}/backups/${second}`, manifest };
 }
 
 /** Returns the selected backup directory and time, or the reason for rejection. `wanted.at` is in seconds. */
@@ -40,8 +40,8 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> 
   );
   const unreadable = sketches.flatMap(([folder, { unreadable: seconds = [] }]) =>
     seconds.map((second) => ({
-      folder: `${folder}/backups/${second}`,
-      begunAtMs: second * 1_000,
+      directory: `${folder}/backups/${second}`,
+      startedAtMs: second * 1_000,
       reason: `${second} is corrupt`,
     })),
   );
@@ -58,9 +58,9 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> 
       wallMs: marks.at(-1)?.wallMs,
       partitions: [],
     } as unknown as RestorePoint;
-    return { folder, marks, last };
+    return { directory: folder, restorePoints: marks, last };
   });
-  const marks = new Map(stretches.map((stretch) => [stretch.folder, stretch.marks]));
+  const marks = new Map(stretches.map((stretch) => [stretch.directory, stretch.restorePoints]));
   const request = {
     store: '',
     backup: '',
@@ -68,7 +68,11 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> 
     ...(wanted.at === undefined ? {} : { at: wanted.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
-  const scope = selectTimelineScope(groupByTimeline({ backups, unreadable, marks }), request, time);
+  const scope = selectTimelineScope(
+    groupByTimeline({ backups, unreadable, restorePoints: marks }),
+    request,
+    time,
+  );
   if ('refused' in scope) return scope.refused;
   const point = selectRecoveryPoint(
     scope,
@@ -76,7 +80,7 @@ function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> 
     request,
     time,
   );
-  return 'refused' in point ? point.refused : `${point.backup.folder} at ${time(point.wallMs)}`;
+  return 'refused' in point ? point.refused : `${point.backup.directory} at ${time(point.wallMs)}`;
 }
 
 describe('selection within one timeline', () => {

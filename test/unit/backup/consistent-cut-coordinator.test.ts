@@ -32,14 +32,14 @@ class Scene {
   });
 
   constructor() {
-    this.marks.tell(1_000);
+    this.marks.setWallClock(1_000);
     this.marks.begin(0);
     this.marks.tick(0);
   }
 
   answer(from: string, step: 'held' | 'vouched', positions: CutPosition[], refused = '', now = 1): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
-    this.marks.answered(from, { requestId, step, refused, positions }, now);
+    this.marks.handleReport(from, { requestId, step, refused, positions }, now);
   }
 
   steps(): string[] {
@@ -54,11 +54,11 @@ describe('a consistent cut', () => {
   it('resumes writes once all primaries have paused, and completes once all have confirmed', () => {
     const scene = new Scene();
     expect(scene.steps()).toEqual(['a hold', 'b hold']);
-    scene.marks.tell(2_000);
+    scene.marks.setWallClock(2_000);
     const requestId = 1;
-    scene.marks.answered('b', { requestId, step: 'held', refused: '', positions: ofB }, 1);
+    scene.marks.handleReport('b', { requestId, step: 'held', refused: '', positions: ofB }, 1);
     expect(scene.steps()).toEqual([]);
-    scene.marks.answered('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
+    scene.marks.handleReport('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
     expect(scene.sent).toHaveLength(2);
     scene.answer('a', 'vouched', ofA);
     expect(scene.marks.tick(3)).toBe('waiting');
@@ -125,7 +125,7 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
       const refused = now - from > limitMs ? writePauseExpiredReason : '';
       const positions = to === 'a' ? ofA : ofB;
-      marks.answered(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
+      marks.handleReport(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
     }
   }
   return { outcome: marks.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };

@@ -15,7 +15,7 @@ interface Child {
 
 const log = { durableCommitSeq: 4, durable: { baseSeq: 2 } };
 const replicas = [{ partition: 0, log } as unknown as Replica];
-const placeOf = (run: string) => ({ run, target: '{}', folder: 'c/life', branch: 0 });
+const placeOf = (run: string) => ({ run, target: '{}', directory: 'c/life', branch: 0 });
 const stored = {
   ...{ type: 'stored' as const, run: 'one', name: 'file', bytes: 1, sha256: '', rows: 1 },
   ranges: [{ partition: 0, afterSeq: 2, throughSeq: 4 }],

@@ -39,20 +39,20 @@ class Story {
     this.run += 1;
     for (const worker of this.workers.values()) worker.leave();
     const mark: ConsistentCutProvider = { begin: () => undefined, tick: () => this.logs.takeMark(this.now) };
-    const place = { run: `run-${this.run}`, target: '{}', folder: 'c/life', release: '0' };
-    this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, mark, ...change });
+    const place = { run: `run-${this.run}`, target: '{}', directory: 'c/life', release: '0' };
+    this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, cut: mark, ...change });
     return this.archive;
   }
 
   tick(passedMs = 250): void {
     this.now += passedMs;
-    for (const { worker, order } of this.archive.tick(this.now, this.facts))
+    for (const { worker, command: order } of this.archive.tick(this.now, this.facts))
       this.workers.get(worker)?.take(order);
   }
 
   work(id: string): void {
     for (const report of this.workers.get(id)?.work() ?? [])
-      this.archive.reported(id, report, this.now, this.facts);
+      this.archive.handleReport(id, report, this.now, this.facts);
   }
 
   lose(id: string): void {

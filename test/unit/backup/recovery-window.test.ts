@@ -21,7 +21,7 @@ function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'):
   const partitions = [0, 1].map((partition) => ({ partition, epoch: 5, seq: at }));
   const about = { outcome: 'good', partitionCount: 2, highestEpoch: 9, mark: { wallMs: at } };
   const manifest = { ...about, partitions, ...change } as Manifest;
-  return { folder: `${life}/backups/${at}`, manifest };
+  return { directory: `${life}/backups/${at}`, manifest };
 }
 
 /**
@@ -34,7 +34,11 @@ function stretch(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
   });
   const last = instants.at(-1) ?? 0;
   const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
-  return { folder: 'shop/life', marks, last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint };
+  return {
+    directory: 'shop/life',
+    restorePoints: marks,
+    last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint,
+  };
 }
 
 const newestAfter = (base: StoredBackup, log: ContiguousLogRange[]) =>
@@ -60,7 +64,9 @@ describe('the recovery window', () => {
   it('resolves a time to the latest backup and the latest restore point before it', () => {
     const at = (wallMs: number) => {
       const found = recoveryPointAt(backups, stretches, wallMs);
-      return found === null ? null : [found.backup.manifest.mark?.wallMs, found.mark?.wallMs, found.wallMs];
+      return found === null
+        ? null
+        : [found.backup.manifest.mark?.wallMs, found.restorePoint?.wallMs, found.wallMs];
     };
     expect(at(44)).toEqual([33, 40, 40]);
     expect(at(49)).toEqual([45, undefined, 45]);
@@ -72,7 +78,7 @@ describe('the recovery window', () => {
 
   it('uses the earlier log range if the backup also leads to a later one', () => {
     const overlapping = [stretch(5, 35, 40), stretch(5, 10, 15, 20)];
-    const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.mark?.wallMs;
+    const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 
@@ -100,7 +106,8 @@ describe('the recovery window', () => {
       backup(45, {}, 'shop/other'),
       backup(45, { outcome: 'partial' }),
     ];
-    const marksAfter = () => others.map((other) => newestAfter(other, [stretch(30, 50)])?.mark?.wallMs);
+    const marksAfter = () =>
+      others.map((other) => newestAfter(other, [stretch(30, 50)])?.restorePoint?.wallMs);
     expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
     disableRule('replay-without-gaps');
     expect(marksAfter()).toEqual([50, 50, undefined, undefined]);
@@ -108,15 +115,15 @@ describe('the recovery window', () => {
 });
 
 it('serializes a recovery target so that all workers resolve the same one', () => {
-  const { folder } = backup(12);
+  const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const mark = { name, number: 15, wallMs: 15 };
-  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark }))).toEqual({
-    folder,
-    mark: name,
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: mark }))).toEqual({
+    directory,
+    restorePoint: name,
   });
-  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), mark: null }))).toEqual({
-    folder,
-    mark: null,
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: null }))).toEqual({
+    directory,
+    restorePoint: null,
   });
 });

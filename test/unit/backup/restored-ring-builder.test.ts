@@ -48,7 +48,7 @@ class Beginning {
   answer(state: (id: string, request: RestoreRequest) => Partial<RestoreState>, ring = this.ring): void {
     for (const [id, request] of this.orders) {
       const { requestId } = request;
-      ring.answered(id, { requestId, failed: '', found, made: null, ...state(id, request) });
+      ring.handleResponse(id, { requestId, failed: '', found, made: null, ...state(id, request) });
     }
   }
 
@@ -67,7 +67,7 @@ class Beginning {
 }
 
 function waited(step: RestoreStep): string {
-  return step.type === 'wait' ? step.awaited : 'nothing';
+  return step.type === 'wait' ? step.waitingFor : 'nothing';
 }
 
 describe('restoring a cluster from a backup', () => {
@@ -80,7 +80,7 @@ describe('restoring a cluster from a backup', () => {
     expect(waited(beginning.step())).toMatch(/100 %/);
     beginning.load();
     const step = beginning.step();
-    if (step.type !== 'create') throw new Error(step.awaited);
+    if (step.type !== 'create') throw new Error(step.waitingFor);
     const { record } = step;
     expect(parseRing(formatRing(record))).toMatchObject({
       partitionCount: 8,

@@ -157,7 +157,14 @@ export class ModelCluster {
       objects,
       wallMs,
     );
-    const { reason, expired } = await survey(target, { run: 'r', folder, wallMs, busy: '', keep, logMs });
+    const { reason, expired } = await survey(target, {
+      run: 'r',
+      directory: folder,
+      wallMs,
+      busy: '',
+      keep,
+      logMs,
+    });
     if (reason !== '') throw new Error(reason);
     this.objects = this.objects.filter(({ id, owner }) => owner === '' || !expired.includes(id));
   }

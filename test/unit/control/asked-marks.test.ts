@@ -11,10 +11,10 @@ it('starts a new consistent cut for a request that arrives while one is in progr
   const toldAt: number[] = [];
   const ask = () => controller?.takeCut(() => toldAt.push(cluster.now));
   // Fake workers do not respond, so the cut fails after all of its retries, which takes a while.
-  const begunAt = cluster.now;
+  const startPosition = cluster.now;
   ask();
   cluster.runUntil(() => toldAt.length === 1, 120_000);
-  const tookMs = cluster.now - begunAt;
+  const tookMs = cluster.now - startPosition;
   ask();
   cluster.run(tookMs / 2);
   const askedAt = cluster.now;

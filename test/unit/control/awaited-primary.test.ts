@@ -9,7 +9,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'waits for a dead primary in its grace period, however long the controller was isolated',
     (s) => {
       s.dead('a', 60_000);
-      s.facts('a').awaitedUntil = s.view().now + 1;
+      s.facts('a').graceUntil = s.view().now + 1;
       for (const id of ['b', 'c']) s.facts(id).peersAt = -Infinity;
     },
     '',
@@ -69,7 +69,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'waits for a primary in its grace period if only one follower reports it unreachable',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').awaitedUntil = s.view().now + 1;
+      s.facts('a').graceUntil = s.view().now + 1;
       s.facts('c').peersAt = -Infinity;
     },
     '',
@@ -78,7 +78,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a primary in its grace period that no follower can reach',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').awaitedUntil = s.view().now + 1;
+      s.facts('a').graceUntil = s.view().now + 1;
     },
     'its primary a is lost',
   ],
@@ -86,7 +86,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a dead primary whose grace period has ended',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').awaitedUntil = s.view().now;
+      s.facts('a').graceUntil = s.view().now;
     },
     'its primary a is lost',
   ],
@@ -94,7 +94,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a dead primary that is already fenced, even in its grace period',
     (s) => {
       s.dead('a', 0);
-      Object.assign(s.facts('a'), { awaitedUntil: Infinity });
+      Object.assign(s.facts('a'), { graceUntil: Infinity });
       s.partition.attempt = 7;
       s.ownAttempt = 7;
     },

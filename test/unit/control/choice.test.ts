@@ -44,13 +44,20 @@ function answer(
 }
 
 function facts(answers: FenceResponse[], more: Partial<LeaderSelectionInput> = {}): LeaderSelectionInput {
-  return { epoch, record: record(['a', 'b', 'c']), answers, leftOut: new Set(), preferred: [], ...more };
+  return {
+    epoch,
+    record: record(['a', 'b', 'c']),
+    responses: answers,
+    excluded: new Set(),
+    preferred: [],
+    ...more,
+  };
 }
 
 /** Returns the ID of the selected leader, or the result type if none was selected. */
 function outcome(input: LeaderSelectionInput): string {
   const choice = selectLeader(input);
-  return choice.type === 'chosen' ? choice.answer.id : choice.type;
+  return choice.type === 'chosen' ? choice.response.id : choice.type;
 }
 
 afterEach(enableAllRules);
@@ -184,14 +191,14 @@ const table: {
   {
     name: 'skips a replica that failed to sync its peers if the others form a quorum',
     input: facts([answer('a', 5, 11), answer('b', 5, 10), answer('c', 5, 10)], {
-      leftOut: new Set(['a']),
+      excluded: new Set(['a']),
       preferred: ['c'],
     }),
     expected: 'c',
   },
   {
     name: 'selects a replica that failed to sync its peers if the quorum needs it',
-    input: facts([answer('a', 5, 11), answer('b', 5, 10)], { leftOut: new Set(['a']) }),
+    input: facts([answer('a', 5, 11), answer('b', 5, 10)], { excluded: new Set(['a']) }),
     expected: 'a',
   },
 ];

@@ -65,7 +65,7 @@ describe('a partition with no serving primary', () => {
     (how) => {
       const cluster = settledCluster();
       if (how === 'killed') cluster.worker('w1').kill();
-      else if (how === 'drained') cluster.wish('w1', 'remove');
+      else if (how === 'drained') cluster.desiredState('w1', 'remove');
       else for (const other of ['w0', 'w2', 'w3', 'c1']) cluster.cut('w1', other);
       expect(greatestWithoutQuorum(cluster, 15_000)).toBe(0);
       expectIntact(cluster);
@@ -111,7 +111,7 @@ describe('the default replication factor', () => {
       message: 'fully replicated',
       partitions: { lowReplicationFactor: 0 },
     });
-    for (const id of ['w1', 'w2']) cluster.wish(id, 'remove');
+    for (const id of ['w1', 'w2']) cluster.desiredState(id, 'remove');
     cluster.run(10_000);
     expect(cluster.document?.replicationFactor).toBe(3);
     expectIntact(cluster);

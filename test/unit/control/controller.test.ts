@@ -191,7 +191,7 @@ describe('other replication factors', () => {
     cluster.worker('w1').kill();
     cluster.worker('w1').start();
     cluster.run(5_000);
-    cluster.wish('w2', 'remove');
+    cluster.desiredState('w2', 'remove');
     cluster.run(20_000);
     expectFull(cluster);
     expect(holders(cluster, 'w2')).toBe(0);
@@ -237,7 +237,7 @@ describe('the count of under-replicated partitions', () => {
   it('includes only settling partitions during a drain', () => {
     const cluster = settledCluster();
     let settling = 0;
-    cluster.wish('w2', 'remove');
+    cluster.desiredState('w2', 'remove');
     const gone = cluster.runUntil(() => {
       const seen = counts(cluster);
       settling = Math.max(settling, seen.settling);
@@ -265,11 +265,11 @@ describe('desired worker state and worker health', () => {
   it('a worker marked for restart hands over its primaries and keeps its replicas', () => {
     const cluster = settledCluster();
     const held = holders(cluster, 'w1');
-    cluster.wish('w1', 'restart');
+    cluster.desiredState('w1', 'restart');
     cluster.run(5_000);
     expect(primaries(cluster, 'w1')).toBe(0);
     expect(holders(cluster, 'w1')).toBe(held);
-    cluster.wish('w1', 'stay');
+    cluster.desiredState('w1', 'stay');
     cluster.run(10_000);
     expect(primaries(cluster, 'w1')).toBeGreaterThan(0);
     expectIntact(cluster);
@@ -285,10 +285,10 @@ describe('desired worker state and worker health', () => {
 
   it('a worker marked for removal is drained, then removed from the ring', () => {
     const cluster = settledCluster();
-    cluster.wish('w1', 'remove');
+    cluster.desiredState('w1', 'remove');
     expect(cluster.runUntil(() => holders(cluster, 'w1') === 0, 60_000)).toBeGreaterThan(0);
     expect(cluster.document?.members.w1?.state).toBe('draining');
-    cluster.wish('w1', 'gone');
+    cluster.desiredState('w1', 'gone');
     cluster.run(2_000);
     expect(cluster.document?.members.w1).toBeUndefined();
     expectFull(cluster);
@@ -297,7 +297,7 @@ describe('desired worker state and worker health', () => {
 
   it('a worker is not drained if too few would remain for the replication factor', () => {
     const cluster = settledCluster({ workers: 3 });
-    cluster.wish('w1', 'remove');
+    cluster.desiredState('w1', 'remove');
     cluster.run(20_000);
     for (const { voters } of cluster.document?.partitions ?? []) expect(voters).toHaveLength(3);
     expectIntact(cluster);

@@ -16,7 +16,7 @@ const dayMs = 86_400_000;
 
 function clockAt(wall: number, now = 0): EpochClock {
   const epochs = new EpochClock();
-  epochs.tell(now, wall);
+  epochs.setTime(now, wall);
   return epochs;
 }
 
@@ -35,9 +35,9 @@ describe('a controller that takes over', () => {
   it('rereads the clock when an older ring has replaced the one it knew', () => {
     const epochs = clockAt(today);
     epochs.next(41);
-    epochs.tell(dayMs, today + dayMs);
+    epochs.setTime(dayMs, today + dayMs);
     expect(epochs.next(41)).toBe(clockToday + 1);
-    epochs.beginAnew();
+    epochs.restart();
     expect(epochs.next(41)).toBe(clockToday + (dayMs / 1_000) * 16 + 1);
   });
 });
@@ -56,8 +56,8 @@ describe('an epoch counter that is ahead of the clock', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);
-    expect(epochs.isFree(rebuilt, false)).toBe(true);
-    expect(epochs.isFree(rebuilt, true)).toBe(true);
+    expect(epochs.canAllocate(rebuilt, false)).toBe(true);
+    expect(epochs.canAllocate(rebuilt, true)).toBe(true);
     // In the higher wrap, too, a later rollback of the whole cluster gets higher epochs.
     expect(clockAt(today + dayMs).next(rebuilt)).toBeGreaterThan(
       epochs.next(rebuilt) + maxEpochsAheadOfClock,
@@ -76,14 +76,14 @@ describe('an epoch counter that is ahead of the clock', () => {
   it('increments normally if the difference is within clock skew', () => {
     const epochs = clockAt(today - 30_000);
     expect(epochs.next(clockToday)).toBe(clockToday + 1);
-    expect(epochs.isFree(clockToday, true)).toBe(true);
+    expect(epochs.canAllocate(clockToday, true)).toBe(true);
   });
 
   it('continues immediately if a clock was a day ahead', () => {
     const epochs = clockAt(today);
     const ahead = clockToday + (dayMs / 1_000) * 16;
     expect(epochs.next(ahead)).toBe(turn + clockToday + 1);
-    expect(epochs.isFree(ahead, false)).toBe(true);
+    expect(epochs.canAllocate(ahead, false)).toBe(true);
   });
 });
 
@@ -92,7 +92,7 @@ it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
   (wall) => {
     const epochs = clockAt(wall);
     expect(epochs.next(41)).toBe(42);
-    expect(epochs.isFree(41, true)).toBe(true);
+    expect(epochs.canAllocate(41, true)).toBe(true);
   },
 );
 
@@ -111,20 +111,20 @@ describe('reconfigurations', () => {
   it('are throttled when epochs outrun the clock, planned ones first', () => {
     const epochs = clockAt(today);
     epochs.next(41);
-    expect(epochs.isFree(clockToday + 15, true)).toBe(true);
-    expect(epochs.isFree(clockToday + 16, true)).toBe(false);
-    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock - 1, false)).toBe(true);
-    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock, false)).toBe(false);
-    epochs.tell(1_000, today + 1_000);
-    expect(epochs.isFree(clockToday + 16, true)).toBe(true);
-    expect(epochs.isFree(clockToday + maxEpochsAheadOfClock, false)).toBe(true);
+    expect(epochs.canAllocate(clockToday + 15, true)).toBe(true);
+    expect(epochs.canAllocate(clockToday + 16, true)).toBe(false);
+    expect(epochs.canAllocate(clockToday + maxEpochsAheadOfClock - 1, false)).toBe(true);
+    expect(epochs.canAllocate(clockToday + maxEpochsAheadOfClock, false)).toBe(false);
+    epochs.setTime(1_000, today + 1_000);
+    expect(epochs.canAllocate(clockToday + 16, true)).toBe(true);
+    expect(epochs.canAllocate(clockToday + maxEpochsAheadOfClock, false)).toBe(true);
   });
 
   it('are not throttled by a wall clock that is set back', () => {
     const epochs = clockAt(today);
-    expect(epochs.isFree(clockToday + 100, false)).toBe(true);
-    epochs.tell(10_000, today - dayMs);
-    expect(epochs.isFree(clockToday + 100, true)).toBe(true);
+    expect(epochs.canAllocate(clockToday + 100, false)).toBe(true);
+    epochs.setTime(10_000, today - dayMs);
+    expect(epochs.canAllocate(clockToday + 100, true)).toBe(true);
   });
 });
 
@@ -133,9 +133,9 @@ describe('a created or recovered ring', () => {
     const epochs = clockAt(today);
     const known = epochs.next(clockToday + 3);
     const { epochCounter } = epochs.countersAbove({ version: 9, epochCounter: known });
-    epochs.beginAnew();
+    epochs.restart();
     expect(epochCounter).toBeGreaterThan(turn);
-    expect(epochs.isFree(epochCounter, false)).toBe(true);
+    expect(epochs.canAllocate(epochCounter, false)).toBe(true);
   });
 
   it('starts at version 1 when the clock is unset and no earlier ring is known', () => {

@@ -24,7 +24,7 @@ class Watched {
   hear(...ids: string[]): void {
     for (const id of ids) {
       this.facts(id).connected = true;
-      this.detector.heard(this.facts(id), null, this.now);
+      this.detector.handleContact(this.facts(id), null, this.now);
     }
   }
 
@@ -54,7 +54,7 @@ describe('missed heartbeats', () => {
     expect(scene.facts('a')).toMatchObject({
       liveness: 'dead',
       lostBy: 'silence',
-      awaitedUntil: -Infinity,
+      graceUntil: -Infinity,
     });
   });
 
@@ -62,16 +62,16 @@ describe('missed heartbeats', () => {
     const scene = watched('a', 'b', 'c');
     scene.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {
-      expect(scene.facts(id)).toMatchObject({ liveness: 'dead', awaitedUntil: Infinity });
+      expect(scene.facts(id)).toMatchObject({ liveness: 'dead', graceUntil: Infinity });
     }
     scene.hear('b');
     const firstWordAt = scene.now;
-    const { awaitedUntil } = scene.facts('a');
-    expect(awaitedUntil).toBeGreaterThan(firstWordAt);
-    expect(awaitedUntil).toBeLessThan(firstWordAt + 5_000);
+    const { graceUntil } = scene.facts('a');
+    expect(graceUntil).toBeGreaterThan(firstWordAt);
+    expect(graceUntil).toBeLessThan(firstWordAt + 5_000);
     scene.silence(500, 'b');
     scene.hear('c');
-    expect(scene.facts('a').awaitedUntil).toBe(awaitedUntil);
+    expect(scene.facts('a').graceUntil).toBe(graceUntil);
   });
 
   it('from a single worker get no grace period after a total outage has ended', () => {
@@ -79,6 +79,6 @@ describe('missed heartbeats', () => {
     scene.silence(2 * heartbeatTimeoutMs);
     scene.hear('a', 'b');
     scene.silence(2 * heartbeatTimeoutMs, 'b');
-    expect(scene.facts('a')).toMatchObject({ liveness: 'dead', awaitedUntil: -Infinity });
+    expect(scene.facts('a')).toMatchObject({ liveness: 'dead', graceUntil: -Infinity });
   });
 });

@@ -61,7 +61,7 @@ export class FakeCluster {
   unreadable = '';
   swaps = 0;
   /** The data loss confirmation code that an administrator has given to the controllers. */
-  acceptedLoss = '';
+  confirmedLossToken = '';
   /** If set, controllers restore a backup, and workers fail to read it with this error. */
   restoreError = '';
   swapFate: (count: number) => SwapFate = () => 'normal';
@@ -97,17 +97,17 @@ export class FakeCluster {
     const port = 7_000 + this.workers.size;
     this.expected = [
       ...this.expected,
-      { id, host: 'h', peerPort: port, clientPort: port + 1_000, zone, ready: null, wish: 'stay' },
+      { id, host: 'h', peerPort: port, clientPort: port + 1_000, zone, ready: null, desiredState: 'stay' },
     ];
     this.tellExpected();
     this.every(this.limits.heartbeatIntervalMs, () => worker.beat());
     return worker;
   }
 
-  wish(id: string, wish: ExpectedWorker['wish'] | 'gone'): void {
+  desiredState(id: string, desiredState: ExpectedWorker['desiredState'] | 'gone'): void {
     this.expected = this.expected.flatMap((worker) => {
       if (worker.id !== id) return [worker];
-      return wish === 'gone' ? [] : [{ ...worker, wish }];
+      return desiredState === 'gone' ? [] : [{ ...worker, desiredState }];
     });
     this.tellExpected();
   }
@@ -190,7 +190,7 @@ export class FakeCluster {
       limits: this.limits,
       partitionCount: this.partitionCount,
       replicationFactor: this.replicationFactor,
-      acceptedLoss: () => this.acceptedLoss,
+      confirmedLossToken: () => this.confirmedLossToken,
       restore: this.restoreError === '' ? '' : '{}',
       clock: { now: () => this.now, wall: () => (this.options.clockSetAt ?? 0) + this.now },
       ringStore: this.ringStore(() => this.controllers.get(name) === controller),

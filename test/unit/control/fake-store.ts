@@ -7,7 +7,7 @@ import type { BootRecord } from '../../../core/protocol/messages/log-command.js'
 export class FakeStore {
   private readonly runs: BootRecord[] = [];
   private isConfirmed = false;
-  private doubt = '';
+  private distrustReason = '';
   private hasReportedVote = false;
 
   constructor(private readonly owner: { id: string; storeId: string; bootCount: number; runId: string }) {}
@@ -15,14 +15,14 @@ export class FakeStore {
   /** Starts a new boot, which cannot vote until a controller has confirmed it. */
   open(): void {
     const { bootCount, runId } = this.owner;
-    this.runs.push({ bootCount, runId, begunAt: 0 });
+    this.runs.push({ bootCount, runId, startPosition: 0 });
     this.isConfirmed = false;
-    this.doubt = '';
+    this.distrustReason = '';
   }
 
   /** @param reachesAllVoters - Whether every other voter can validate this boot in place of a controller. */
   mayVote(reachesAllVoters = false): boolean {
-    return (this.isConfirmed || reachesAllVoters) && this.doubt === '';
+    return (this.isConfirmed || reachesAllVoters) && this.distrustReason === '';
   }
 
   /** Returns whether a command is addressed to the current boot. */
@@ -33,12 +33,12 @@ export class FakeStore {
   receive(request: ControlRequestOf<'compared' | 'believe'>): void {
     if (request.type === 'believe') {
       if (!request.stores.some((store) => this.isTarget(store))) return;
-      this.doubt = '';
+      this.distrustReason = '';
     } else {
       if (!this.isTarget(request)) return;
-      this.doubt ||= request.doubt;
+      this.distrustReason ||= request.distrustReason;
     }
-    this.isConfirmed ||= this.doubt === '';
+    this.isConfirmed ||= this.distrustReason === '';
   }
 
   /** Returns the report to send with a heartbeat, or null if the store can vote and nothing has changed. */
@@ -46,7 +46,13 @@ export class FakeStore {
     if (!isFull && this.mayVote() && this.hasReportedVote) return null;
     this.hasReportedVote = this.mayVote();
     const { storeId, bootCount, runId } = this.owner;
-    const state = { home: '', position: 0, runs: [...this.runs], votes: this.isConfirmed, doubt: this.doubt };
-    return { type: 'store', storeId, bootCount, runId, ...state, hasDiskPressure: false, putAside: [] };
+    const state = {
+      home: '',
+      position: 0,
+      runs: [...this.runs],
+      votes: this.isConfirmed,
+      distrustReason: this.distrustReason,
+    };
+    return { type: 'store', storeId, bootCount, runId, ...state, hasDiskPressure: false, quarantined: [] };
   }
 }

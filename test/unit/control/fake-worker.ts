@@ -152,7 +152,7 @@ export class FakeWorker {
         return this.tell(controller, { type: 'restore', requestId: request.requestId, ...state });
       }
       // Not modeled: quarantined files, the access policy and backups.
-      case 'deletePutAside':
+      case 'deleteQuarantined':
       case 'access':
       case 'mark':
       case 'longHold':

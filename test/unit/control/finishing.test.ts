@@ -9,7 +9,7 @@ function isBetween(cluster: FakeCluster): boolean {
 
 function inTheMiddleOfMoves(): FakeCluster {
   const cluster = settledCluster({ partitionCount: 128 });
-  cluster.wish('w1', 'restart');
+  cluster.desiredState('w1', 'restart');
   cluster.runUntil(() => isBetween(cluster), 10_000);
   expect(isBetween(cluster)).toBe(true);
   return cluster;
@@ -46,7 +46,7 @@ describe('a controller that is shutting down', () => {
     cluster.startController('c2');
     cluster.runUntil(() => primaries(cluster, 'w1') === 0, 20_000);
     expect(primaries(cluster, 'w1')).toBe(0);
-    cluster.wish('w1', 'stay');
+    cluster.desiredState('w1', 'stay');
     expectFull(cluster);
     expectIntact(cluster);
   });

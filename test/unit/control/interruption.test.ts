@@ -22,7 +22,7 @@ function wholeStory(cluster: FakeCluster, controllers: string[]): void {
   cluster.worker('w1').start();
   cluster.run(10_000);
   cluster.writeAll();
-  cluster.wish('w2', 'remove');
+  cluster.desiredState('w2', 'remove');
   cluster.run(20_000);
 }
 
@@ -77,7 +77,7 @@ describe('ring updates', () => {
     cluster.run(15_000);
     cluster.worker('w1').start();
     expectFull(cluster);
-    cluster.wish('w2', 'remove');
+    cluster.desiredState('w2', 'remove');
     cluster.runUntil(() => holders(cluster, 'w2') === 0, 60_000);
     cluster.run(5_000);
     expectEnd(cluster);
@@ -108,7 +108,7 @@ describe('a failover', () => {
     cluster.notes.length = 0;
     cluster.worker('w1').kill();
     cluster.runUntil(() => noted('reconfiguration_started', 'failover') >= 0, 5_000);
-    cluster.wish('w2', 'restart');
+    cluster.desiredState('w2', 'restart');
     cluster.runUntil(() => noted('reconfiguration_started', 'move') >= 0, 10_000);
     const done = noted('partitions_reconfigured', 'failover');
     expect(done).toBeGreaterThan(0);
@@ -310,7 +310,7 @@ describe('the persisted ring', () => {
     cluster.stopController('c1');
     cluster.swaps = 0;
     cluster.startController('c2');
-    cluster.wish('w1', 'remove');
+    cluster.desiredState('w1', 'remove');
     cluster.run(10_000);
     expect(cluster.swaps).toBe(0);
     for (const id of cluster.workers.keys()) cluster.worker(id).start();

@@ -27,7 +27,7 @@ const storeId = 'sc';
 const runs = [1, 2, 3].map((bootCount) => ({
   bootCount,
   runId: `run-${bootCount}`,
-  begunAt: 10 * (bootCount - 1),
+  startPosition: 10 * (bootCount - 1),
 }));
 
 let effects: ControlEffect[];
@@ -46,15 +46,22 @@ beforeEach(() => {
 function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreReport {
   const listed = runs.slice(0, bootCount);
   const run = { bootCount, runId: `run-${bootCount}` };
-  const state = { home: '', position: 25, runs: listed, votes: false, doubt: '', hasDiskPressure: false };
-  return { type: 'store', storeId, ...run, ...state, putAside: [], ...change };
+  const state = {
+    home: '',
+    position: 25,
+    runs: listed,
+    votes: false,
+    distrustReason: '',
+    hasDiskPressure: false,
+  };
+  return { type: 'store', storeId, ...run, ...state, quarantined: [], ...change };
 }
 
 function hear(report: StoreReport, at: number): WorkerRecord {
   const facts = workers.ensure('c', 0);
   assert(facts !== undefined, 'there is room for a worker');
   recordWorkerIdentity(facts, report.storeId, report.bootCount);
-  register.heard(facts, report, at);
+  register.recordReport(facts, report, at);
   return facts;
 }
 
@@ -73,7 +80,7 @@ function answers(readAt: number): string[] {
   effects.length = 0;
   register.compare(record, readAt);
   return effects.flatMap((effect) =>
-    effect.type === 'send' && effect.request.type === 'compared' ? [effect.request.doubt] : [],
+    effect.type === 'send' && effect.request.type === 'compared' ? [effect.request.distrustReason] : [],
   );
 }
 
@@ -89,7 +96,7 @@ describe('a newly opened local store', () => {
   it('does not update the recorded metadata before it is validated', () => {
     register.inherit(notesOf({}));
     hear(reportOf(2), 100);
-    expect(register.notes(record).stores).toEqual(notesOf({}).stores);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
     expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
     hear(reportOf(3), 200);
     expect(answers(200)).toEqual(['']);
@@ -98,16 +105,16 @@ describe('a newly opened local store', () => {
   it.each([
     ['at the last known position (valid)', 20, ''],
     ['below the last known position (stale)', 21, 'lacks what it had written'],
-  ])('is checked for a boot that starts %s', (_what, position, doubt) => {
+  ])('is checked for a boot that starts %s', (_what, position, distrustReason) => {
     register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
     hear(reportOf(3), 100);
-    expect(answers(100)).toEqual([doubt === '' ? '' : expect.stringContaining(doubt)]);
+    expect(answers(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
   });
 
   it('is validated against the latest metadata from any version of the ring', () => {
     register.inherit(notesOf({}));
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
-    expect(register.notes(record).stores).toEqual(notesOf({}).stores);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
     hear(reportOf(2), 100);
     expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
   });
@@ -124,25 +131,25 @@ describe('a newly opened local store', () => {
 
 it('tells all workers to trust the local store that survives an accepted data loss', () => {
   const facts = hear(reportOf(3, { votes: true }), 100);
-  facts.doubt = 'it is an older image';
+  facts.distrustReason = 'it is an older image';
   const scene = new Scene();
   const other = workers.ensure('a', 0);
   assert(other !== undefined, 'there is room for a worker');
-  other.store = { report: reportOf(1, { storeId: 'sa' }), heardAt: 100 };
+  other.store = { report: reportOf(1, { storeId: 'sa' }), lastSeenAt: 100 };
   Object.assign(scene.partition, { epoch: 0, voters: [{ id: 'c', storeId }] });
   register.compare(scene.view().record, 0);
   const told = effects.flatMap((effect) =>
     effect.type === 'send' && effect.request.type === 'believe' ? [effect.worker] : [],
   );
   expect(told.sort()).toEqual(['a', 'c']);
-  expect(facts.doubt).toBe('');
+  expect(facts.distrustReason).toBe('');
 });
 
 describe('the recorded local store metadata', () => {
   it('keeps the latest four local stores of each worker', () => {
     const stores = ['1', '2', '3', '4', '5'].map((id) => ({ storeId: id }));
     register.inherit(notesOf({ id: 'a' }, ...stores));
-    expect(register.notes(record).stores.map((store) => store.storeId)).toEqual([
+    expect(register.buildMetadata(record).stores.map((store) => store.storeId)).toEqual([
       storeId,
       '2',
       '3',
@@ -157,10 +164,10 @@ describe('the recorded local store metadata', () => {
     expect(register.isDue(60_000)).toBe(false);
     hear(reportOf(3, { votes: true, position: 30 }), 100);
     expect([59_999, 60_000].map((now) => register.isDue(now))).toEqual([false, true]);
-    expect(register.notes(record).stores).toEqual(notesOf({ position: 30 }).stores);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
     // An older report that arrives out of order.
     hear(reportOf(3, { votes: true, position: 29 }), 101);
-    expect(register.notes(record).stores).toEqual(notesOf({ position: 30 }).stores);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
   it('keeps a reported vote eligibility when an older report arrives late', () => {
@@ -169,23 +176,23 @@ describe('the recorded local store metadata', () => {
   });
 
   it('permanently records the partitions and epochs of accepted data loss, across controllers', () => {
-    expect(register.notes(record).losses).toBeUndefined();
+    expect(register.buildMetadata(record).losses).toBeUndefined();
     const changed = (change: Partial<PartitionRecord>): RingRecord => ({
       ...record,
       partitions: record.partitions.map((partition) => ({ ...partition, ...change })),
     });
     const primary = { id: 'a', storeId: 'code', bootCount: 0 };
-    register.notes(changed({ epoch: 0, attempt: 7, primary }));
-    register.notes(changed({ epoch: 0, attempt: 8, primary }));
-    const notes = parseRingMetadata(JSON.parse(JSON.stringify(register.notes(record))));
+    register.buildMetadata(changed({ epoch: 0, attempt: 7, primary }));
+    register.buildMetadata(changed({ epoch: 0, attempt: 8, primary }));
+    const notes = parseRingMetadata(JSON.parse(JSON.stringify(register.buildMetadata(record))));
     const losses = [{ partition: 0, code: 'code', epoch: 7 }];
     expect(notes?.losses).toEqual(losses);
     const next = new LocalStoreRegistry('next', 'here', workers, (effect) => effects.push(effect));
     next.inherit(notes);
-    expect([next.hasLoss, next.notes(record).losses]).toEqual([true, losses]);
+    expect([next.hasLoss, next.buildMetadata(record).losses]).toEqual([true, losses]);
     register = next;
     hear(reportOf(3), 100);
     register.compare(record, 100);
-    expect(effects).toMatchObject([{ request: { type: 'compared', doubt: '', losses } }]);
+    expect(effects).toMatchObject([{ request: { type: 'compared', distrustReason: '', losses } }]);
   });
 });

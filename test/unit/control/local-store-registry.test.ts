@@ -15,7 +15,7 @@ import { report, Scene } from './planner-scene.js';
 function answerTo(
   change: (scene: Scene) => void,
   epochsAbove = 5,
-): { doubt: string; isOfAnotherCluster: boolean } | null {
+): { distrustReason: string; isOfAnotherCluster: boolean } | null {
   const scene = new Scene((made) => {
     made.wiped('c');
     change(made);
@@ -27,34 +27,36 @@ function answerTo(
     type: 'store',
     ...identity,
     votes: false,
-    doubt: '',
+    distrustReason: '',
     hasDiskPressure: false,
-    putAside: [],
+    quarantined: [],
   };
-  register.beginLife([], epochsAbove);
-  scene.facts('c').store = { report: store, heardAt: 0 };
+  register.startIncarnation([], epochsAbove);
+  scene.facts('c').store = { report: store, lastSeenAt: 0 };
   register.compare(scene.view().record, 1);
   const [answer] = told.flatMap((effect) =>
     effect.type === 'send' && effect.request.type === 'compared' ? [effect.request] : [],
   );
-  return answer === undefined ? null : { doubt: answer.doubt, isOfAnotherCluster: answer.isOfAnotherCluster };
+  return answer === undefined
+    ? null
+    : { distrustReason: answer.distrustReason, isOfAnotherCluster: answer.isOfAnotherCluster };
 }
 
 const served = (scene: Scene) => scene.facts('c').replicas.set(0, report(false));
 
 it('allows a new local store to vote', () => {
-  expect(answerTo(() => undefined)).toEqual({ doubt: '', isOfAnotherCluster: false });
+  expect(answerTo(() => undefined)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
 it('attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
   expect(answerTo(served)).toEqual({
-    doubt: 'it was left over from an earlier cluster',
+    distrustReason: 'it was left over from an earlier cluster',
     isOfAnotherCluster: true,
   });
 });
 
 it('accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
-  expect(answerTo(served, 4)).toEqual({ doubt: '', isOfAnotherCluster: false });
+  expect(answerTo(served, 4)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
 it('sends no verdict until all replicas of the local store are reported', () => {

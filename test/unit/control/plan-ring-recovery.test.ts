@@ -49,7 +49,7 @@ function holder(
   const { promised = 0, synced = 0, ...rest } = change;
   const replica = { promisedEpoch: promised, syncedEpoch: synced, lastSeq: 1, corrupt: false };
   const replicas = new Map([0, 1].map((partition) => [partition, replica]));
-  return { id, storeId: `s${id}`, ring: ring(), home: 'here', isDoubted: false, replicas, ...rest };
+  return { id, storeId: `s${id}`, ring: ring(), home: 'here', isDistrusted: false, replicas, ...rest };
 }
 
 function plan(holders: RingRecoveryResponse[], change: Partial<RingRecoveryInput> = {}) {
@@ -109,7 +109,7 @@ describe('ring recovery', () => {
     const gone = holder('a', fresh);
     expect(plan([gone, ...others, holder('d', two)]).missing).toEqual([]);
     expect(plan([gone, ...others, holder('d', { ...two, synced: epoch + 1 })]).missing).toEqual(['a']);
-    expect(plan([gone, ...others, holder('d', { ...two, isDoubted: true })]).missing).toEqual(['a']);
+    expect(plan([gone, ...others, holder('d', { ...two, isDistrusted: true })]).missing).toEqual(['a']);
     expect(plan([gone, ...others, holder('d', fresh)]).missing).toEqual(['a', 'd']);
     const single = { ...two, ring: ring({ partitions, replicationFactor: 1 }) };
     expect(plan([gone, ...['b', 'c', 'd'].map((id) => holder(id, single))]).missing).toEqual(['a']);
@@ -120,7 +120,7 @@ describe('ring recovery', () => {
     const cut = { ring: newer, promised: epoch + 1 };
     const holders = [holder('b', cut), holder('c', cut)];
     expect(plan([...holders, holder('d', { ring: newer })]).missing).toEqual([]);
-    expect(plan([...holders, holder('d', { ring: newer, isDoubted: true })]).missing).toEqual(['a']);
+    expect(plan([...holders, holder('d', { ring: newer, isDistrusted: true })]).missing).toEqual(['a']);
   });
 
   it('takes the latest known configuration of each partition', () => {

@@ -8,7 +8,7 @@ import type { WorkerReportOf } from '../../../core/protocol/messages/control-mes
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { Scene } from './planner-scene.js';
 
-const oldest = { number: 3, bytes: 1_000, isKept: false };
+const oldest = { number: 3, bytes: 1_000, isRetained: false };
 
 function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'store'> {
   const identity = { storeId: 'sc', bootCount: 1, runId: 'run-c', home: '', position: 1, runs: [] };
@@ -16,9 +16,9 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
     type: 'store',
     ...identity,
     votes: true,
-    doubt: '',
+    distrustReason: '',
     hasDiskPressure: true,
-    putAside: [oldest, { number: 4, bytes: 1_000, isKept: false }],
+    quarantined: [oldest, { number: 4, bytes: 1_000, isRetained: false }],
     ...change,
   };
 }
@@ -26,11 +26,11 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
 /** Returns the planned commands when worker `c` is low on disk space and has two quarantined local stores. */
 function ordersFor(change: (scene: Scene) => void = () => undefined, report = storeReport({})) {
   const scene = new Scene(change);
-  Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, heardAt: 0 } });
+  Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, lastSeenAt: 0 } });
   return planStorageCleanup(scene.view());
 }
 
-const deletion = { type: 'deletePutAside', storeId: 'sc', runId: 'run-c', number: 3 };
+const deletion = { type: 'deleteQuarantined', storeId: 'sc', runId: 'run-c', number: 3 };
 
 describe('quarantined local stores', () => {
   it('are deleted one at a time, oldest first, while other replicas have all the data', () => {
@@ -58,7 +58,7 @@ describe('quarantined local stores', () => {
     ],
     ['they may hold data that is missing after an accepted loss', (scene) => (scene.hasLoss = true)],
     ['the promises of another replica are not known yet', (scene) => (scene.facts('b').compared = false)],
-    ['another local store is untrusted', (scene) => (scene.facts('b').doubt = 'an older image')],
+    ['another local store is untrusted', (scene) => (scene.facts('b').distrustReason = 'an older image')],
     [
       'another replica is not synced yet',
       (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
@@ -75,9 +75,9 @@ describe('quarantined local stores', () => {
   });
 
   it('are retained permanently if they may hold the only copy of some data', () => {
-    const putAside = [{ number: 1, bytes: 1_000, isKept: true }, oldest];
-    expect(ordersFor(undefined, storeReport({ putAside }))).toEqual([{ worker: 'c', request: deletion }]);
-    expect(ordersFor(undefined, storeReport({ putAside: putAside.slice(0, 1) }))).toEqual([]);
+    const quarantined = [{ number: 1, bytes: 1_000, isRetained: true }, oldest];
+    expect(ordersFor(undefined, storeReport({ quarantined }))).toEqual([{ worker: 'c', request: deletion }]);
+    expect(ordersFor(undefined, storeReport({ quarantined: quarantined.slice(0, 1) }))).toEqual([]);
   });
 });
 
@@ -93,12 +93,12 @@ describe('replicas that were removed from the ring', () => {
         scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
         Object.assign(scene.facts('c').replicas.get(0) ?? {}, report);
       };
-      expect(ordersFor(leave, storeReport({ putAside: [] }))).toHaveLength(orders);
+      expect(ordersFor(leave, storeReport({ quarantined: [] }))).toHaveLength(orders);
       const alone = (scene: Scene) => {
         leave(scene);
         scene.dead('b', 1_000);
       };
-      expect(ordersFor(alone, storeReport({ putAside: [] }))).toEqual([]);
+      expect(ordersFor(alone, storeReport({ quarantined: [] }))).toEqual([]);
     },
   );
 
@@ -110,8 +110,8 @@ describe('replicas that were removed from the ring', () => {
 });
 
 describe('an untrusted local store', () => {
-  const report = storeReport({ votes: false, putAside: [] });
-  const doubted = (scene: Scene) => (scene.facts('c').doubt = 'an older image');
+  const report = storeReport({ votes: false, quarantined: [] });
+  const doubted = (scene: Scene) => (scene.facts('c').distrustReason = 'an older image');
   const apart = (scene: Scene) => {
     doubted(scene);
     scene.dead('b', 1_000);

@@ -40,7 +40,14 @@ export class Scene {
   publishedVersion = 0;
 
   constructor(change: (scene: Scene) => void = () => undefined) {
-    const port = { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', ready: null, wish: 'stay' } as const;
+    const port = {
+      host: 'h',
+      peerPort: 1,
+      clientPort: 2,
+      zone: 'z',
+      ready: null,
+      desiredState: 'stay',
+    } as const;
     this.workers.expect(
       ['a', 'b', 'c', 'd'].map((id) => ({ id, ...port })),
       now,
@@ -119,7 +126,7 @@ export class Scene {
       isBusy: () => false,
       isSettling: () => false,
       isAboutToServe: () => this.aboutToServe,
-      unservedBecause: () => this.unserved,
+      unavailableReason: () => this.unserved,
       hasLostData: () => this.lostData,
       lastsMs: () => this.lasts,
     };
@@ -128,8 +135,8 @@ export class Scene {
   memory(): FailoverState {
     return {
       isOwnAttempt: (_partition, attempt) => attempt === this.ownAttempt,
-      isResting: () => false,
-      leftOut: () => new Set(),
+      isInBackoff: () => false,
+      excluded: () => new Set(),
       graceMs: 2_000,
       publishedVersion: this.publishedVersion,
     };
@@ -137,8 +144,8 @@ export class Scene {
 }
 
 function confirmedStore({ storeId, bootCount, runId }: WorkerRecord): WorkerRecord['store'] {
-  const state = { home: '', position: 0, runs: [], votes: true, doubt: '', hasDiskPressure: false };
-  return { report: { type: 'store', storeId, bootCount, runId, ...state, putAside: [] }, heardAt: now };
+  const state = { home: '', position: 0, runs: [], votes: true, distrustReason: '', hasDiskPressure: false };
+  return { report: { type: 'store', storeId, bootCount, runId, ...state, quarantined: [] }, lastSeenAt: now };
 }
 
 /** Builds the report of an in-sync replica: the primary if `serving` is true, otherwise a follower. */

@@ -103,7 +103,7 @@ describe('failover', () => {
   it('excludes a partitioned primary from leader selection', () => {
     const scene = new Scene((s) => s.cut('a', 'b', 'c'));
     const [order] = planFailovers(scene.view(), scene.memory()).tasks;
-    expect([...(order?.leftOut ?? [])]).toEqual(['a']);
+    expect([...(order?.excluded ?? [])]).toEqual(['a']);
   });
 
   it('prefers a restarted primary as the new leader, and avoids a worker with a full disk', () => {

@@ -12,8 +12,8 @@ const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 function safetyOf(change?: (scene: Scene) => void): RestartSafety[] {
   const view = new Scene(change).view();
   const { now, record, workers } = view;
-  const rest = { isAbsent: false, life: '', branch: 0, halted: '', awaited: '', loss: null, batches: [] };
-  return restartSafety({ now, shape, record, view, workers, ...rest });
+  const rest = { isAbsent: false, life: '', branch: 0, halted: '', waitingFor: '', loss: null, batches: [] };
+  return restartSafety({ now, topology: shape, record, view, workers, ...rest });
 }
 
 const lagging = (...ids: string[]) => {

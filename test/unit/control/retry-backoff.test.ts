@@ -16,7 +16,7 @@ function memoryAfter(epoch: number, attempt: number): RetryBackoff {
 function settlement(done: boolean): ReconfigurationOutcome {
   const order: ReconfigurationTask = {
     ...{ partition: 0, kind: 'failover', reason: '', preferred: [], replacement: null, pauseFor: null },
-    ...{ leftOut: new Set(), initialMembers: null },
+    ...{ excluded: new Set(), initialMembers: null },
   };
   return {
     task: order,

@@ -7,13 +7,13 @@ import { Scene } from './planner-scene.js';
 it('recovers a ring only after every worker has sent a new full report', () => {
   const scene = new Scene();
   const { record } = scene.view();
-  const shape = { clusterId: record.clusterId, partitionCount: 1, replicationFactor: 3 };
-  const options = { shape, home: '', replacementDelayMs: 1_000, acceptedLoss: () => '' };
+  const topology = { clusterId: record.clusterId, partitionCount: 1, replicationFactor: 3 };
+  const options = { topology, home: '', replacementDelayMs: 1_000, confirmedLossToken: () => '' };
   const recovery = new RingRecovery(options, scene.workers, 1, () => undefined);
   const step = () => recovery.step(null, { version: 0, epoch: 0 }, 0).type;
   for (const { id, storeId } of scene.workers.all()) {
     const reply = { requestId: 1, storeId, highestEpoch: 5, payload: encodeRing(record) };
-    recovery.answered(id, { type: 'ringReply', ...reply });
+    recovery.handleResponse(id, { type: 'ringReply', ...reply });
   }
   expect(step()).toBe('wait');
   for (const facts of scene.workers.all()) facts.completeReports += 1;

@@ -10,10 +10,10 @@ function setUp() {
   const notes = { life: '', epochsAbove: 0, homes: [], stores: [] };
   const keeper = {
     inherit: () => undefined,
-    notes: () => notes,
-    beginLife: () => undefined,
+    buildMetadata: () => notes,
+    startIncarnation: () => undefined,
     saved: () => undefined,
-    isProof: () => true,
+    isEvidence: () => true,
   };
   let token = 0;
   let stored = record;
@@ -29,14 +29,14 @@ function setUp() {
   const [worker] = workers.all();
   if (worker === undefined) throw new Error('nobody is there');
   read(0);
-  document.sawReplicas(worker, 1);
+  document.observeReplicas(worker, 1);
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };
 }
 
 it('keeps distrusting an outdated ring, however often it is reloaded', () => {
   const { document, record, worker, read, stored, token } = setUp();
   // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
-  document.epochs.tell(1, Date.UTC(2027, 0));
+  document.epochs.setTime(1, Date.UTC(2027, 0));
   const allocated = document.epochs.next(record.epochCounter);
   document.queue({
     apply: (current) => ({ ...current, version: current.version + 1, epochCounter: allocated }),
@@ -45,7 +45,7 @@ it('keeps distrusting an outdated ring, however often it is reloaded', () => {
   document.pump(2);
   document.swapped(token(), { status: 'swapped', revision: '2' }, 3);
   expect(document.trusted).toBe(true);
-  document.sawPromises(worker, 0, [{ promisedEpoch: record.epochCounter + 1 }], 4);
+  document.observePromises(worker, 0, [{ promisedEpoch: record.epochCounter + 1 }], 4);
   for (let now = 1_000; now <= 12_000; now += 1_000) {
     read(now);
     expect(document.trusted).toBe(false);
@@ -55,10 +55,10 @@ it('keeps distrusting an outdated ring, however often it is reloaded', () => {
 
 it('does not consider the ring outdated when only one worker reports an out-of-range epoch', () => {
   const { document, record, worker, workers, read } = setUp();
-  document.epochs.tell(1, Date.UTC(2026, 1));
+  document.epochs.setTime(1, Date.UTC(2026, 1));
   const tell = (id: string, promisedEpoch: number) => {
     const teller = workers.get(id);
-    if (teller !== undefined) document.sawPromises(teller, 0, [{ promisedEpoch }], 4);
+    if (teller !== undefined) document.observePromises(teller, 0, [{ promisedEpoch }], 4);
     return document.trusted;
   };
   const later = record.epochCounter + 2 ** 30;
@@ -76,9 +76,9 @@ it('does not consider the ring outdated on the report of a worker whose run ID i
   const { document, record, worker } = setUp();
   const runId = worker.runId;
   worker.runId = '';
-  document.sawHighestPromise(worker, record.epochCounter + 1, 4);
+  document.observeHighestPromise(worker, record.epochCounter + 1, 4);
   expect(document.trusted).toBe(true);
   worker.runId = runId === '' ? 'a run' : runId;
-  document.sawHighestPromise(worker, record.epochCounter + 1, 4);
+  document.observeHighestPromise(worker, record.epochCounter + 1, 4);
   expect(document.trusted).toBe(false);
 });

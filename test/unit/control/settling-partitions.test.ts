@@ -9,11 +9,11 @@ it('gives a primary a few heartbeats after each change to report that it is serv
   const view = scene.view();
   const { now } = view;
   const laterMs = 10 * defaultLimits.heartbeatIntervalMs;
-  settling.look({ ...view, isBusy: () => true });
-  settling.look({ ...view, now: now + laterMs });
+  settling.update({ ...view, isBusy: () => true });
+  settling.update({ ...view, now: now + laterMs });
   expect(settling.isAboutToServe(0, now + laterMs)).toBe(true);
   expect(settling.isAboutToServe(0, now + 2 * laterMs)).toBe(false);
   scene.facts('a').replicas.set(0, report(true));
-  settling.look({ ...view, now: now + 2 * laterMs });
+  settling.update({ ...view, now: now + 2 * laterMs });
   expect(settling.isAboutToServe(0, now + 2 * laterMs)).toBe(true);
 });

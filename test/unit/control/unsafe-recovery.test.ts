@@ -48,7 +48,7 @@ describe('after two of three disks are lost', () => {
 
   it('the loss is not accepted with a wrong code', () => {
     const { cluster, partitions } = withTwoDisksGone();
-    cluster.acceptedLoss = '0000-0000';
+    cluster.confirmedLossToken = '0000-0000';
     cluster.run(60_000);
     expect(loss(cluster)?.partitions).toEqual(partitions);
   });
@@ -61,7 +61,7 @@ describe('after two of three disks are lost', () => {
       return [...cluster.worker(survivor?.id ?? '').replica(partition).log];
     });
     cluster.run(20_000);
-    cluster.acceptedLoss = loss(cluster)?.token ?? '';
+    cluster.confirmedLossToken = loss(cluster)?.token ?? '';
     cluster.run(30_000);
     expect(loss(cluster)).toBeNull();
     expectFull(cluster);
@@ -85,7 +85,7 @@ describe('after two of three disks are lost', () => {
     Object.assign(cluster.worker('w1'), { storeId, store, replicas, ring });
     cluster.worker('w1').start();
     cluster.run(100);
-    cluster.acceptedLoss = code;
+    cluster.confirmedLossToken = code;
     cluster.run(30_000);
     expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
     expectFull(cluster);
@@ -113,7 +113,7 @@ it.each([
   if (isNew) cluster.startController();
   cluster.run(20_000);
   expect(loss(cluster)?.emptyPartitions).toEqual([0, 1, 2, 3]);
-  cluster.acceptedLoss = loss(cluster)?.token ?? '';
+  cluster.confirmedLossToken = loss(cluster)?.token ?? '';
   cluster.run(30_000);
   expectFull(cluster);
 });
@@ -158,7 +158,7 @@ describe('the surviving data of a partition', () => {
 
   it('never comes from a clone of the cluster', () => {
     expect(
-      allWiped({ doubt: 'it belongs to a copy of this cluster', isOfAnotherCluster: true })?.isEmpty,
+      allWiped({ distrustReason: 'it belongs to a copy of this cluster', isOfAnotherCluster: true })?.isEmpty,
     ).toBe(true);
   });
 });

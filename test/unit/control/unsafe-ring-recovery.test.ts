@@ -29,7 +29,7 @@ it('delays the confirmation code while workers may return, and ignores a wrong c
     'w1, w2 away: if their disks exist, bring them back instead',
   );
   expect(waitingFor).toContain(unconfirmedDataLoss?.token);
-  cluster.acceptedLoss = '0000-0000';
+  cluster.confirmedLossToken = '0000-0000';
   cluster.run(10_000);
   expect(cluster.document).toBeNull();
 });
@@ -40,7 +40,7 @@ it.each(['wiped', 'never'] as const)(
     const { cluster, controller } = withoutDocument(comesBack);
     cluster.run(15_000);
     for (let given = 0; given < 3; given += 1) {
-      cluster.acceptedLoss = controller.status().unconfirmedDataLoss?.token ?? '';
+      cluster.confirmedLossToken = controller.status().unconfirmedDataLoss?.token ?? '';
       cluster.run(20_000);
     }
     expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(true);
@@ -57,7 +57,7 @@ it('invalidates the confirmation code once one of the disks returns', () => {
   expect(code).not.toBe('');
   cluster.worker('w1').start();
   cluster.run(100);
-  cluster.acceptedLoss = code;
+  cluster.confirmedLossToken = code;
   cluster.run(30_000);
   expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
   expectFull(cluster);

@@ -47,13 +47,20 @@ describe('scaling', () => {
     const { scale, expected } = planCluster(observed(sketch));
     expect(scale.shrinks).toBe(true);
     // The last worker has no replicas, but must not be assigned any while it still exists.
-    expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove', 'remove', 'remove']);
+    expect(expected.map(({ desiredState: wish }) => wish)).toEqual([
+      'stay',
+      'stay',
+      'stay',
+      'remove',
+      'remove',
+      'remove',
+    ]);
   });
 
   it('keeps terminating workers as ring members, because they may still relay messages', () => {
     const workers: Sketch['workers'] = [{}, {}, {}, { holds: false, pod: 'terminating' }];
     const { expected, scale, view } = planCluster(observed({ spec: { workers: 3 }, workers, replicas: 3 }));
-    expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove']);
+    expect(expected.map(({ desiredState: wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove']);
     expect(scale.leaving).toEqual([]);
     expect(view.workers).toHaveLength(3);
   });

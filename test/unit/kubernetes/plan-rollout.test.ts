@@ -156,6 +156,6 @@ describe('rollout', () => {
 
   it('asks only the marked worker to hand over its primaries', () => {
     const { expected } = planCluster(observed({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }));
-    expect(expected.map(({ wish }) => wish)).toEqual(['stay', 'stay', 'restart', 'stay']);
+    expect(expected.map(({ desiredState: wish }) => wish)).toEqual(['stay', 'stay', 'restart', 'stay']);
   });
 });

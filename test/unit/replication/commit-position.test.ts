@@ -17,7 +17,7 @@ function syncTo(a: ScriptedWorker): void {
     { epoch: 2, firstSeq: 2 },
   ];
   const entries = [entry(2, 2, 'other2').bytes, entry(2, 3, 'other3').bytes];
-  const positions = { epoch: 2, cutTo: 1, previousSeq: 1, copyNumber: 0 };
+  const positions = { epoch: 2, cutTo: 1, previousSeq: 1, snapshotNumber: 0 };
   a.from('b', { type: 'sync', partition: 0, ...positions, entries, last: true, epochStarts });
 }
 
@@ -78,7 +78,7 @@ it('a follower applies no uncommitted entry after seeing a commit position that 
     { epoch: 1, firstSeq: 1 },
     { epoch: 2, firstSeq: 4 },
   ];
-  const positions = { epoch: 2, cutTo: 3, previousSeq: 3, copyNumber: 0 };
+  const positions = { epoch: 2, cutTo: 3, previousSeq: 3, snapshotNumber: 0 };
   const entries = [entry(2, 4).bytes];
   a.from('b', { type: 'sync', partition: 0, ...positions, entries, last: true, epochStarts });
   a.settle();

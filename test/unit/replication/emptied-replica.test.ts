@@ -26,7 +26,7 @@ it.each([
   a.settle();
   a.from('b', { type: 'copyChunk', ...head, number: 7, chunk: 0, rows: new Uint8Array(1), last: true });
   a.settle();
-  const positions = { cutTo: 3, previousSeq: 3, copyNumber: 7, epochStarts: [{ epoch: 1, firstSeq: 1 }] };
+  const positions = { cutTo: 3, previousSeq: 3, snapshotNumber: 7, epochStarts: [{ epoch: 1, firstSeq: 1 }] };
   a.from('b', { type: 'sync', ...head, ...positions, entries: [], last: true });
   a.settle();
   expect(a.replica).toMatchObject({ log: { syncedEpoch }, lostLog: syncedEpoch === 0 });

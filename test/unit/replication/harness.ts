@@ -31,7 +31,7 @@ import { memberAt, voters } from './sample-members.js';
 export { entry, put, voters };
 
 /** Default limits for tests: committed entries are applied on the next tick. */
-const usualLimits: Limits = { ...defaultLimits, applyDelayMs: 1 };
+const usualLimits = { ...defaultLimits, applyDelayMs: 1 };
 
 const text = new TextEncoder();
 const textOf = new TextDecoder();
@@ -110,7 +110,7 @@ export class ScriptedWorker {
         leaseMs: defaultLimits.readLeaseDurationMs,
         ring: null,
         home: '',
-        runs: [{ bootCount: 1, runId: 'run', begunAt: 0 }],
+        runs: [{ bootCount: 1, runId: 'run', startPosition: 0 }],
         peerRuns: [],
         replicas: [{ ...emptyReplica(), ...recovered }],
       },
@@ -143,7 +143,7 @@ export class ScriptedWorker {
       defer: (run) => this.deferred.push(run),
       observe: () => undefined,
       deleteQuarantined: (number) => this.deletedAside.push(number),
-      stop: (reason, isKept) => this.stops.push(isKept ? `${reason} (kept)` : reason),
+      stop: (reason, isRetained) => this.stops.push(isRetained ? `${reason} (kept)` : reason),
     });
     this.worker.start();
     if (isCompared) this.compared('');
@@ -153,13 +153,13 @@ export class ScriptedWorker {
     this.settle();
   }
 
-  /** Delivers the controller's `compared` message. `doubt` is the reason to suspect a stale disk, if any. */
-  compared(doubt: string, losses: ControlRequestOf<'compared'>['losses'] = []): void {
+  /** Delivers the controller's `compared` message. `distrustReason` is the reason to suspect a stale disk, if any. */
+  compared(distrustReason: string, losses: ControlRequestOf<'compared'>['losses'] = []): void {
     const run = { storeId: 'store-a', runId: 'run' };
     this.worker.controllerRequest('c', {
       type: 'compared',
       ...run,
-      doubt,
+      distrustReason,
       isOfAnotherCluster: false,
       losses,
     });
@@ -288,12 +288,12 @@ export class ScriptedWorker {
   /** Builds the message in which a peer reports its log state to the leader of `epoch`. */
   reportMessage(epoch: number, log: Partial<PeerMessageOf<'report'>>): PeerMessageOf<'report'> {
     const positions = { syncedEpoch: 0, epochStarts: [], baseSeq: 0, lastSeq: 0, appliedSeq: 0 };
-    return { type: 'report', partition: 0, epoch, ...positions, wantsCopy: false, staged: null, ...log };
+    return { type: 'report', partition: 0, epoch, ...positions, wantsSnapshot: false, staged: null, ...log };
   }
 
   /** Reports a disk measurement. Defaults to a 1 TB disk with no free pages inside the files. */
   diskMeasured(space: Partial<DiskSpace> & { freeBytes: number }): void {
-    const inFiles = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, putAside: [] };
+    const inFiles = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, quarantined: [] };
     this.worker.diskMeasured({ totalBytes: 1e12, ...inFiles, ...space });
   }
 

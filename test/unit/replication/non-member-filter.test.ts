@@ -34,7 +34,7 @@ describe('a worker that is not a ring member', () => {
     ],
     [
       'a suspected stale disk',
-      () => ({ type: 'compared', storeId: 'store-a', runId: 'run', doubt: 'older' }),
+      () => ({ type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: 'older' }),
     ],
     ['lost entries', () => ({ type: 'lostEntries', partition: 0, epoch: 2, seq: 99 })],
     ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],
@@ -47,7 +47,7 @@ describe('a worker that is not a ring member', () => {
     a.pass(100);
     expect([a.worker.ring()?.version, a.replica.promisedEpoch]).toEqual([ring.version, 2]);
     expect(a.replica.leader?.active).toBe(true);
-    expect(a.worker.stats.strangersIgnored).toBe(2);
+    expect(a.worker.stats.nonMemberRejections).toBe(2);
   });
 
   it('is trusted once it is added to the ring', () => {
@@ -82,7 +82,7 @@ describe('an out-of-range epoch', () => {
       refused: 'such an epoch is impossible',
       items: [],
     });
-    expect([a.replica.promisedEpoch, a.worker.stats.impossibleEpochs]).toEqual([2, 1]);
+    expect([a.replica.promisedEpoch, a.worker.stats.outOfRangeEpochs]).toEqual([2, 1]);
   });
 
   it('is rejected from a leader and in a ring', () => {
@@ -93,7 +93,7 @@ describe('an out-of-range epoch', () => {
     a.worker.controllerRequest('controller', { type: 'ring', payload });
     a.settle();
     expect([a.replica.promisedEpoch, a.worker.ring()?.version]).toEqual([2, ring.version]);
-    expect(a.worker.stats.impossibleEpochs).toBe(3);
+    expect(a.worker.stats.outOfRangeEpochs).toBe(3);
   });
 
   it('has an equivalent for boot counts: a peer with an out-of-range count is ignored', () => {

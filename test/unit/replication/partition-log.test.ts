@@ -16,7 +16,7 @@ function applyAll(log: PartitionLog, throughSeq: number): void {
   log.markApplied(throughSeq);
 }
 
-const sync = (cutTo: number, seqs: number[], copy: SyncCommand['copy'] = null): SyncCommand => ({
+const sync = (cutTo: number, seqs: number[], copy: SyncCommand['snapshot'] = null): SyncCommand => ({
   type: 'sync',
   partition: 0,
   epoch: 2,
@@ -26,7 +26,7 @@ const sync = (cutTo: number, seqs: number[], copy: SyncCommand['copy'] = null): 
     { epoch: 2, firstSeq: cutTo + 1 },
   ],
   entries: seqs.map((seq) => entry(2, seq)),
-  copy,
+  snapshot: copy,
 });
 
 const epochsOf = (log: PartitionLog) => log.tail.map(({ epoch }) => epoch);

@@ -3,29 +3,29 @@ import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
 const self = { storeId: 'store-a', runId: 'run' };
-const putAside = [
-  { number: 1, bytes: 10_000, isKept: true },
-  { number: 2, bytes: 20_000, isKept: false },
+const quarantined = [
+  { number: 1, bytes: 10_000, isRetained: true },
+  { number: 2, bytes: 20_000, isRetained: false },
 ];
 
 describe('a worker with quarantined local stores', () => {
   it('reports them to the controller, together with its disk pressure', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
-    a.diskMeasured({ freeBytes: 1e11, putAside });
+    a.diskMeasured({ freeBytes: 1e11, quarantined });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)).toMatchObject({ putAside, hasDiskPressure: false });
-    a.diskMeasured({ freeBytes: 1_000, putAside });
+    expect(a.storeReports.at(-1)).toMatchObject({ quarantined, hasDiskPressure: false });
+    a.diskMeasured({ freeBytes: 1_000, quarantined });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)).toMatchObject({ putAside, hasDiskPressure: true });
+    expect(a.storeReports.at(-1)).toMatchObject({ quarantined, hasDiskPressure: true });
     expect(a.worker.quarantine).toEqual({ count: 2, bytes: 30_000, retainedCount: 1, retainedBytes: 10_000 });
   });
 
   it('deletes one only on a valid command, and never a retained one', () => {
     const a = new ScriptedWorker();
-    a.diskMeasured({ freeBytes: 1_000, putAside });
+    a.diskMeasured({ freeBytes: 1_000, quarantined });
     const order = (number: number, change = {}) =>
-      a.worker.controllerRequest('c', { type: 'deletePutAside', ...self, number, ...change });
+      a.worker.controllerRequest('c', { type: 'deleteQuarantined', ...self, number, ...change });
     order(1);
     order(3);
     order(2, { runId: 'an earlier run' });
@@ -37,7 +37,7 @@ describe('a worker with quarantined local stores', () => {
 });
 
 describe('quarantining a local store', () => {
-  const compared = { type: 'compared', ...self, doubt: 'it is an older image' } as const;
+  const compared = { type: 'compared', ...self, distrustReason: 'it is an older image' } as const;
   const giveUp = { type: 'giveUp', ...self, reason: 'it is an older image' } as const;
 
   it('allows later deletion if other replicas have its data', () => {
@@ -52,11 +52,11 @@ describe('quarantining a local store', () => {
     a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
     a.pass(1_000);
-    const doubt = 'the structure of its table is damaged';
-    expect(a.storeReports.at(-1)).toMatchObject({ votes: true, doubt });
+    const distrustReason = 'the structure of its table is damaged';
+    expect(a.storeReports.at(-1)).toMatchObject({ votes: true, distrustReason });
     expect(a.stops).toEqual([]);
-    a.worker.controllerRequest('c', { type: 'giveUp', ...self, reason: doubt });
-    expect(a.stops).toEqual([expect.stringContaining(doubt)]);
+    a.worker.controllerRequest('c', { type: 'giveUp', ...self, reason: distrustReason });
+    expect(a.stops).toEqual([expect.stringContaining(distrustReason)]);
   });
 
   it('retains it permanently if it belongs to another cluster', () => {
@@ -72,16 +72,16 @@ describe('a local store on a stale disk', () => {
   const doubted = () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
-    const doubt = 'it is an older image';
+    const distrustReason = 'it is an older image';
     a.worker.controllerRequest('c', {
       type: 'compared',
       ...self,
-      doubt,
+      distrustReason,
       isOfAnotherCluster: false,
       losses: [],
     });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)?.doubt).toBe(doubt);
+    expect(a.storeReports.at(-1)?.distrustReason).toBe(distrustReason);
     return a;
   };
 
@@ -89,7 +89,7 @@ describe('a local store on a stale disk', () => {
     const a = doubted();
     a.worker.controllerRequest('c', { type: 'believe', stores: [own] });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)).toMatchObject({ doubt: '', votes: true });
+    expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
 
   it('stays ineligible to vote when a different boot or local store is trusted', () => {
@@ -100,6 +100,6 @@ describe('a local store on a stale disk', () => {
     ];
     a.worker.controllerRequest('c', { type: 'believe', stores: others });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)?.doubt).toBe('it is an older image');
+    expect(a.storeReports.at(-1)?.distrustReason).toBe('it is an older image');
   });
 });

@@ -34,7 +34,7 @@ describe('without a controller', () => {
   }
 
   function say(a: ScriptedWorker, from: string, change: Partial<PeerMessageOf<'compared'>> = {}): void {
-    a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', doubt: '', ...change });
+    a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: '', ...change });
   }
 
   it('a local store votes once all other voters have validated its current boot', () => {
@@ -64,7 +64,7 @@ describe('without a controller', () => {
   it('a single objection overrides all approvals', () => {
     const a = opened('b', 'c');
     say(a, 'b');
-    say(a, 'c', { doubt: 'it is an older image' });
+    say(a, 'c', { distrustReason: 'it is an older image' });
     a.compared('');
     expect(votes(a)).toBe(false);
   });
@@ -87,14 +87,14 @@ describe('a local store that is eligible to vote', () => {
 });
 
 describe('the local store of a peer', () => {
-  const runs = [{ bootCount: 1, runId, begunAt: 0 }];
+  const runs = [{ bootCount: 1, runId, startPosition: 0 }];
   const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs } as const;
-  const next = { bootCount: 2, runId: 'run-2', begunAt: 5 };
+  const next = { bootCount: 2, runId: 'run-2', startPosition: 5 };
 
   function answersTo(a: ScriptedWorker, message: PeerMessageOf<'ownStore'>): string[] {
     connect(a);
     a.from('b', message);
-    return a.take('b', 'compared').map(({ doubt }) => doubt);
+    return a.take('b', 'compared').map(({ distrustReason }) => distrustReason);
   }
 
   it('is validated only by a worker that has seen it before', () => {
@@ -129,7 +129,7 @@ it('persists the deployment ID when a local store becomes eligible, so that clon
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;
-  const answer = { type: 'compared', storeId, runId, isOfAnotherCluster: false, doubt: '' } as const;
-  context.standing.comparedByController({ ...answer, losses: [] });
+  const answer = { type: 'compared', storeId, runId, isOfAnotherCluster: false, distrustReason: '' } as const;
+  context.eligibility.comparedByController({ ...answer, losses: [] });
   expect(context.takeEffects()).toMatchObject([{ type: 'log', command: { type: 'home', home: 'here' } }]);
 });

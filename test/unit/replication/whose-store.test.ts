@@ -95,7 +95,7 @@ describe('entries that are known to be committed', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 1, commitSeq: 1 }));
     a.settle();
-    const positions = { partition: 0, epoch: 2, cutTo: 1, previousSeq: 1, copyNumber: 0 };
+    const positions = { partition: 0, epoch: 2, cutTo: 1, previousSeq: 1, snapshotNumber: 0 };
     const epochStarts = [{ epoch: 1, firstSeq: 1 }];
     a.from('b', { type: 'sync', ...positions, entries: [], last: true, epochStarts });
     a.settle();

@@ -14,7 +14,7 @@ function underWayAt(valuesPerSecond: number): number {
   const underWay: number[] = [];
   let freeAt = 0;
   for (let now = 0; now < 60_000; now += 1) {
-    while (window.hasRoomFor(valueBytes)) {
+    while (window.fits(valueBytes)) {
       window.began(valueBytes, now);
       underWay.push(now);
     }
@@ -42,18 +42,18 @@ describe('the window for large writes', () => {
   it('always admits one write, regardless of its size and the disk speed', () => {
     expect(underWayAt(0.5)).toBeGreaterThan(0);
     const window = new WriteWindow(targetMs);
-    expect(window.hasRoomFor(100 * valueBytes)).toBe(true);
+    expect(window.fits(100 * valueBytes)).toBe(true);
     window.began(100 * valueBytes, 0);
-    expect(window.hasRoomFor(1)).toBe(false);
+    expect(window.fits(1)).toBe(false);
     window.left(100 * valueBytes);
-    expect(window.hasRoomFor(valueBytes)).toBe(true);
+    expect(window.fits(valueBytes)).toBe(true);
   });
 
   it('shrinks once per group of late commits, and resets after an idle period', () => {
     const window = new WriteWindow(targetMs);
     const roomAt = (now: number) => {
       let count = 0;
-      for (; window.hasRoomFor(valueBytes); count += 1) window.began(valueBytes, now);
+      for (; window.fits(valueBytes); count += 1) window.began(valueBytes, now);
       return count;
     };
     const commit = (count: number, beganAt: number, now: number) => {

@@ -16,7 +16,7 @@ function sightOf(scene: Scene, change: Partial<ControllerView> = {}): Controller
   const { now, record, workers } = view;
   return {
     now,
-    shape,
+    topology: shape,
     record,
     isAbsent: false,
     view,
@@ -24,7 +24,7 @@ function sightOf(scene: Scene, change: Partial<ControllerView> = {}): Controller
     life: '',
     branch: 0,
     halted: '',
-    awaited: '',
+    waitingFor: '',
     loss: null,
     batches: [],
     ...change,
@@ -159,7 +159,7 @@ describe('the snapshot without a ring', () => {
   it('reports what the controller is waiting for, or why it has halted', () => {
     const scene = new Scene();
     const bare = { record: null, view: null };
-    const waiting = buildStatusSnapshot(sightOf(scene, { ...bare, awaited: 'a majority of the workers' }));
+    const waiting = buildStatusSnapshot(sightOf(scene, { ...bare, waitingFor: 'a majority of the workers' }));
     expect(waiting.head).toMatchObject({ condition: 'starting', waitingFor: 'a majority of the workers' });
     expect(waiting.partitions).toEqual([]);
     expect(waiting.workers).toHaveLength(4);

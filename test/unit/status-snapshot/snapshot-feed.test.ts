@@ -26,7 +26,7 @@ function setUp() {
     const { now, record, workers } = view;
     return {
       now,
-      shape,
+      topology: shape,
       record,
       isAbsent: false,
       view,
@@ -34,7 +34,7 @@ function setUp() {
       life: '',
       branch: 0,
       halted: '',
-      awaited: '',
+      waitingFor: '',
       loss: null,
       batches: [],
     };
