@@ -21,22 +21,22 @@ export interface RestoredRow {
 }
 
 /** One batch of restored rows. */
-export interface KeyPart {
+export interface KeyBatch {
   rows: RestoredRow[];
   /** Number of partitions that are complete after this batch. */
-  done: number;
+  completedPartitions: number;
   /** Number of keys skipped since the previous batch because they have expired. */
-  ended: number;
+  expired: number;
 }
 
 /** The backup cannot be read. The message is meant for the user. */
-export class KeyReaderFailure extends Error {
-  override readonly name = 'KeyReaderFailure';
+export class KeyReaderError extends Error {
+  override readonly name = 'KeyReaderError';
 
   constructor(
     message: string,
     /** Whether the failure is transient, so that a retry may succeed. */
-    readonly mayPass: boolean,
+    readonly isTransient: boolean,
     options?: ErrorOptions,
   ) {
     super(message, options);
@@ -70,16 +70,16 @@ export interface KeySink {
  * Writes every batch of `source` to `sink`, and returns the totals. Pauses after each write for as long as it
  * took, which leaves half of the time to other clients. Errors of the source and the sink are passed on.
  */
-export async function restoreKeys(source: AsyncIterable<KeyPart>, sink: KeySink): Promise<KeyRestoreTotals> {
+export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink): Promise<KeyRestoreTotals> {
   let totals: KeyRestoreTotals = {
     counts: { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 },
     samples: { created: [], replaced: [], kept: [] },
   };
-  for await (const { rows, done, ended } of source) {
+  for await (const { rows, completedPartitions, expired: ended } of source) {
     const startedAtMs = performance.now();
     totals = { ...totals, counts: { ...totals.counts, ended: totals.counts.ended + ended } };
     if (rows.length > 0) totals = addBatch(totals, await sink.write(rows));
-    sink.onProgress(totals, done);
+    sink.onProgress(totals, completedPartitions);
     await pause(performance.now() - startedAtMs);
   }
   return totals;

@@ -42,8 +42,13 @@ export async function* archivedVersions(
   const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
     const catalog = await library.BackupCatalog.open(await library.openTargetAt(place));
-    const workFolder = createPrivateDirectory(tmpdir(), 'kvorum-history-');
-    const versions = library.archivedVersions(catalog, { store, defaultStore }, Buffer.from(key), workFolder);
+    const workDirectory = createPrivateDirectory(tmpdir(), 'kvorum-history-');
+    const versions = library.readArchivedVersions(
+      catalog,
+      { store, defaultStore },
+      Buffer.from(key),
+      workDirectory,
+    );
     for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {
       const version = `${epoch}-${seq}`;
       const time = new Date(logTimeMs).toISOString();

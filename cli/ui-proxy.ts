@@ -75,7 +75,7 @@ export class UiProxy {
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { url: target = '/' } = request;
-    const refusal = this.guard.refusal(getRequestOrigin(request), true);
+    const refusal = this.guard.rejectionReason(getRequestOrigin(request), true);
     if (refusal !== '') refuse(response, 403, refusal);
     else if (target.startsWith('/open/')) this.letIn(target.slice('/open/'.length), response);
     else if (this.isKnown(request)) await this.serve(target.replace(/[?#].*/, ''), request, response);

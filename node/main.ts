@@ -102,7 +102,7 @@ const rejected = new RejectedConfiguration();
 try {
   await run(configuration);
 } catch (error) {
-  if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.mayPass);
+  if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.isTransient);
   if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
   if (error instanceof ForeignStoreError || error instanceof ClusterKeyError)
     await exitWithStartupError(logger, error.message);
@@ -302,7 +302,7 @@ async function openStore(
     openLocalStore(dataDir, {
       clusterId,
       newStoreId: randomId(),
-      run: { worker: id, runId },
+      boot: { worker: id, runId },
       limits,
       endOfTurn: endOfTick.flush,
       afterTurn: endOfTick.last,
@@ -310,7 +310,7 @@ async function openStore(
         logger.error('damage found in the table', { event: 'corruption_detected', partition });
         onCorruption(partition);
       },
-      onHeld: ({ heldFor, ...held }) => logger.warn(fileLockMessages[heldFor], { ...held }),
+      onLocked: ({ reason, ...lock }) => logger.warn(fileLockMessages[reason], { ...lock }),
       onFailure: (error) => {
         logger.error('the disk failed', errorLogFields(error));
         process.exit(failureExitCode);
@@ -318,7 +318,7 @@ async function openStore(
     });
   if (releaseDiskReserve(dataDir)) logger.warn('the disk is full: its reserve is used for this start');
   runAndLogPendingUnquarantine(dataDir, logger);
-  if (new RestoreStagingDirectory(dataDir).takeIfWanted(clusterId, id))
+  if (new RestoreStagingDirectory(dataDir).installMarked(clusterId, id))
     logger.info('store from a backup taken');
   try {
     return await open();

@@ -27,7 +27,7 @@ try {
 function run(dataDir: string, wanted: number | null): string {
   try {
     const restored = unquarantine(dataDir, wanted);
-    const [first] = restored.putAside;
+    const [first] = restored.quarantinedFiles;
     const before = first === undefined ? '' : `, and the one that was in use was put aside (${first})`;
     return `The store that was put aside under the number ${restored.number} is back in ${dataDir}${before}.\n${nextSteps}`;
   } catch (error) {

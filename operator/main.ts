@@ -388,7 +388,8 @@ exitOnUncaughtError(start.logger);
 try {
   await start.run();
 } catch (error) {
-  if (error instanceof StartupError) await exitWithStartupError(start.logger, error.message, error.mayPass);
+  if (error instanceof StartupError)
+    await exitWithStartupError(start.logger, error.message, error.isTransient);
   if (error instanceof ClusterKeyError) await exitWithStartupError(start.logger, error.message);
   start.logger.error('the controller cannot start', errorLogFields(error));
   process.exit(failureExitCode);

@@ -82,9 +82,9 @@ export async function* decryptStream(
   const decrypter = new Decrypter();
   for (const identity of identities) decrypter.addIdentity(identity);
   try {
-    const opened = await decrypter.decrypt(ReadableStream.from(noting(source, file)));
-    for await (const part of opened as unknown as AsyncIterable<Uint8Array>)
-      yield Buffer.from(part.buffer, part.byteOffset, part.byteLength);
+    const plaintext = await decrypter.decrypt(ReadableStream.from(captureError(source, file)));
+    for await (const chunk of plaintext as unknown as AsyncIterable<Uint8Array>)
+      yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
   } catch (error) {
     if ('error' in source) throw source.error;
     const { message } = error as Error;
@@ -94,7 +94,7 @@ export async function* decryptStream(
   }
 }
 
-async function* noting(
+async function* captureError(
   source: { error?: unknown },
   file: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {

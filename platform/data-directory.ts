@@ -20,16 +20,16 @@ const remedy = 'change that, or choose another folder with --data-dir';
  * @param isOwn - Matches the names of the files that the process writes.
  * @throws StartupError if they are not.
  */
-export function prepareDataDirectory(folder: string, isOwn: RegExp): void {
+export function prepareDataDirectory(directory: string, isOwn: RegExp): void {
   try {
-    makeFolder(path.resolve(folder));
-    accessSync(folder, constants.W_OK | constants.X_OK);
+    createDirectory(path.resolve(directory));
+    accessSync(directory, constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw toDataDirectoryError(folder, error);
+    throw toDataDirectoryError(directory, error);
   }
   // Detect files owned by another user, such as root, now instead of halfway through startup.
-  for (const name of readdirSync(folder).filter((found) => isOwn.test(found))) {
-    const file = path.join(folder, name);
+  for (const name of readdirSync(directory).filter((found) => isOwn.test(found))) {
+    const file = path.join(directory, name);
     try {
       accessSync(file, constants.R_OK | constants.W_OK);
     } catch (error) {
@@ -39,21 +39,23 @@ export function prepareDataDirectory(folder: string, isOwn: RegExp): void {
 }
 
 /** Creates the directory one level at a time, so that an error refers to the level that failed. */
-function makeFolder(folder: string): void {
-  if (existsSync(folder)) {
-    readdirSync(folder);
+function createDirectory(directory: string): void {
+  if (existsSync(directory)) {
+    readdirSync(directory);
     return;
   }
-  makeFolder(path.dirname(folder));
+  createDirectory(path.dirname(directory));
   try {
-    mkdirSync(folder);
+    mkdirSync(directory);
   } catch (error) {
-    if (!existsSync(folder)) throw error;
+    if (!existsSync(directory)) throw error;
   }
 }
 
-/** Converts a file system error for the path `at` into a user-facing startup error. */
-export function toDataDirectoryError(at: string, error: unknown): StartupError {
+/** Converts a file system error for the path `failedPath` into a user-facing startup error. */
+export function toDataDirectoryError(failedPath: string, error: unknown): StartupError {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  return new StartupError(`${at} cannot be used, ${reasons[code] ?? message}: ${remedy}`, { cause: error });
+  return new StartupError(`${failedPath} cannot be used, ${reasons[code] ?? message}: ${remedy}`, {
+    cause: error,
+  });
 }

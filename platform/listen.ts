@@ -4,7 +4,7 @@ import { StartupError } from './startup-error.js';
 import type { AddressInfo, Server } from 'node:net';
 
 /** Error codes for binding `::` on a host without IPv6. */
-const noSuchFamily = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
+const noIpv6Codes = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 
 /** The kind of bind failure. `host` means that the address is not local, so no port would work. */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
@@ -17,7 +17,7 @@ export class AddressError extends StartupError {
     readonly fault: AddressFault,
     cause: unknown,
   ) {
-    super(`${finding}: ${remedy}`, { cause, mayPass: fault === 'taken' });
+    super(`${finding}: ${remedy}`, { cause, isTransient: fault === 'taken' });
   }
 }
 
@@ -30,7 +30,7 @@ export class AddressError extends StartupError {
 export function listenOn(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException) => {
-      if (host === '::' && noSuchFamily.has(error.code ?? '')) resolve(listenOn(server, '0.0.0.0', port));
+      if (host === '::' && noIpv6Codes.has(error.code ?? '')) resolve(listenOn(server, '0.0.0.0', port));
       else reject(addressError(error, host, port));
     };
     server.once('error', failed);

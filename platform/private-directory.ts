@@ -16,16 +16,16 @@ export function createPrivateDirectory(
   prefix: string,
   signals: readonly NodeJS.Signals[] = stopSignals,
 ): string {
-  return createFolder(parent, prefix, signals).folder;
+  return createDirectory(parent, prefix, signals).folder;
 }
 
 /** Like {@link createPrivateDirectory}, but removes the directory and the signal handlers as soon as `work` settles. */
-export async function withPrivateFolder<Result>(
+export async function withPrivateDirectory<Result>(
   parent: string,
   prefix: string,
-  work: (folder: string) => Promise<Result>,
+  work: (directory: string) => Promise<Result>,
 ): Promise<Result> {
-  const { folder, remove } = createFolder(parent, prefix, stopSignals);
+  const { folder, remove } = createDirectory(parent, prefix, stopSignals);
   try {
     return await work(folder);
   } finally {
@@ -33,15 +33,15 @@ export async function withPrivateFolder<Result>(
   }
 }
 
-function createFolder(parent: string, prefix: string, signals: readonly NodeJS.Signals[]) {
+function createDirectory(parent: string, prefix: string, signals: readonly NodeJS.Signals[]) {
   const exit = (signal: NodeJS.Signals) => process.exit(128 + constants.signals[signal]);
   for (const signal of signals) process.on(signal, exit);
-  const folder = mkdtempSync(path.join(parent, prefix));
+  const directory = mkdtempSync(path.join(parent, prefix));
   const remove = () => {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     for (const signal of signals) process.off(signal, exit);
     process.off('exit', remove);
   };
   process.on('exit', remove);
-  return { folder, remove };
+  return { folder: directory, remove };
 }

@@ -65,16 +65,20 @@ export function exitWithConfigErrors(programName: string, problems: readonly str
 /**
  * Logs why the process cannot start, reports it to the launcher if there is one, and exits with code 2.
  *
- * @param mayPass - Whether the problem may be transient. Under a launcher, the exit code is then 1, which
+ * @param isTransient - Whether the problem may be transient. Under a launcher, the exit code is then 1, which
  *   makes the launcher retry.
  */
-export async function exitWithStartupError(logger: Logger, reason: string, mayPass = false): Promise<never> {
+export async function exitWithStartupError(
+  logger: Logger,
+  reason: string,
+  isTransient = false,
+): Promise<never> {
   logger.error('the process refuses to start', { reason });
   await new Promise<void>((resolve) => {
     if (process.send === undefined) resolve();
     else process.send({ type: 'refused', reason }, () => resolve());
   });
-  process.exit(mayPass && process.send !== undefined ? failureExitCode : configurationExitCode);
+  process.exit(isTransient && process.send !== undefined ? failureExitCode : configurationExitCode);
 }
 
 /** Terminates the process on any uncaught exception or rejection, since its state cannot be trusted. */

@@ -20,18 +20,22 @@ export interface SampleKeys {
   kept: readonly string[];
 }
 
-const namedMax = 3;
+const maxSamples = 3;
 
 /** Returns one message per outcome with a non-zero count. A dry run describes what would happen. */
-export function formatRestoreSummary(keys: RestoredKeyCounts, some: SampleKeys, isDryRun: boolean): string[] {
+export function formatRestoreSummary(
+  keys: RestoredKeyCounts,
+  samples: SampleKeys,
+  isDryRun: boolean,
+): string[] {
   const { created, replaced, equal, kept, ended, ownerless } = keys;
-  const changed = suchAs(some.changed);
+  const changed = formatSamples(samples.changed);
   const would = isDryRun ? 'would be ' : '';
   const texts: [count: number, text: string][] = [
     [created, `${would}restored${changed}`],
     [replaced, `${would}overwritten${created === 0 ? changed : ''}`],
     [equal, 'unchanged'],
-    [kept, `${would}skipped (the current value differs)${suchAs(some.kept)}`],
+    [kept, `${would}skipped (the current value differs)${formatSamples(samples.kept)}`],
     [ended, `${would}skipped (expired)`],
     [ownerless, `${would}skipped (the owner key does not exist)`],
   ];
@@ -40,10 +44,10 @@ export function formatRestoreSummary(keys: RestoredKeyCounts, some: SampleKeys, 
   );
 }
 
-function suchAs(names: readonly string[]): string {
+function formatSamples(names: readonly string[]): string {
   if (names.length === 0) return '';
   return `, such as ${names
-    .slice(0, namedMax)
+    .slice(0, maxSamples)
     .map((name) => JSON.stringify(name))
     .join(', ')}`;
 }

@@ -61,10 +61,10 @@ export function contiguousRowChecksum(
 
 export function idempotencyRecordChecksum(
   partition: number,
-  reply: Omit<StoredIdempotencyRecord, 'checksum'>,
+  record: Omit<StoredIdempotencyRecord, 'checksum'>,
 ): number {
-  const start = startChecksum(partition, reply.epoch, reply.seq, reply.created ? 1 : 0);
-  const result = reply.result === undefined ? '' : ` ${reply.result}`;
-  const text = `${reply.kind} ${reply.digest} ${reply.logTime} ${reply.idempotencyKey}${result}`;
+  const start = startChecksum(partition, record.epoch, record.seq, record.created ? 1 : 0);
+  const result = record.result === undefined ? '' : ` ${record.result}`;
+  const text = `${record.kind} ${record.digest} ${record.logTime} ${record.idempotencyKey}${result}`;
   return crc32(text, start);
 }

@@ -9,8 +9,8 @@
  */
 import type { Socket } from 'node:net';
 
-const triedReleases: ReadonlySet<string> = new Set(['20', '24']);
-const isTried = triedReleases.has(process.versions.node.split('.')[0] ?? '');
+const testedReleases: ReadonlySet<string> = new Set(['20', '24']);
+const isTested = testedReleases.has(process.versions.node.split('.')[0] ?? '');
 const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
@@ -70,7 +70,7 @@ export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): 
  * `onCount` receives the number of bytes read and returns whether to continue reading.
  */
 function readIntoShared(socket: Socket, onCount: (count: number) => boolean): boolean {
-  if (!isTried) return false;
+  if (!isTested) return false;
   const symbols = new Map(Object.getOwnPropertySymbols(socket).map((symbol) => [symbol.description, symbol]));
   const buffer = symbols.get('kBuffer');
   const callback = symbols.get('kBufferCb');

@@ -1,7 +1,7 @@
 /**
  * Graceful shutdown. The steps run sequentially in the order in which they were added, each with a timeout,
  * so the process exits even if a step hangs. A second stop request exits immediately, unless it arrives
- * within `echoMs` of the first: a terminal and a parent process often both deliver the same signal.
+ * within `duplicateSignalMs` of the first: a terminal and a parent process often both deliver the same signal.
  *
  *   running ──stop──▶ stopping (step 1, step 2, …) ──▶ exit
  */
@@ -13,7 +13,7 @@ interface Step {
   run: () => void | Promise<void>;
 }
 
-const echoMs = 500;
+const duplicateSignalMs = 500;
 
 export class Shutdown {
   private readonly steps: Step[] = [];
@@ -35,10 +35,10 @@ export class Shutdown {
     this.steps.push({ name, timeoutMs, run });
   }
 
-  /** Runs the steps and exits with `code`. A second call exits immediately, unless it is within `echoMs`. */
+  /** Runs the steps and exits with `code`. A second call exits immediately, unless it is within `duplicateSignalMs`. */
   async stop(reason: string, code: number): Promise<void> {
     if (this.stopping) {
-      if (this.now() - this.stoppingSince < echoMs) return;
+      if (this.now() - this.stoppingSince < duplicateSignalMs) return;
       this.logger.warn('stopping at once', { reason });
       this.exit(code === 0 ? 1 : code);
       return;

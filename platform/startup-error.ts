@@ -5,10 +5,10 @@
 export class StartupError extends Error {
   override readonly name = 'StartupError';
   /** Whether the problem may be transient, in which case a supervisor should retry. */
-  readonly mayPass: boolean;
+  readonly isTransient: boolean;
 
-  constructor(message: string, options: ErrorOptions & { mayPass?: boolean } = {}) {
+  constructor(message: string, options: ErrorOptions & { isTransient?: boolean } = {}) {
     super(message, options);
-    this.mayPass = options.mayPass ?? false;
+    this.isTransient = options.isTransient ?? false;
   }
 }

@@ -28,27 +28,27 @@ type Columns = [
 /** Size of a slice. Its last row may exceed the limit. */
 export const sliceBytes = 512 * 1024;
 
-const within = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
+const sliceSql = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
 
 export class BulkRowReader {
-  private readonly heads;
-  private readonly contents;
-  private readonly lengths;
-  private readonly bounds;
+  private readonly headerStatement;
+  private readonly contentStatement;
+  private readonly lengthStatement;
+  private readonly boundsStatement;
 
   /** @param database - A partition file. Its row IDs are consecutive and in key order. */
   constructor(database: Database.Database) {
     const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
-    this.heads = database.prepare<[number, number], Columns>(`SELECT ${columns} ${within}`).raw();
-    this.contents = database
+    this.headerStatement = database.prepare<[number, number], Columns>(`SELECT ${columns} ${sliceSql}`).raw();
+    this.contentStatement = database
       .prepare<[number, number], Uint8Array | null>(
-        `SELECT CAST(group_concat(content, '') AS BLOB) FROM (SELECT key || value AS content ${within})`,
+        `SELECT CAST(group_concat(content, '') AS BLOB) FROM (SELECT key || value AS content ${sliceSql})`,
       )
       .pluck();
-    this.lengths = database
-      .prepare<[number, number], number>(`SELECT length(key) + length(value) ${within}`)
+    this.lengthStatement = database
+      .prepare<[number, number], number>(`SELECT length(key) + length(value) ${sliceSql}`)
       .pluck();
-    this.bounds = database
+    this.boundsStatement = database
       .prepare<[Uint8Array, Uint8Array], [first: number | null, last: number]>(
         'SELECT min(id), max(id) FROM rows WHERE key >= ? AND key < ?',
       )
@@ -57,17 +57,17 @@ export class BulkRowReader {
 
   /** Yields the rows with IDs in (`afterId`, `throughId`]. */
   *slice(afterId: number, throughId: number): Generator<BulkRow, void, undefined> {
-    const bytes = this.contents.get(afterId, throughId) ?? new Uint8Array(0);
-    let at = 0;
-    for (const columns of this.heads.all(afterId, throughId)) {
+    const bytes = this.contentStatement.get(afterId, throughId) ?? new Uint8Array(0);
+    let offset = 0;
+    for (const columns of this.headerStatement.all(afterId, throughId)) {
       const [epoch, seq, contentType, checksum, keyBytes, valueBytes] = columns;
-      const content = bytes.subarray(at, (at += keyBytes + valueBytes));
+      const content = bytes.subarray(offset, (offset += keyBytes + valueBytes));
       yield { epoch, seq, contentType, checksum, keyBytes, content };
     }
   }
 
   *range({ start, end }: KeyRange): Generator<BulkRow, void, undefined> {
-    const [first, last] = this.bounds.get(start, end ?? keyspaceEnd) ?? [null, 0];
+    const [first, last] = this.boundsStatement.get(start, end ?? keyspaceEnd) ?? [null, 0];
     if (first === null) return;
     for (let after = first - 1; after < last;) {
       const through = this.endOfSlice(after, last);
@@ -79,7 +79,7 @@ export class BulkRowReader {
   private endOfSlice(afterId: number, lastId: number): number {
     let id = afterId;
     let bytes = 0;
-    for (const length of this.lengths.iterate(afterId, lastId)) {
+    for (const length of this.lengthStatement.iterate(afterId, lastId)) {
       id += 1;
       bytes += length;
       if (bytes >= sliceBytes) break;

@@ -15,10 +15,10 @@ export interface StoredFileInfo {
 }
 
 /** The conventional file extension of `age`. */
-const encryptedEnding = '.age';
+const encryptedExtension = '.age';
 
 export function isEncrypted(name: string): boolean {
-  return name.endsWith(encryptedEnding);
+  return name.endsWith(encryptedExtension);
 }
 
 /**
@@ -33,9 +33,9 @@ export async function writeDataFile(
   content: Uint8Array,
 ): Promise<StoredFileInfo> {
   const recipients = target.keys?.recipients ?? [];
-  const isOpen = recipients.length === 0;
-  const stored = isOpen ? content : await encryptTo(recipients, content);
-  const storedName = isOpen ? name : name + encryptedEnding;
+  const isUnencrypted = recipients.length === 0;
+  const stored = isUnencrypted ? content : await encryptTo(recipients, content);
+  const storedName = isUnencrypted ? name : name + encryptedExtension;
   const sha256 = await putAndVerify(target, storedName, stored);
   return { name: storedName, bytes: stored.length, sha256 };
 }
@@ -44,13 +44,13 @@ export async function writeDataFile(
  * Returns the decrypted content of a data file. The stream fails with an `AgeError` if an encrypted file was
  * modified.
  *
- * @param passed - Receives the bytes as stored, before decryption.
+ * @param onChunk - Receives the bytes as stored, before decryption.
  * @throws TargetError if the target cannot be read or the private key is missing.
  */
 export async function readDataFile(
   target: BackupTarget,
   name: string,
-  passed: (part: Uint8Array) => void = () => undefined,
+  onChunk: (chunk: Uint8Array) => void = () => undefined,
 ): Promise<Readable> {
   const identities = target.keys?.identities ?? [];
   if (isEncrypted(name) && identities.length === 0)
@@ -59,18 +59,21 @@ export async function readDataFile(
       `The backup is encrypted, and its private key is not here: --backup-identity or ${decryptionKeyVariable} name ` +
         'its file, and on Kubernetes it comes from the Secret CLUSTER-backup-identity.',
     );
-  const stored = seenBy(passed, await target.get(name));
-  return Readable.from(isEncrypted(name) ? opened(identities, stored) : stored, { objectMode: false });
+  const stored = tapChunks(onChunk, await target.get(name));
+  return Readable.from(isEncrypted(name) ? decryptFile(identities, stored) : stored, { objectMode: false });
 }
 
-async function* seenBy(passed: (part: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {
-  for await (const part of file as AsyncIterable<Buffer>) {
-    passed(part);
-    yield part;
+async function* tapChunks(onChunk: (chunk: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {
+  for await (const chunk of file as AsyncIterable<Buffer>) {
+    onChunk(chunk);
+    yield chunk;
   }
 }
 
-async function* opened(identities: readonly string[], file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* decryptFile(
+  identities: readonly string[],
+  file: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
   try {
     yield* decryptStream(identities, file);
   } catch (error) {

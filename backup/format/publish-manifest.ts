@@ -11,17 +11,18 @@ import { putAndVerify, type BackupTarget } from '../targets/target.js';
 /** Publishes the manifest. Returns an error message, or '' on success. */
 export async function publishManifest(
   target: BackupTarget,
-  folder: string,
+  directory: string,
   content: Uint8Array,
 ): Promise<string> {
   try {
     const { files, id, outcome } = parseManifest(Buffer.from(content).toString());
-    const found = new Map<string, number>();
-    for await (const { name, bytes } of target.list(`${folder}/`)) found.set(name, bytes);
-    const wrong = files.find(({ name, bytes }) => found.get(`${folder}/${name}`) !== bytes);
-    if (wrong !== undefined) return `${wrong.name} does not lie in ${target.description} as it was written.`;
-    await putAndVerify(target, `${folder}/${manifestFileName}`, content);
-    if (outcome === 'good') await writePointer(target, parentTimelineDirectory(folder), 'backup', id);
+    const sizes = new Map<string, number>();
+    for await (const { name, bytes } of target.list(`${directory}/`)) sizes.set(name, bytes);
+    const mismatch = files.find(({ name, bytes }) => sizes.get(`${directory}/${name}`) !== bytes);
+    if (mismatch !== undefined)
+      return `${mismatch.name} does not lie in ${target.description} as it was written.`;
+    await putAndVerify(target, `${directory}/${manifestFileName}`, content);
+    if (outcome === 'good') await writePointer(target, parentTimelineDirectory(directory), 'backup', id);
     return '';
   } catch (error) {
     return `The manifest could not be written: ${(error as Error).message}`;

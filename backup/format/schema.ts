@@ -7,8 +7,8 @@ export const schemaVersion = 1;
 /**
  * Filter for the `entries` views. It hides internal keys (expiry times, job claims), which start with 0x00.
  */
-const visible = `substr(key, 1, 1) <> x'00'`;
-const replyColumns = `epoch INTEGER NOT NULL,
+const visibleKeysSql = `substr(key, 1, 1) <> x'00'`;
+const idempotencyColumns = `epoch INTEGER NOT NULL,
   idempotency_key TEXT NOT NULL,
   kind TEXT NOT NULL,
   created INTEGER NOT NULL,
@@ -37,11 +37,11 @@ CREATE TABLE rows (
   checksum INTEGER NOT NULL,
   value BLOB NOT NULL
 ) STRICT;
-CREATE TABLE replies (seq INTEGER PRIMARY KEY, ${replyColumns}) STRICT;
+CREATE TABLE replies (seq INTEGER PRIMARY KEY, ${idempotencyColumns}) STRICT;
 CREATE VIEW entries AS
 SELECT CAST(key AS TEXT) AS key, epoch || '-' || seq AS version, content_type,
   CAST(value AS TEXT) AS value, length(value) AS value_bytes
-FROM rows WHERE ${visible};`,
+FROM rows WHERE ${visibleKeysSql};`,
   tail: `
 CREATE TABLE ranges (
   partition INTEGER NOT NULL,
@@ -64,10 +64,10 @@ CREATE TABLE replies (
   id INTEGER PRIMARY KEY,
   partition INTEGER NOT NULL,
   seq INTEGER NOT NULL,
-  ${replyColumns}
+  ${idempotencyColumns}
 ) STRICT;
 CREATE VIEW entries AS
 SELECT partition, CAST(key AS TEXT) AS key, epoch || '-' || seq AS version, kind, content_type,
   CAST(value AS TEXT) AS value, datetime(log_time / 1000, 'unixepoch') AS log_time
-FROM changes WHERE ${visible} ORDER BY partition, seq;`,
+FROM changes WHERE ${visibleKeysSql} ORDER BY partition, seq;`,
 } as const;

@@ -22,12 +22,12 @@ import {
 } from '../../core/backup/recovery-window.js';
 import { groupByTimeline, type Timeline } from '../../core/backup/timelines.js';
 import { readDataFile, isEncrypted } from '../format/data-files.js';
-import { checkStoredFile, CorruptBackupError, readFailure } from './downloaded-files.js';
+import { checkStoredFile, CorruptBackupError, classifyReadError } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
 import {
   restorePointsAfterBackup,
   requireRestorePoint,
-  contiguousLogRanges,
+  readLogRanges,
   type LoadedRestorePoint,
 } from './restore-points.js';
 import { scanTarget } from './scan-target.js';
@@ -51,7 +51,7 @@ export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 /** A data file. Its name is relative to the target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
-const hashedAtOnce = 4;
+const hashConcurrency = 4;
 
 export function formatTimestamp(wallMs: number): string {
   return new Date(wallMs).toISOString();
@@ -59,9 +59,9 @@ export function formatTimestamp(wallMs: number): string {
 
 /** A snapshot of a target's contents. Each restore point is read, and each data file hashed, at most once. */
 export class BackupCatalog {
-  private readonly stretches = new Map<string, Promise<ContiguousLogRange[]>>();
-  private readonly marks = new Map<string, Promise<RestorePoint>>();
-  private readonly hashed = new Map<string, Promise<void>>();
+  private readonly logRangeCache = new Map<string, Promise<ContiguousLogRange[]>>();
+  private readonly restorePointCache = new Map<string, Promise<RestorePoint>>();
+  private readonly hashChecks = new Map<string, Promise<void>>();
 
   private constructor(
     readonly target: BackupTarget,
@@ -77,17 +77,19 @@ export class BackupCatalog {
   }
 
   /** Returns the timelines that the request refers to. @throws {@link BackupSelectionError} */
-  scope(wanted: RecoveryTarget): TimelineScope {
-    return this.accepted(choose.selectTimelineScope(this.timelines, wanted, formatTimestamp));
+  scope(requested: RecoveryTarget): TimelineScope {
+    return this.unwrapSelection(choose.selectTimelineScope(this.timelines, requested, formatTimestamp));
   }
 
   /** Selects a recovery point and checks its metadata. Data files are not read. */
-  private async select(wanted: RecoveryTarget): Promise<RecoveryPointRef> {
-    const scope = this.scope(wanted);
-    const stretches = choose.needsLogArchive(wanted) ? await this.stretchesOf(scope.timelines) : [];
-    const instant = this.accepted(choose.selectRecoveryPoint(scope, stretches, wanted, formatTimestamp));
-    await this.marksOf(instant);
-    return instant;
+  private async select(requested: RecoveryTarget): Promise<RecoveryPointRef> {
+    const scope = this.scope(requested);
+    const logRangeCache = choose.needsLogArchive(requested) ? await this.listLogRanges(scope.timelines) : [];
+    const point = this.unwrapSelection(
+      choose.selectRecoveryPoint(scope, logRangeCache, requested, formatTimestamp),
+    );
+    await this.loadRestorePoints(point);
+    return point;
   }
 
   /**
@@ -98,32 +100,32 @@ export class BackupCatalog {
    * @throws {@link BackupSelectionError}, {@link CorruptBackupError}
    */
   async selectIntact(
-    wanted: RecoveryTarget,
-    check: (instant: RecoveryPointRef) => Promise<void> = (instant) => this.checkFiles(instant),
+    requested: RecoveryTarget,
+    check: (point: RecoveryPointRef) => Promise<void> = (point) => this.checkFiles(point),
   ): Promise<RecoveryPointRef> {
     let selected = '';
     try {
-      const instant = await this.select(wanted);
-      selected = formatRecoveryPoint(instant);
-      await check(instant);
-      return instant;
+      const point = await this.select(requested);
+      selected = formatRecoveryPoint(point);
+      await check(point);
+      return point;
     } catch (error) {
-      throw await this.explain(error, wanted, selected);
+      throw await this.explainError(error, requested, selected);
     }
   }
 
   /** Returns a warning if a request for the latest recovery point leaves out a newer partial backup. */
-  newerPartialWarning(wanted: RecoveryTarget, { wallMs }: RecoveryPointRef): string | null {
-    if (wanted.backup !== '' || wanted.at !== undefined) return null;
+  newerPartialWarning(requested: RecoveryTarget, { wallMs }: RecoveryPointRef): string | null {
+    if (requested.backup !== '' || requested.at !== undefined) return null;
     const newer = choose
-      .listReadableBackups(this.scope(wanted).timelines)
+      .listReadableBackups(this.scope(requested).timelines)
       .find(({ manifest }) => manifest.outcome === 'partial' && manifest.begunAtMs > wallMs);
     if (newer === undefined) return null;
-    const selection = `select it with --backup ${this.nameOf(newer)}`;
+    const selection = `select it with --backup ${this.backupSelector(newer)}`;
     return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;
   }
 
-  private accepted<T extends object>(outcome: T | SelectionError): T {
+  private unwrapSelection<T extends object>(outcome: T | SelectionError): T {
     if (!('refused' in outcome)) return outcome;
     if (outcome.kind === 'damage') throw new CorruptBackupError(outcome.refused);
     throw new BackupSelectionError(
@@ -133,29 +135,34 @@ export class BackupCatalog {
   }
 
   /** Returns the contiguous log ranges of these timelines. */
-  async stretchesOf(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
+  async listLogRanges(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
     for (const { directory: folder, restorePoints: marks } of timelines)
       all.push(
-        ...(await cached(this.stretches, folder, () => contiguousLogRanges(this.target, folder, marks))),
+        ...(await cached(this.logRangeCache, folder, () => readLogRanges(this.target, folder, marks))),
       );
     return all;
   }
 
   /** Reads a restore point. @throws {@link CorruptBackupError} if it is missing or corrupt. */
-  readonly readMark = (mark: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> =>
-    cached(this.marks, mark.name, () => requireRestorePoint(this.target, mark));
+  readonly readRestorePoint = (restorePoint: Pick<RestorePointFile, 'name'>): Promise<RestorePoint> =>
+    cached(this.restorePointCache, restorePoint.name, () => requireRestorePoint(this.target, restorePoint));
 
   /**
    * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
    */
-  async marksOf({ backup, restorePoint: mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
+  async loadRestorePoints({ backup, restorePoint: mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (mark === null) return [];
-    return restorePointsAfterBackup(backup.manifest, mark, this.marksBeside(backup), this.readMark);
+    return restorePointsAfterBackup(
+      backup.manifest,
+      mark,
+      this.listTimelineRestorePoints(backup),
+      this.readRestorePoint,
+    );
   }
 
   /** Returns the restore points of the backup's timeline, oldest first. */
-  marksBeside(backup: StoredBackup): readonly RestorePointFile[] {
+  listTimelineRestorePoints(backup: StoredBackup): readonly RestorePointFile[] {
     return (
       this.timelines.find(({ directory: folder }) => folder === parentTimelineDirectory(backup.directory))
         ?.restorePoints ?? []
@@ -163,12 +170,12 @@ export class BackupCatalog {
   }
 
   /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
-  async filesOf(point: RecoveryPoint): Promise<DataFile[]> {
+  async listDataFiles(point: RecoveryPoint): Promise<DataFile[]> {
     const { directory: folder, manifest } = point.backup;
-    const logged = (await this.marksOf(point)).flatMap(({ content }) => content.files);
+    const logFiles = (await this.loadRestorePoints(point)).flatMap(({ content }) => content.files);
     return [
       ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(folder, file.name) })),
-      ...logged.map((file) => ({
+      ...logFiles.map((file) => ({
         ...file,
         name: `${logArchiveDirectory(parentTimelineDirectory(folder))}/${file.name}`,
       })),
@@ -182,13 +189,13 @@ export class BackupCatalog {
    * @throws {@link CorruptBackupError}
    */
   async checkFiles(point: RecoveryPoint, partitions?: readonly number[]): Promise<void> {
-    const wanted = new Set(partitions);
-    const files = (await this.filesOf(point)).filter(
-      (file) => partitions === undefined || file.partitions.some((partition) => wanted.has(partition)),
+    const partitionSet = new Set(partitions);
+    const files = (await this.listDataFiles(point)).filter(
+      (file) => partitions === undefined || file.partitions.some((partition) => partitionSet.has(partition)),
     );
     const check = (file: DataFile) =>
-      cached(this.hashed, `${file.name} ${file.sha256}`, () => checkStoredFile(this.target, file));
-    for await (const _ of prefetch(files, hashedAtOnce, check)) continue;
+      cached(this.hashChecks, `${file.name} ${file.sha256}`, () => checkStoredFile(this.target, file));
+    for await (const _ of prefetch(files, hashConcurrency, check)) continue;
   }
 
   /**
@@ -198,15 +205,15 @@ export class BackupCatalog {
    * @throws TargetError of kind `refused` if a key is missing; {@link CorruptBackupError}
    */
   async checkKeys(point: RecoveryPoint): Promise<void> {
-    const files = await this.filesOf(point);
-    const logged = files.splice(point.backup.manifest.files.length);
-    for (const candidates of [files.sort((a, b) => a.bytes - b.bytes), logged]) {
+    const files = await this.listDataFiles(point);
+    const logFiles = files.splice(point.backup.manifest.files.length);
+    for (const candidates of [files.sort((a, b) => a.bytes - b.bytes), logFiles]) {
       const file = candidates.find(({ name }) => isEncrypted(name));
       if (file === undefined) continue;
       try {
         for await (const _ of await readDataFile(this.target, file.name)) break;
       } catch (error) {
-        throw await readFailure(this.target, file, error);
+        throw await classifyReadError(this.target, file, error);
       }
     }
   }
@@ -215,25 +222,30 @@ export class BackupCatalog {
    * Returns the latest point, not after the requested one, whose metadata and files are intact. The result is
    * a request that selects it. Returns null if there is no such point.
    */
-  private async latestIntact(
-    wanted: RecoveryTarget,
-  ): Promise<{ request: RecoveryTarget; instant: RecoveryPointRef } | null> {
-    const { timelines, named } = this.scope(wanted);
+  private async findLatestIntact(
+    requested: RecoveryTarget,
+  ): Promise<{ request: RecoveryTarget; point: RecoveryPointRef } | null> {
+    const { timelines, named } = this.scope(requested);
     const namedMs = named === undefined ? Infinity : choose.backupRecoveryPoint(named).wallMs;
-    const limitMs = wanted.at ?? namedMs;
+    const limitMs = requested.at ?? namedMs;
     for (const backup of choose.listReadableBackups(timelines)) {
       const { wallMs: baseMs } = choose.backupRecoveryPoint(backup);
       if (backup.manifest.outcome !== 'good' || baseMs > limitMs) continue;
-      const request = { store: '', backup: this.nameOf(backup) };
-      let best = await this.ifIntact(request);
+      const request = { store: '', backup: this.backupSelector(backup) };
+      let best = await this.selectIfIntact(request);
       if (best === null) continue;
       // A prefix restore without a time must not be led to a point that includes the unwanted change.
-      if (wanted.isPrefixRestore === true && wanted.at === undefined) return best;
-      const marks = this.marksBeside(backup).filter(({ wallMs }) => wallMs > baseMs && wallMs <= limitMs);
+      if (requested.isPrefixRestore === true && requested.at === undefined) return best;
+      const restorePointCache = this.listTimelineRestorePoints(backup).filter(
+        ({ wallMs }) => wallMs > baseMs && wallMs <= limitMs,
+      );
       // Each restore point depends on the earlier ones, so the intact ones form a prefix of the list.
-      for (let [low, high] = [0, marks.length - 1]; low <= high;) {
+      for (let [low, high] = [0, restorePointCache.length - 1]; low <= high;) {
         const middle = Math.ceil((low + high) / 2);
-        const found = await this.ifIntact({ ...request, at: marks[middle]?.wallMs ?? baseMs });
+        const found = await this.selectIfIntact({
+          ...request,
+          at: restorePointCache[middle]?.wallMs ?? baseMs,
+        });
         if (found === null) high = middle - 1;
         else [best, low] = [found, middle + 1];
       }
@@ -242,13 +254,13 @@ export class BackupCatalog {
     return null;
   }
 
-  private async ifIntact(
+  private async selectIfIntact(
     request: RecoveryTarget,
-  ): Promise<{ request: RecoveryTarget; instant: RecoveryPointRef } | null> {
+  ): Promise<{ request: RecoveryTarget; point: RecoveryPointRef } | null> {
     try {
-      const instant = await this.select(request);
-      await this.checkFiles(instant);
-      return { request, instant };
+      const point = await this.select(request);
+      await this.checkFiles(point);
+      return { request, point };
     } catch (error) {
       if (error instanceof CorruptBackupError || error instanceof BackupSelectionError) return null;
       throw error;
@@ -256,7 +268,7 @@ export class BackupCatalog {
   }
 
   /** Returns the value of `--backup` that selects exactly this backup. */
-  private nameOf({ directory: folder, manifest: { id } }: StoredBackup): string {
+  private backupSelector({ directory: folder, manifest: { id } }: StoredBackup): string {
     const isUnique = !(
       'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
     );
@@ -269,24 +281,24 @@ export class BackupCatalog {
    *
    * @param failed - The point that was being read, as formatted by `formatRecoveryPoint`. It is never suggested.
    */
-  async explain(error: unknown, wanted: RecoveryTarget, failed = ''): Promise<unknown> {
+  async explainError(error: unknown, requested: RecoveryTarget, failed = ''): Promise<unknown> {
     if (!(error instanceof CorruptBackupError)) return error;
-    const advice = await this.latestIntact(wanted).then(
+    const advice = await this.findLatestIntact(requested).then(
       (intact) => {
         if (intact === null) return 'No intact recovery point was found.';
-        if (formatRecoveryPoint(intact.instant) === failed) return 'Select an earlier recovery point.';
+        if (formatRecoveryPoint(intact.point) === failed) return 'Select an earlier recovery point.';
         const { backup, at } = intact.request;
         const options = `--backup ${backup}${at === undefined ? '' : ` --at ${formatTimestamp(at)}`}`;
-        return `The latest intact recovery point is ${formatTimestamp(intact.instant.wallMs)}; select it with ${options}`;
+        return `The latest intact recovery point is ${formatTimestamp(intact.point.wallMs)}; select it with ${options}`;
       },
       (failure: unknown) => `The search for an intact recovery point failed: ${(failure as Error).message}`,
     );
-    return new CorruptBackupError(`${shortened(error.message)} ${advice}`, { cause: error });
+    return new CorruptBackupError(`${shorten(error.message)} ${advice}`, { cause: error });
   }
 }
 
 /** Messages to the controller are limited to 512 characters, and the advice at their end must fit. */
-function shortened(reason: string): string {
+function shorten(reason: string): string {
   const half = 140;
   return reason.length <= 2 * half ? reason : `${reason.slice(0, half)}...${reason.slice(-half)}`;
 }

@@ -8,6 +8,7 @@ import {
   type BackupFile,
   type Manifest,
 } from '../../core/backup/manifest.js';
+import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import type { CutPosition } from '../../core/backup/consistent-cut.js';
 import {
   expiredManifestFileName,
@@ -19,12 +20,6 @@ import { RestoredPartition } from './restored-partition.js';
 import { scanTarget } from './scan-target.js';
 import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
-export interface FoundBackup {
-  /** The backup's directory, relative to the target. */
-  directory: string;
-  manifest: Manifest;
-}
-
 /** Entries committed after a backup, in the schema of a tail file, and the position that they lead to. */
 export interface LogAfterBackup {
   position: CutPosition;
@@ -33,7 +28,7 @@ export interface LogAfterBackup {
 
 export interface FoundBackups {
   /** Readable backups, newest first. */
-  found: FoundBackup[];
+  found: StoredBackup[];
   /** Directories of backups whose manifest is corrupt or was written by a later release. */
   unreadable: string[];
 }
@@ -45,18 +40,18 @@ export async function findBackups(target: BackupTarget, prefix = ''): Promise<Fo
 }
 
 /** Lists the readable backups, newest first. */
-export async function listBackups(target: BackupTarget, prefix = ''): Promise<FoundBackup[]> {
+export async function listBackups(target: BackupTarget, prefix = ''): Promise<StoredBackup[]> {
   const { found } = await findBackups(target, prefix);
   return found;
 }
 
 /** Reads the manifest, even if the backup has expired since the caller selected it. */
-async function manifestText(target: BackupTarget, folder: string): Promise<Buffer> {
+async function readManifestFile(target: BackupTarget, directory: string): Promise<Buffer> {
   try {
-    return await readEntireFile(target, joinTargetPath(folder, manifestFileName));
+    return await readEntireFile(target, joinTargetPath(directory, manifestFileName));
   } catch (error) {
     if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
-    return readEntireFile(target, joinTargetPath(folder, expiredManifestFileName));
+    return readEntireFile(target, joinTargetPath(directory, expiredManifestFileName));
   }
 }
 
@@ -70,38 +65,38 @@ export class BackupReader {
   /**
    * Opens the backup in `folder`.
    *
-   * @param workFolder - Parent of the temporary directory for downloaded files, which `close` removes.
+   * @param workDirectory - Parent of the temporary directory for downloaded files, which `close` removes.
    * @throws CorruptBackupError, TargetError
    */
-  static async open(target: BackupTarget, folder: string, workFolder: string): Promise<BackupReader> {
-    const own = path.join(workFolder, `backup-${randomBytes(4).toString('hex')}`);
+  static async open(target: BackupTarget, directory: string, workDirectory: string): Promise<BackupReader> {
+    const downloadDirectory = path.join(workDirectory, `backup-${randomBytes(4).toString('hex')}`);
     try {
-      const manifest = parseManifest((await manifestText(target, folder)).toString());
-      return new BackupReader(manifest, new DownloadedFiles(target, folder, own));
+      const manifest = parseManifest((await readManifestFile(target, directory)).toString());
+      return new BackupReader(manifest, new DownloadedFiles(target, directory, downloadDirectory));
     } catch (error) {
       const isMissing = error instanceof TargetError && error.kind === 'missing';
       if (!isMissing && !(error instanceof InvalidMetadataError)) throw error;
       const reason = isMissing ? 'It has no manifest, so it was never whole, or was deleted.' : error.message;
-      throw new CorruptBackupError(`${folder} is no backup. ${reason}`, { cause: error });
+      throw new CorruptBackupError(`${directory} is no backup. ${reason}`, { cause: error });
     }
   }
 
   /**
    * Opens a partition. The caller must close it, which deletes its downloaded row files.
    *
-   * @param above - Later entries to apply on top of the backup.
+   * @param laterLog - Later entries to apply on top of the backup.
    * @throws CorruptBackupError, TargetError
    */
-  async partition(partition: number, above?: LogAfterBackup): Promise<RestoredPartition> {
+  async partition(partition: number, laterLog?: LogAfterBackup): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
     if (position === undefined) throw new CorruptBackupError(`Partition ${partition} is not in this backup.`);
-    const own = this.filesOf(partition);
-    const parts = own.filter(({ kind }) => kind === 'partition');
-    const tails = own.filter(({ kind }) => kind === 'tail');
-    const closed = () => parts.forEach((file) => this.files.release(file));
-    const [rows, changes] = [await this.open(parts), await this.open(tails)];
-    if (above === undefined) return new RestoredPartition(position, rows, changes, closed);
-    return new RestoredPartition(above.position, rows, [...changes, above.tail], closed);
+    const downloadDirectory = this.partitionFiles(partition);
+    const rowFiles = downloadDirectory.filter(({ kind }) => kind === 'partition');
+    const tails = downloadDirectory.filter(({ kind }) => kind === 'tail');
+    const onClose = () => rowFiles.forEach((file) => this.files.release(file));
+    const [rows, changes] = [await this.open(rowFiles), await this.open(tails)];
+    if (laterLog === undefined) return new RestoredPartition(position, rows, changes, onClose);
+    return new RestoredPartition(laterLog.position, rows, [...changes, laterLog.tail], onClose);
   }
 
   private async open(files: readonly BackupFile[]): Promise<Database.Database[]> {
@@ -110,7 +105,7 @@ export class BackupReader {
     return databases;
   }
 
-  private filesOf(partition: number): BackupFile[] {
+  private partitionFiles(partition: number): BackupFile[] {
     return this.manifest.files.filter(({ partitions }) => partitions.includes(partition));
   }
 

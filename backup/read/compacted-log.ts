@@ -16,18 +16,18 @@ import type { BackupTarget } from '../targets/target.js';
 
 export interface LogCompactionInput {
   /** The timeline directory. */
-  folder: string;
+  directory: string;
   to: RestorePoint;
   /** All restore points from the backup up to `to`, newest first. */
-  marks: readonly RestorePoint[];
+  restorePoints: readonly RestorePoint[];
   backup: Pick<Manifest, 'partitions'>;
   /** Partitions to include, or null for all. */
   partitions: ReadonlySet<number> | null;
   /** Retention time of idempotency records, in milliseconds. */
-  rememberMs: number;
+  idempotencyTtlMs: number;
 }
 
-const fetchedAtOnce = 8;
+const downloadConcurrency = 8;
 const cacheKibibytes = 65_536;
 
 const schema = `
@@ -38,98 +38,110 @@ CREATE TABLE changes (partition INTEGER, key BLOB, epoch INTEGER, seq INTEGER, l
 CREATE TABLE replies (partition INTEGER, seq INTEGER, epoch INTEGER, idempotency_key TEXT, kind TEXT,
   created INTEGER, digest INTEGER, log_time REAL, result BLOB);`;
 
-const ofWanted = `CROSS JOIN wanted ON wanted.partition = found.partition
+const requestedRangeSql = `CROSS JOIN wanted ON wanted.partition = found.partition
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
 
 /** Merges one attached file. Files are merged newest first, so older changes rarely cause a write. */
-const foldFile = `
+const mergeChangesSql = `
 INSERT INTO ranges SELECT found.partition, found.after_seq, found.through_seq FROM part.ranges AS found
   JOIN wanted ON wanted.partition = found.partition WHERE found.through_seq > wanted.after_seq;
 UPDATE wanted SET log_time = max(wanted.log_time, newest.log_time) FROM
-  (SELECT found.partition, max(found.log_time) AS log_time FROM part.changes AS found ${ofWanted}
+  (SELECT found.partition, max(found.log_time) AS log_time FROM part.changes AS found ${requestedRangeSql}
    GROUP BY found.partition) AS newest WHERE newest.partition = wanted.partition;
 INSERT INTO changes SELECT found.partition, found.key, found.epoch, found.seq, found.log_time, found.kind,
-  found.content_type, found.value FROM part.changes AS found ${ofWanted}
+  found.content_type, found.value FROM part.changes AS found ${requestedRangeSql}
   ON CONFLICT (partition, key) DO UPDATE SET epoch = excluded.epoch, seq = excluded.seq,
     log_time = excluded.log_time, kind = excluded.kind, content_type = excluded.content_type,
     value = excluded.value
   WHERE excluded.seq > changes.seq;`;
-const foldReplies = `
+const mergeIdempotencyRecordsSql = `
 INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempotency_key, found.kind,
-  found.created, found.digest, found.log_time, found.result FROM part.replies AS found ${ofWanted}
+  found.created, found.digest, found.log_time, found.result FROM part.replies AS found ${requestedRangeSql}
   AND found.log_time >= wanted.log_time - ?`;
 
 /**
- * Builds the compacted log in `workFolder`. The caller must release it with `closeCompactedLog`.
+ * Builds the compacted log in `workDirectory`. The caller must release it with `closeCompactedLog`.
  *
  * @throws CorruptBackupError, TargetError
  */
 export async function compactLog(
   target: BackupTarget,
   log: LogCompactionInput,
-  workFolder: string,
+  workDirectory: string,
 ): Promise<Database.Database> {
-  await mkdir(workFolder, { recursive: true, mode: 0o700 });
-  const own = path.join(workFolder, `log-${randomBytes(4).toString('hex')}`);
-  await writeFile(`${own}.sqlite`, '', { mode: 0o600, flag: 'wx' });
-  const folded = new Database(`${own}.sqlite`);
-  folded.pragma('journal_mode = OFF');
-  folded.pragma('synchronous = OFF');
-  folded.pragma(`cache_size = -${cacheKibibytes}`);
-  folded.exec(schema);
-  noteWanted(folded, log);
-  const fetched = new DownloadedFiles(target, logArchiveDirectory(log.folder), own);
-  const fetch = async (file: ArchivedLogFile) => ({ file, place: await fetched.file(file) });
+  await mkdir(workDirectory, { recursive: true, mode: 0o700 });
+  const basePath = path.join(workDirectory, `log-${randomBytes(4).toString('hex')}`);
+  await writeFile(`${basePath}.sqlite`, '', { mode: 0o600, flag: 'wx' });
+  const compacted = new Database(`${basePath}.sqlite`);
+  compacted.pragma('journal_mode = OFF');
+  compacted.pragma('synchronous = OFF');
+  compacted.pragma(`cache_size = -${cacheKibibytes}`);
+  compacted.exec(schema);
+  insertRequestedRanges(compacted, log);
+  const downloads = new DownloadedFiles(target, logArchiveDirectory(log.directory), basePath);
+  const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
   try {
-    for await (const { file, place } of prefetch(filesOf(log), fetchedAtOnce, fetch)) {
-      fold(folded, file.name, place, log.rememberMs);
-      fetched.release(file);
+    for await (const { file, localPath } of prefetch(listLogFiles(log), downloadConcurrency, fetch)) {
+      mergeFile(compacted, file.name, localPath, log.idempotencyTtlMs);
+      downloads.release(file);
     }
-    folded.exec('CREATE INDEX replies_of_partition ON replies (partition)');
-    folded.exec('CREATE INDEX ranges_of_partition ON ranges (partition)');
-    return folded;
+    compacted.exec('CREATE INDEX replies_of_partition ON replies (partition)');
+    compacted.exec('CREATE INDEX ranges_of_partition ON ranges (partition)');
+    return compacted;
   } catch (error) {
-    await closeCompactedLog(folded);
+    await closeCompactedLog(compacted);
     throw error;
   } finally {
-    await fetched.close();
+    await downloads.close();
   }
 }
 
 /** Closes and deletes a database created by {@link compactLog}. */
-export async function closeCompactedLog(folded: Database.Database): Promise<void> {
-  folded.close();
-  await rm(folded.name, { force: true });
+export async function closeCompactedLog(compacted: Database.Database): Promise<void> {
+  compacted.close();
+  await rm(compacted.name, { force: true });
 }
 
-function noteWanted(folded: Database.Database, { to, backup, partitions }: LogCompactionInput): void {
-  const insert = folded.prepare('INSERT INTO wanted VALUES (?, ?, ?, 0)');
+function insertRequestedRanges(
+  compacted: Database.Database,
+  { to, backup, partitions }: LogCompactionInput,
+): void {
+  const insert = compacted.prepare('INSERT INTO wanted VALUES (?, ?, ?, 0)');
   for (const { partition, seq } of backup.partitions) {
-    const [, markedSeq = 0] = to.partitions[partition] ?? [];
-    if (partitions?.has(partition) !== false) insert.run(partition, seq, markedSeq);
+    const [, throughSeq = 0] = to.partitions[partition] ?? [];
+    if (partitions?.has(partition) !== false) insert.run(partition, seq, throughSeq);
   }
 }
 
 /** Returns the files that contain the requested partitions, newest first and without duplicates. */
-function filesOf({ marks, partitions }: LogCompactionInput): ArchivedLogFile[] {
-  const files = new Map(marks.flatMap((mark) => [...mark.files].reverse()).map((file) => [file.name, file]));
+function listLogFiles({ restorePoints, partitions }: LogCompactionInput): ArchivedLogFile[] {
+  const files = new Map(
+    restorePoints
+      .flatMap((restorePoint) => [...restorePoint.files].reverse())
+      .map((file) => [file.name, file]),
+  );
   return [...files.values()].filter(
     (file) => partitions === null || file.partitions.some((partition) => partitions.has(partition)),
   );
 }
 
-function fold(folded: Database.Database, name: string, place: string, rememberMs: number): void {
-  folded.prepare('ATTACH ? AS part').run(place);
+function mergeFile(
+  compacted: Database.Database,
+  name: string,
+  localPath: string,
+  idempotencyTtlMs: number,
+): void {
+  compacted.prepare('ATTACH ? AS part').run(localPath);
   try {
-    const kind = folded.pragma('part.application_id', { simple: true });
-    const version = folded.pragma('part.user_version', { simple: true });
+    const kind = compacted.pragma('part.application_id', { simple: true });
+    const version = compacted.pragma('part.user_version', { simple: true });
     if (kind !== fileKinds.tail || version !== schemaVersion)
       throw new CorruptBackupError(`${name} is no part of a log, or of a later release.`);
-    folded.exec(`BEGIN; ${foldFile}`);
-    folded.prepare(foldReplies).run(rememberMs);
-    folded.exec('COMMIT');
+    compacted.exec(`BEGIN; ${mergeChangesSql}`);
+    compacted.prepare(mergeIdempotencyRecordsSql).run(idempotencyTtlMs);
+    compacted.exec('COMMIT');
   } finally {
     // After a failure the transaction is still open, and the caller discards the entire database.
-    if (!folded.inTransaction) folded.exec('DETACH part');
+    if (!compacted.inTransaction) compacted.exec('DETACH part');
   }
 }

@@ -11,20 +11,24 @@ import { readEntireFile, type BackupTarget } from '../targets/target.js';
  */
 export async function copyRecoveryPoint(
   catalog: BackupCatalog,
-  wanted: RecoveryTarget,
-  to: BackupTarget,
+  request: RecoveryTarget,
+  destination: BackupTarget,
 ): Promise<void> {
-  const instant = await catalog.selectIntact(wanted);
-  const { backup, restorePoint: mark } = instant;
-  const marks = (await catalog.marksOf(instant)).map(({ name }) => name);
+  const point = await catalog.selectIntact(request);
+  const { backup, restorePoint: mark } = point;
+  const restorePoints = (await catalog.loadRestorePoints(point)).map(({ name }) => name);
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.
   const earlier = catalog
-    .marksBeside(backup)
+    .listTimelineRestorePoints(backup)
     .findLast(({ wallMs }) => wallMs <= backupRecoveryPoint(backup).wallMs);
-  const first = earlier ?? catalog.marksBeside(backup)[0];
-  if (mark !== null && first !== undefined) marks.push(first.name);
-  const files = (await catalog.filesOf(instant)).map(({ name }) => name);
-  for (const name of new Set([...files, ...marks, joinTargetPath(backup.directory, manifestFileName)]))
-    await to.put(name, await readEntireFile(catalog.target, name));
+  const first = earlier ?? catalog.listTimelineRestorePoints(backup)[0];
+  if (mark !== null && first !== undefined) restorePoints.push(first.name);
+  const files = (await catalog.listDataFiles(point)).map(({ name }) => name);
+  for (const name of new Set([
+    ...files,
+    ...restorePoints,
+    joinTargetPath(backup.directory, manifestFileName),
+  ]))
+    await destination.put(name, await readEntireFile(catalog.target, name));
 }

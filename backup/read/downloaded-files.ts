@@ -23,7 +23,7 @@ export class CorruptBackupError extends Error {
 
 type HashedFile = Pick<BackupFile, 'name' | 'sha256'>;
 
-function corrupt(name: string): CorruptBackupError {
+function hashMismatchError(name: string): CorruptBackupError {
   return new CorruptBackupError(`${name} is truncated or corrupt: its SHA-256 hash does not match.`);
 }
 
@@ -38,14 +38,18 @@ export async function checkStoredFile(target: BackupTarget, { name, sha256 }: Ha
     if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
     throw new CorruptBackupError(`${name} is missing.`, { cause: error });
   });
-  if (stored !== sha256) throw corrupt(name);
+  if (stored !== sha256) throw hashMismatchError(name);
 }
 
 /**
  * Returns the error to report after reading a file failed. The hash decides whether the file is corrupt: a
  * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
  */
-export async function readFailure(target: BackupTarget, file: HashedFile, error: unknown): Promise<unknown> {
+export async function classifyReadError(
+  target: BackupTarget,
+  file: HashedFile,
+  error: unknown,
+): Promise<unknown> {
   if (error instanceof TargetError && error.kind === 'unreachable') return error;
   try {
     await checkStoredFile(target, file);
@@ -60,28 +64,28 @@ export async function readFailure(target: BackupTarget, file: HashedFile, error:
 }
 
 export class DownloadedFiles {
-  private readonly open = new Map<string, Database.Database>();
+  private readonly databases = new Map<string, Database.Database>();
 
   /**
-   * @param folder - Directory of the files, relative to the target.
-   * @param workFolder - Local directory for downloads, which `close` removes.
+   * @param directory - Directory of the files, relative to the target.
+   * @param workDirectory - Local directory for downloads, which `close` removes.
    */
   constructor(
     private readonly target: BackupTarget,
-    private readonly folder: string,
-    private readonly workFolder: string,
+    private readonly directory: string,
+    private readonly workDirectory: string,
   ) {}
 
   /**
    * Downloads and opens a file, or returns the already open database. @throws CorruptBackupError, TargetError
    */
   async database(file: BackupFile): Promise<Database.Database> {
-    const known = this.open.get(file.name);
-    if (known !== undefined) return known;
+    const cached = this.databases.get(file.name);
+    if (cached !== undefined) return cached;
     const database = new Database(await this.file(file));
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
-    this.open.set(file.name, database);
+    this.databases.set(file.name, database);
     const kind = database.pragma('application_id', { simple: true });
     const version = database.pragma('user_version', { simple: true });
     if (kind !== fileKinds[file.kind] || version !== schemaVersion)
@@ -99,46 +103,46 @@ export class DownloadedFiles {
    * @throws CorruptBackupError, TargetError
    */
   async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
-    const place = this.placeOf(file);
-    await mkdir(this.workFolder, { recursive: true, mode: 0o700 });
-    await this.fetch(file, place);
-    return place;
+    const localPath = this.localPathOf(file);
+    await mkdir(this.workDirectory, { recursive: true, mode: 0o700 });
+    await this.fetch(file, localPath);
+    return localPath;
   }
 
-  private placeOf({ name }: Pick<BackupFile, 'name'>): string {
-    return path.join(this.workFolder, name.replace(/\.gz(\.age)?$/, '').replaceAll('/', '_'));
+  private localPathOf({ name }: Pick<BackupFile, 'name'>): string {
+    return path.join(this.workDirectory, name.replace(/\.gz(\.age)?$/, '').replaceAll('/', '_'));
   }
 
   private async fetch(
     { name, bytes, sha256 }: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>,
-    place: string,
+    localPath: string,
   ): Promise<void> {
     const hash = createHash('sha256');
     let length = 0;
-    const measure = (part: Uint8Array) => {
-      hash.update(part);
-      length += part.length;
+    const measure = (chunk: Uint8Array) => {
+      hash.update(chunk);
+      length += chunk.length;
     };
-    const stored = { name: joinTargetPath(this.folder, name), sha256 };
+    const stored = { name: joinTargetPath(this.directory, name), sha256 };
     try {
       const content = await readDataFile(this.target, stored.name, measure);
-      await pipeline(content, createGunzip(), createWriteStream(place, { mode: 0o600 }));
+      await pipeline(content, createGunzip(), createWriteStream(localPath, { mode: 0o600 }));
     } catch (error) {
-      throw await readFailure(this.target, stored, error);
+      throw await classifyReadError(this.target, stored, error);
     }
-    if (length !== bytes || hash.digest('hex') !== sha256) throw corrupt(stored.name);
+    if (length !== bytes || hash.digest('hex') !== sha256) throw hashMismatchError(stored.name);
   }
 
   /** Closes and deletes the local copy of a file. */
   release(file: Pick<BackupFile, 'name'>): void {
-    this.open.get(file.name)?.close();
-    this.open.delete(file.name);
-    rmSync(this.placeOf(file), { force: true });
+    this.databases.get(file.name)?.close();
+    this.databases.delete(file.name);
+    rmSync(this.localPathOf(file), { force: true });
   }
 
   async close(): Promise<void> {
-    for (const database of this.open.values()) database.close();
-    this.open.clear();
-    await rm(this.workFolder, { recursive: true, force: true });
+    for (const database of this.databases.values()) database.close();
+    this.databases.clear();
+    await rm(this.workDirectory, { recursive: true, force: true });
   }
 }

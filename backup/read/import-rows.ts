@@ -17,63 +17,64 @@ import { valueFields } from '../../platform/value-fields.js';
 export interface KeySelection {
   prefix: Uint8Array;
   /** Time since the backup's recovery point, in milliseconds. */
-  passedMs: number;
+  elapsedMs: number;
   /** The current wall-clock time. */
   wallMs: number;
   /**
    * Called for each key that has expired by now. Such keys are skipped, because an old session or lock must
    * not be revived.
    */
-  ended: () => void;
+  onExpired: () => void;
 }
 
 type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 
 /** Yields the import rows of one partition. Dependent keys follow all other keys. */
-export function* returnedRows(
+export function* toImportRows(
   source: Source,
-  { prefix, passedMs, wallMs, ended }: KeySelection,
+  { prefix, elapsedMs, wallMs, onExpired }: KeySelection,
 ): Generator<RestoredRow, void, undefined> {
   const range = rangeOfPrefix(prefix);
-  const deadlineOf = readDeadlines(source, prefix, expiryRecordKey);
-  const claimOf = readDeadlines(source, prefix, claimKey);
-  const rowOf = (row: StoredRow): RestoredRow => {
+  const expiryOf = indexExpiryRecords(source, prefix, expiryRecordKey);
+  const claimOf = indexExpiryRecords(source, prefix, claimKey);
+  const toImportRow = (row: StoredRow): RestoredRow => {
     const claim = claimOf(row);
-    const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - passedMs : 0;
+    const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - elapsedMs : 0;
     return delayMs > 0
       ? { ...formatRow(row), notBefore: new Date(wallMs + delayMs).toISOString() }
       : formatRow(row);
   };
-  let hasTied = false;
+  let hasDependents = false;
   for (const row of source.rows(range)) {
-    const deadline = deadlineOf(row);
-    const leftMs = deadline === undefined ? null : deadline.at - source.logTime - passedMs;
-    if (deadline?.owner !== undefined) hasTied = true;
-    else if (leftMs === null || !isRuleEnabled('expired-keys-not-restored')) yield rowOf(row);
-    else if (leftMs > 0) yield { ...rowOf(row), ttl: leftMs / 1_000 };
-    else ended();
+    const expiry = expiryOf(row);
+    const remainingMs = expiry === undefined ? null : expiry.at - source.logTime - elapsedMs;
+    if (expiry?.owner !== undefined) hasDependents = true;
+    else if (remainingMs === null || !isRuleEnabled('expired-keys-not-restored')) yield toImportRow(row);
+    else if (remainingMs > 0) yield { ...toImportRow(row), ttl: remainingMs / 1_000 };
+    else onExpired();
   }
-  if (!hasTied) return;
+  if (!hasDependents) return;
   for (const row of source.rows(range)) {
-    const owner = deadlineOf(row)?.owner;
-    if (owner !== undefined) yield { ...rowOf(row), owner: Buffer.from(owner, 'latin1').toString('utf8') };
+    const owner = expiryOf(row)?.owner;
+    if (owner !== undefined)
+      yield { ...toImportRow(row), owner: Buffer.from(owner, 'latin1').toString('utf8') };
   }
 }
 
 /**
  * Returns a function that finds the expiry record of a row. A record for an earlier version does not apply.
  */
-function readDeadlines(
+function indexExpiryRecords(
   source: Source,
   prefix: Uint8Array,
   internalKey: (key: Uint8Array) => Uint8Array,
 ): (row: StoredRow) => ExpiryRecord | undefined {
-  const deadlines = new Map<string, ExpiryRecord>();
+  const records = new Map<string, ExpiryRecord>();
   for (const { key, value } of source.rows(rangeOfPrefix(internalKey(prefix))))
-    deadlines.set(toKeyString(key), parseExpiryRecord(value));
+    records.set(toKeyString(key), parseExpiryRecord(value));
   return ({ key, epoch, seq }) => {
-    const deadline = deadlines.size === 0 ? undefined : deadlines.get(toKeyString(internalKey(key)));
-    return deadline?.version.epoch === epoch && deadline.version.seq === seq ? deadline : undefined;
+    const expiry = records.size === 0 ? undefined : records.get(toKeyString(internalKey(key)));
+    return expiry?.version.epoch === epoch && expiry.version.seq === seq ? expiry : undefined;
   };
 }
 

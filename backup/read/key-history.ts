@@ -36,38 +36,38 @@ type ChangeColumns = [
   logTime: number,
 ];
 
-const filesAtOnce = 4;
+const downloadConcurrency = 4;
 const changesSql = `SELECT epoch, seq, kind, content_type, value, log_time FROM changes
   WHERE partition = ? AND key = ? ORDER BY seq DESC`;
 
 /**
  * Yields the archived versions of a key, newest first, from all timelines that a restore would consider.
  *
- * @param workFolder - A private directory for decrypted files.
+ * @param workDirectory - A private directory for decrypted files.
  * @throws BackupSelectionError; CorruptBackupError on reaching a missing or corrupt file; TargetError
  */
-export async function* archivedVersions(
+export async function* readArchivedVersions(
   catalog: BackupCatalog,
-  wanted: Pick<RecoveryTarget, 'store' | 'defaultStore'>,
+  request: Pick<RecoveryTarget, 'store' | 'defaultStore'>,
   key: Uint8Array,
-  workFolder: string,
+  workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const { timelines } = catalog.scope({ ...wanted, backup: '' });
+  const { timelines } = catalog.scope({ ...request, backup: '' });
   for (const timeline of timelines.sort((a, b) => timelineTimeRange(b).toMs - timelineTimeRange(a).toMs))
-    yield* versionsOfTimeline(catalog, timeline, key, path.join(workFolder, 'history'));
+    yield* readTimelineVersions(catalog, timeline, key, path.join(workDirectory, 'history'));
 }
 
-async function* versionsOfTimeline(
-  { target, readMark }: BackupCatalog,
+async function* readTimelineVersions(
+  { target, readRestorePoint: readMark }: BackupCatalog,
   { directory: folder, restorePoints: marks }: Timeline,
   key: Uint8Array,
-  workFolder: string,
+  workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const fetched = new DownloadedFiles(target, logArchiveDirectory(folder), workFolder);
+  const downloads = new DownloadedFiles(target, logArchiveDirectory(folder), workDirectory);
   let lastSeq = Infinity;
   try {
-    for await (const { content: mark } of readRestorePointsBackward(marks, readMark)) {
-      const found = await versionsIn(mark, key, fetched);
+    for await (const { content: restorePoint } of readRestorePointsBackward(marks, readMark)) {
+      const found = await readVersions(restorePoint, key, downloads);
       for (const version of found) {
         // Files can overlap, so skip duplicates.
         if (version.seq < lastSeq) yield version;
@@ -75,28 +75,28 @@ async function* versionsOfTimeline(
       }
     }
   } finally {
-    await fetched.close();
+    await downloads.close();
   }
 }
 
-async function versionsIn(
+async function readVersions(
   { partitions, files }: RestorePoint,
   key: Uint8Array,
-  fetched: DownloadedFiles,
+  downloads: DownloadedFiles,
 ): Promise<ArchivedVersion[]> {
   const partition = partitionOf(key, partitions.length);
-  const own = files.filter((file) => file.partitions.includes(partition));
+  const partitionFiles = files.filter((file) => file.partitions.includes(partition));
   const versions: ArchivedVersion[] = [];
-  const fetch = async (file: ArchivedLogFile) => ({ file, place: await fetched.file(file) });
-  for await (const { file, place } of prefetch(own, filesAtOnce, fetch)) {
-    const database = new Database(place, { readonly: true });
+  const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
+  for await (const { file, localPath } of prefetch(partitionFiles, downloadConcurrency, fetch)) {
+    const database = new Database(localPath, { readonly: true });
     const changes = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw();
     const rows = changes.all(partition, key);
     // The log entry of an expiring version also writes the key's expiry record.
     const records = changes.all(partition, expiryRecordKey(key)).filter(([, , kind]) => kind === 'put');
     const expiring = new Set(records.map(([, seq]) => seq));
     database.close();
-    fetched.release(file);
+    downloads.release(file);
     for (const [epoch, seq, kind, contentType, value, logTimeMs] of rows)
       versions.push({
         epoch,

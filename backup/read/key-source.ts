@@ -6,11 +6,11 @@ import { formatRecoveryPoint, type RecoveryPointRef } from '../../core/backup/re
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { hasHashTag, partitionOf } from '../../core/ring/hash.js';
 import { BackupCatalog } from './backup-catalog.js';
-import { KeyReaderFailure, type KeyPart, type RestoredRow } from '../restore-keys.js';
+import { KeyReaderError, type KeyBatch, type RestoredRow } from '../restore-keys.js';
 import { openTarget, openTargetAt } from '../targets/open-target.js';
 import { TargetError } from '../targets/target.js';
 import { PointInTimeReader } from './point-in-time.js';
-import { returnedRows } from './import-rows.js';
+import { toImportRows } from './import-rows.js';
 
 /** Selects the recovery point and the keys to read. */
 export interface KeyReaderTask {
@@ -26,7 +26,7 @@ export interface KeyReaderTask {
    * Verifies the hashes of all required files before the first key is returned, so that corruption cannot
    * cause a partial restore.
    */
-  checksFirst?: boolean;
+  verifyFirst?: boolean;
   /** Backup ID; '' selects the latest complete backup. */
   backup: string;
   /** Target time for point-in-time recovery, or null. The latest recovery point at or before it is used. */
@@ -34,9 +34,9 @@ export interface KeyReaderTask {
   /** Only keys with this prefix are read. */
   prefix: string;
   /** Number of partitions to skip because they have already been restored. */
-  from: number;
+  skipPartitions: number;
   /** A private directory for decrypted files. */
-  workFolder: string;
+  workDirectory: string;
 }
 
 /** Describes the selected recovery point. */
@@ -47,7 +47,7 @@ export interface SelectedSource {
   /** The recovery point; null if the backup has no consistent cut. */
   instantMs: number | null;
   /** The directory of the backup within the target. */
-  folder: string;
+  directory: string;
   /** Whether the log archive is replayed on top of the backup. */
   hasLog: boolean;
   /** Number of partitions to read. */
@@ -58,13 +58,13 @@ export interface SelectedSource {
  * Maximum number of rows per batch. Batches are small, so that decoding one does not delay a worker's
  * clients.
  */
-const rowsMax = 500;
-const lengthMax = 2 ** 18;
+const maxBatchRows = 500;
+const maxBatchLength = 2 ** 18;
 
 export class KeySource {
   private constructor(
     private readonly catalog: BackupCatalog,
-    private readonly instant: RecoveryPointRef,
+    private readonly point: RecoveryPointRef,
     private readonly store: PointInTimeReader,
     private readonly task: KeyReaderTask,
     private readonly partitions: readonly number[],
@@ -75,7 +75,7 @@ export class KeySource {
    * Selects and opens the recovery point of a task.
    *
    * @param wall - Returns the time in milliseconds since the Unix epoch.
-   * @throws {@link KeyReaderFailure} if no recovery point matches, or the backup cannot be read.
+   * @throws {@link KeyReaderError} if no recovery point matches, or the backup cannot be read.
    */
   static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
     try {
@@ -90,64 +90,69 @@ export class KeySource {
       ? openTargetAt(task.target)
       : openTarget(task.target));
     const catalog = await BackupCatalog.open(target);
-    const needed = ({ backup }: RecoveryPointRef) => partitionsOf(backup.manifest, Buffer.from(task.prefix));
-    const instant = await catalog.selectIntact(requestOf(task), async (point) => {
-      if (task.checksFirst !== true) return;
+    const needed = ({ backup }: RecoveryPointRef) =>
+      partitionsForPrefix(backup.manifest, Buffer.from(task.prefix));
+    const point = await catalog.selectIntact(toRecoveryTarget(task), async (point) => {
+      if (task.verifyFirst !== true) return;
       await catalog.checkKeys(point);
       await catalog.checkFiles(point, needed(point));
     });
-    const partitions = needed(instant);
-    const store = await PointInTimeReader.open(target, formatRecoveryPoint(instant), task.workFolder, {
+    const partitions = needed(point);
+    const store = await PointInTimeReader.open(target, formatRecoveryPoint(point), task.workDirectory, {
       partitions,
     });
-    return new KeySource(catalog, instant, store, task, partitions, wall);
+    return new KeySource(catalog, point, store, task, partitions, wall);
   }
 
   get found(): SelectedSource {
     const { id, clusterId, mark } = this.store.manifest;
     const instantMs = mark === null ? null : this.store.instantMs;
-    const [folder, hasLog] = [this.instant.backup.directory, this.instant.restorePoint !== null];
-    return { id, clusterId, instantMs, folder, hasLog, partitions: this.partitions.length };
+    const [directory, hasLog] = [this.point.backup.directory, this.point.restorePoint !== null];
+    return { id, clusterId, instantMs, directory, hasLog, partitions: this.partitions.length };
   }
 
   /**
    * Yields the keys in batches, at least one per partition to report progress.
    *
-   * @throws {@link KeyReaderFailure} if the backup is corrupt or cannot be read.
+   * @throws {@link KeyReaderError} if the backup is corrupt or cannot be read.
    */
-  async *parts(): AsyncGenerator<KeyPart, void, undefined> {
+  async *batches(): AsyncGenerator<KeyBatch, void, undefined> {
     try {
-      yield* this.readParts();
+      yield* this.readBatches();
     } catch (error) {
-      const explained = this.catalog.explain(error, requestOf(this.task), formatRecoveryPoint(this.instant));
+      const explained = this.catalog.explainError(
+        error,
+        toRecoveryTarget(this.task),
+        formatRecoveryPoint(this.point),
+      );
       throw toReaderFailure(await explained.catch((cause: unknown) => cause));
     }
   }
 
-  private async *readParts(): AsyncGenerator<KeyPart, void, undefined> {
-    let ended = 0;
+  private async *readBatches(): AsyncGenerator<KeyBatch, void, undefined> {
+    let expired = 0;
     for (const [index, partition] of this.partitions.entries()) {
-      if (index < this.task.from) continue;
+      if (index < this.task.skipPartitions) continue;
       const source = await this.store.partition(partition);
-      const wanted = {
+      const selection = {
         prefix: Buffer.from(this.task.prefix),
         // Measured per partition, so that the duration of a restore does not extend TTLs.
-        passedMs: Math.max(0, this.wall() - this.store.instantMs),
+        elapsedMs: Math.max(0, this.wall() - this.store.instantMs),
         wallMs: this.wall(),
-        ended: () => void (ended += 1),
+        onExpired: () => void (expired += 1),
       };
       try {
         let rows: RestoredRow[] = [];
         let length = 0;
-        for (const row of returnedRows(source, wanted)) {
+        for (const row of toImportRows(source, selection)) {
           rows.push(row);
           length += row.key.length + (row.value ?? row.valueBase64 ?? '').length;
-          if (rows.length < rowsMax && length < lengthMax) continue;
-          yield { rows, done: index, ended };
-          [rows, length, ended] = [[], 0, 0];
+          if (rows.length < maxBatchRows && length < maxBatchLength) continue;
+          yield { rows, completedPartitions: index, expired };
+          [rows, length, expired] = [[], 0, 0];
         }
-        yield { rows, done: index + 1, ended };
-        ended = 0;
+        yield { rows, completedPartitions: index + 1, expired };
+        expired = 0;
       } finally {
         source.close();
       }
@@ -159,12 +164,12 @@ export class KeySource {
   }
 }
 
-function toReaderFailure(cause: unknown): KeyReaderFailure {
+function toReaderFailure(cause: unknown): KeyReaderError {
   const isTransient = cause instanceof TargetError && cause.kind !== 'missing';
-  return new KeyReaderFailure((cause as Error).message, isTransient, { cause });
+  return new KeyReaderError((cause as Error).message, isTransient, { cause });
 }
 
-function requestOf({
+function toRecoveryTarget({
   store,
   defaultStore = '',
   backup,
@@ -184,7 +189,7 @@ function requestOf({
  * Returns the partitions that can contain keys with a prefix. A prefix with a hash tag maps to a single
  * partition.
  */
-function partitionsOf({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
+function partitionsForPrefix({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
   const all = partitions.map(({ partition }) => partition);
   if (!hasHashTag(prefix)) return all;
   const only = partitionOf(prefix, partitionCount);

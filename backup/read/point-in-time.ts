@@ -20,58 +20,58 @@ export interface PointInTimeReaderOptions {
   /** Partitions that will be read. Defaults to all. */
   partitions?: readonly number[];
   /** Retention time of idempotency records, in milliseconds. Defaults to one hour. */
-  rememberMs?: number;
+  idempotencyTtlMs?: number;
 }
 
-const usualRememberMs = 3_600_000;
+const defaultIdempotencyTtlMs = 3_600_000;
 
 export class PointInTimeReader {
-  private folded: Promise<Database.Database> | null = null;
+  private compacted: Promise<Database.Database> | null = null;
 
   private constructor(
     private readonly reader: BackupReader,
     /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
-    private readonly mark: RestorePoint | null,
-    private readonly fold: (to: RestorePoint) => Promise<Database.Database>,
+    private readonly restorePoint: RestorePoint | null,
+    private readonly compact: (to: RestorePoint) => Promise<Database.Database>,
   ) {}
 
   /**
-   * Opens the recovery point `instant`, as written by `formatRecoveryPoint`. @throws CorruptBackupError, TargetError
+   * Opens the recovery point `point`, as written by `formatRecoveryPoint`. @throws CorruptBackupError, TargetError
    */
   static async open(
     target: BackupTarget,
-    instant: string,
-    workFolder: string,
-    { partitions, rememberMs = usualRememberMs }: PointInTimeReaderOptions = {},
+    point: string,
+    workDirectory: string,
+    { partitions, idempotencyTtlMs = defaultIdempotencyTtlMs }: PointInTimeReaderOptions = {},
   ): Promise<PointInTimeReader> {
-    const { directory: folder, restorePoint: name } = restorable.parseRecoveryPoint(instant);
-    const reader = await BackupReader.open(target, folder, workFolder);
+    const { directory: folder, restorePoint: name } = restorable.parseRecoveryPoint(point);
+    const reader = await BackupReader.open(target, folder, workDirectory);
     const { manifest: backup } = reader;
-    const life = restorable.parentTimelineDirectory(folder);
-    const read = (mark: { name: string }) => requireRestorePoint(target, mark);
+    const timeline = restorable.parentTimelineDirectory(folder);
+    const read = (restorePoint: { name: string }) => requireRestorePoint(target, restorePoint);
     const chain =
       name === null
         ? []
-        : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, life), read);
-    const marks = chain.map(({ content }) => content);
-    return new PointInTimeReader(reader, marks[0] ?? null, (to) => {
-      const wanted = partitions === undefined ? null : new Set(partitions);
+        : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, timeline), read);
+    const restorePoints = chain.map(({ content }) => content);
+    return new PointInTimeReader(reader, restorePoints[0] ?? null, (to) => {
+      const requested = partitions === undefined ? null : new Set(partitions);
       return compactLog(
         target,
-        { folder: life, to, marks, backup, partitions: wanted, rememberMs },
-        workFolder,
+        { directory: timeline, to, restorePoints, backup, partitions: requested, idempotencyTtlMs },
+        workDirectory,
       );
     });
   }
 
   get instantMs(): number {
     const { mark, endedAtMs } = this.manifest;
-    return this.mark?.wallMs ?? mark?.wallMs ?? endedAtMs;
+    return this.restorePoint?.wallMs ?? mark?.wallMs ?? endedAtMs;
   }
 
   /** Upper bound of all epochs allocated before the recovery point. */
   get highestEpoch(): number {
-    return Math.max(this.manifest.highestEpoch, this.mark?.highestEpoch ?? 0);
+    return Math.max(this.manifest.highestEpoch, this.restorePoint?.highestEpoch ?? 0);
   }
 
   /** Manifest of the base backup. */
@@ -85,16 +85,16 @@ export class PointInTimeReader {
    * @throws CorruptBackupError, TargetError
    */
   async partition(partition: number): Promise<RestoredPartition> {
-    const { mark } = this;
-    if (mark === null) return this.reader.partition(partition);
-    this.folded ??= this.fold(mark);
-    const tail = await this.folded;
-    const [epoch = 0, seq = 0] = mark.partitions[partition] ?? [];
+    const { restorePoint } = this;
+    if (restorePoint === null) return this.reader.partition(partition);
+    this.compacted ??= this.compact(restorePoint);
+    const tail = await this.compacted;
+    const [epoch = 0, seq = 0] = restorePoint.partitions[partition] ?? [];
     return this.reader.partition(partition, { position: { partition, epoch, seq }, tail });
   }
 
   async close(): Promise<void> {
-    await this.folded?.then(closeCompactedLog, () => undefined);
+    await this.compacted?.then(closeCompactedLog, () => undefined);
     await this.reader.close();
   }
 }
@@ -106,10 +106,10 @@ export class PointInTimeReader {
  */
 export async function openPointInTime(
   target: BackupTarget,
-  wanted: RecoveryTarget,
-  workFolder: string,
+  requested: RecoveryTarget,
+  workDirectory: string,
   options: PointInTimeReaderOptions = {},
 ): Promise<PointInTimeReader> {
-  const instant = await (await BackupCatalog.open(target)).selectIntact(wanted);
-  return PointInTimeReader.open(target, restorable.formatRecoveryPoint(instant), workFolder, options);
+  const point = await (await BackupCatalog.open(target)).selectIntact(requested);
+  return PointInTimeReader.open(target, restorable.formatRecoveryPoint(point), workDirectory, options);
 }

@@ -18,9 +18,9 @@ export interface LoadedRestorePoint extends RestorePointFile {
   content: RestorePoint;
 }
 
-const readAtOnce = 16;
+const readConcurrency = 16;
 /** Limits the reads for an archive with very many gaps. Older ranges are ignored. */
-const stretchesMax = 1_000;
+const maxLogRanges = 1_000;
 
 /** Returns the number and time in a restore point's file name, or null for any other file. */
 export function parseRestorePointFile(name: string): RestorePointFile | null {
@@ -30,16 +30,19 @@ export function parseRestorePointFile(name: string): RestorePointFile | null {
 }
 
 /** Sorts restore points in place, oldest first. */
-export function sortRestorePoints(marks: RestorePointFile[]): RestorePointFile[] {
-  return marks.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
+export function sortRestorePoints(restorePoints: RestorePointFile[]): RestorePointFile[] {
+  return restorePoints.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
 }
 
 /** Lists the restore points of a timeline directory, oldest first. @throws TargetError */
-export async function listRestorePoints(target: BackupTarget, folder: string): Promise<RestorePointFile[]> {
+export async function listRestorePoints(
+  target: BackupTarget,
+  directory: string,
+): Promise<RestorePointFile[]> {
   const found: RestorePointFile[] = [];
-  for await (const { name } of target.list(`${logArchiveDirectory(folder)}/marks/`)) {
-    const mark = parseRestorePointFile(name);
-    if (mark !== null) found.push(mark);
+  for await (const { name } of target.list(`${logArchiveDirectory(directory)}/marks/`)) {
+    const restorePoint = parseRestorePointFile(name);
+    if (restorePoint !== null) found.push(restorePoint);
   }
   return sortRestorePoints(found);
 }
@@ -49,9 +52,10 @@ export async function readRestorePoint(
   target: BackupTarget,
   { name }: Pick<RestorePointFile, 'name'>,
 ): Promise<RestorePoint> {
-  const mark = parseRestorePoint((await readEntireFile(target, name)).toString());
+  const restorePoint = parseRestorePoint((await readEntireFile(target, name)).toString());
   const named = parseRestorePointFile(name);
-  if (named?.number === mark.number && named.wallMs === Math.trunc(mark.wallMs)) return mark;
+  if (named?.number === restorePoint.number && named.wallMs === Math.trunc(restorePoint.wallMs))
+    return restorePoint;
   throw new InvalidMetadataError('The mark does not match its file name.');
 }
 
@@ -76,10 +80,10 @@ export async function requireRestorePoint(
 }
 
 /**
- * Returns the contiguous log ranges of a timeline directory. See {@link contiguousLogRanges}. @throws TargetError
+ * Returns the contiguous log ranges of a timeline directory. See {@link readLogRanges}. @throws TargetError
  */
-export async function findLogRanges(target: BackupTarget, folder: string): Promise<ContiguousLogRange[]> {
-  return contiguousLogRanges(target, folder, await listRestorePoints(target, folder));
+export async function findLogRanges(target: BackupTarget, directory: string): Promise<ContiguousLogRange[]> {
+  return readLogRanges(target, directory, await listRestorePoints(target, directory));
 }
 
 /**
@@ -88,83 +92,86 @@ export async function findLogRanges(target: BackupTarget, folder: string): Promi
  *
  * @throws TargetError
  */
-export async function contiguousLogRanges(
+export async function readLogRanges(
   target: BackupTarget,
-  folder: string,
-  marks: readonly RestorePointFile[],
+  directory: string,
+  restorePoints: readonly RestorePointFile[],
 ): Promise<ContiguousLogRange[]> {
-  const left = [...marks];
-  const stretches: ContiguousLogRange[] = [];
-  while (stretches.length < stretchesMax) {
-    const newest = left.at(-1);
+  const remaining = [...restorePoints];
+  const ranges: ContiguousLogRange[] = [];
+  while (ranges.length < maxLogRanges) {
+    const newest = remaining.at(-1);
     if (newest === undefined) break;
     try {
       const last = await requireRestorePoint(target, newest);
-      const begins = left.findIndex(({ number }) => number >= last.first);
-      stretches.push({ directory: folder, restorePoints: left.splice(begins), last });
+      const startIndex = remaining.findIndex(({ number }) => number >= last.first);
+      ranges.push({ directory, restorePoints: remaining.splice(startIndex), last });
     } catch (error) {
       if (!(error instanceof CorruptBackupError)) throw error;
-      left.pop();
+      remaining.pop();
     }
   }
-  return stretches;
+  return ranges;
 }
 
 /**
  * Reads consecutive restore points, newest first.
  *
- * @param marks - Oldest first. A number occurs twice if its write was retried.
+ * @param restorePoints - Oldest first. A number occurs twice if its write was retried.
  * @throws CorruptBackupError if a restore point is corrupt or a number is missing; TargetError
  */
 export async function* readRestorePointsBackward(
-  marks: readonly RestorePointFile[],
-  read: (mark: RestorePointFile) => Promise<RestorePoint>,
+  restorePoints: readonly RestorePointFile[],
+  read: (restorePoint: RestorePointFile) => Promise<RestorePoint>,
 ): AsyncGenerator<LoadedRestorePoint, void, undefined> {
   let later: LoadedRestorePoint | undefined;
-  const readOne = async (mark: RestorePointFile) => ({ ...mark, content: await read(mark) });
-  for await (const mark of prefetch([...marks].reverse(), readAtOnce, readOne)) {
-    if (later !== undefined && mark.number < later.number - 1 && later.number > later.content.first)
-      throw missingBefore(later);
-    later = mark;
-    yield mark;
+  const readOne = async (restorePoint: RestorePointFile) => ({
+    ...restorePoint,
+    content: await read(restorePoint),
+  });
+  for await (const restorePoint of prefetch([...restorePoints].reverse(), readConcurrency, readOne)) {
+    if (later !== undefined && restorePoint.number < later.number - 1 && later.number > later.content.first)
+      throw missingPredecessorError(later);
+    later = restorePoint;
+    yield restorePoint;
   }
 }
 
-function missingBefore({ name }: RestorePointFile): CorruptBackupError {
+function missingPredecessorError({ name }: RestorePointFile): CorruptBackupError {
   return new CorruptBackupError(`The mark that precedes ${name} is missing.`);
 }
 
 /**
  * Returns the restore points whose files roll a backup forward to `to`, newest first.
  *
- * @param named - All restore points of the timeline, oldest first.
+ * @param timelinePoints - All restore points of the timeline, oldest first.
  * @throws CorruptBackupError if one of them is missing, corrupt or from another timeline; TargetError
  */
 export async function restorePointsAfterBackup(
   backup: Manifest,
   to: Pick<RestorePointFile, 'name'>,
-  named: readonly RestorePointFile[],
-  read: (mark: Pick<RestorePointFile, 'name'>) => Promise<RestorePoint>,
+  timelinePoints: readonly RestorePointFile[],
+  read: (restorePoint: Pick<RestorePointFile, 'name'>) => Promise<RestorePoint>,
 ): Promise<LoadedRestorePoint[]> {
   const last = await read(to);
   const problem = checkBackupFormat(to.name, last);
   if (problem !== null) throw new CorruptBackupError(problem);
   if (!coversRestorePoint(backup, last))
     throw new CorruptBackupError(`The log does not lead from backup ${backup.id} to ${to.name}.`);
-  const own = named.slice(0, named.findIndex(({ name }) => name === to.name) + 1);
-  const marks: LoadedRestorePoint[] = [];
-  for await (const mark of readRestorePointsBackward(
-    own.filter(({ number }) => number >= last.first),
+  const upToTarget = timelinePoints.slice(0, timelinePoints.findIndex(({ name }) => name === to.name) + 1);
+  const restorePoints: LoadedRestorePoint[] = [];
+  for await (const restorePoint of readRestorePointsBackward(
+    upToTarget.filter(({ number }) => number >= last.first),
     read,
   )) {
-    if (!belongsToTimeline(mark.content, backup))
-      throw new CorruptBackupError(`The mark ${mark.name} belongs to another cluster or timeline.`);
-    marks.push(mark);
+    if (!belongsToTimeline(restorePoint.content, backup))
+      throw new CorruptBackupError(`The mark ${restorePoint.name} belongs to another cluster or timeline.`);
+    restorePoints.push(restorePoint);
     // This restore point is still needed: its files may extend beyond its positions.
-    if (isCoveredByBackup(mark.content, backup)) return marks;
+    if (isCoveredByBackup(restorePoint.content, backup)) return restorePoints;
   }
-  const oldest = marks.at(-1);
+  const oldest = restorePoints.at(-1);
   if (oldest === undefined) throw new CorruptBackupError(`The mark ${to.name} is missing.`);
-  if (oldest.number > last.first) throw missingBefore(oldest);
-  return marks;
+  if (oldest.number > last.first) throw missingPredecessorError(oldest);
+  return restorePoints;
 }

@@ -23,7 +23,7 @@ type ChangeColumns = [
   value: Uint8Array,
   kind: 'put' | 'delete',
 ];
-type ReplyColumns = [
+type IdempotencyColumns = [
   seq: number,
   epoch: number,
   idempotencyKey: string,
@@ -35,8 +35,8 @@ type ReplyColumns = [
 ];
 
 /** The range of all keys, including internal keys, which start with a zero byte. */
-const allNames: KeyRange = { start: Uint8Array.of(0), end: null };
-const replyColumns = 'seq, epoch, idempotency_key, kind, created, digest, log_time, result';
+const allKeys: KeyRange = { start: Uint8Array.of(0), end: null };
+const idempotencyColumns = 'seq, epoch, idempotency_key, kind, created, digest, log_time, result';
 
 export class RestoredPartition {
   readonly partition: number;
@@ -45,42 +45,42 @@ export class RestoredPartition {
   /** Log time of the latest entry. */
   readonly logTime: number;
   /** The latest change of each key that was written after `baseSeq`. */
-  private readonly newest: Database.Database;
+  private readonly latestChanges: Database.Database;
   /** Position at which the first file was read. The tail contains every entry after it. */
   private readonly baseSeq: number;
 
   /**
-   * @param parts - The partition's row files, in order.
+   * @param rowFiles - The partition's row files, in order.
    * @param tails - The tail files of all workers that archived the partition.
-   * @param closed - Called by `close` to release the row files.
+   * @param onClose - Called by `close` to release the row files.
    * @throws CorruptBackupError if entries between the rows and the cut are missing.
    */
   constructor(
     { partition, epoch, seq }: CutPosition,
-    private readonly parts: readonly Database.Database[],
+    private readonly rowFiles: readonly Database.Database[],
     private readonly tails: readonly Database.Database[],
-    private readonly closed: () => void,
+    private readonly onClose: () => void,
   ) {
     this.partition = partition;
     this.epoch = epoch;
     this.seq = seq;
-    const positions = parts.map((part) => this.about(part));
+    const positions = rowFiles.map((rowFile) => this.readPosition(rowFile));
     const [first] = positions;
     if (first === undefined || positions.some((position) => position.seq > seq))
       throw new CorruptBackupError(
         `The rows of partition ${partition} are missing, or newer than the backup.`,
       );
     this.baseSeq = first.seq;
-    this.proveWhole();
+    this.assertNoGaps();
     // An unnamed SQLite database spills to disk when it grows, and is deleted when it is closed.
-    this.newest = new Database('');
-    this.newest.pragma('journal_mode = OFF');
-    this.newest.pragma('synchronous = OFF');
-    this.logTime = Math.max(first.logTime, this.gatherNewest());
+    this.latestChanges = new Database('');
+    this.latestChanges.pragma('journal_mode = OFF');
+    this.latestChanges.pragma('synchronous = OFF');
+    this.logTime = Math.max(first.logTime, this.loadLatestChanges());
   }
 
-  private about(part: Database.Database): { seq: number; logTime: number } {
-    const found = part
+  private readPosition(rowFile: Database.Database): { seq: number; logTime: number } {
+    const found = rowFile
       .prepare<[], [partition: number, seq: number, logTime: number]>(
         'SELECT partition, seq, log_time FROM about',
       )
@@ -92,7 +92,7 @@ export class RestoredPartition {
   }
 
   /** Verifies that the tails contain every entry between `baseSeq` and the cut. */
-  private proveWhole(): void {
+  private assertNoGaps(): void {
     const sql = 'SELECT after_seq, through_seq FROM ranges WHERE partition = ?';
     const ranges = this.tails.flatMap((tail) =>
       tail.prepare<[number], [after: number, through: number]>(sql).raw().all(this.partition),
@@ -106,19 +106,19 @@ export class RestoredPartition {
     }
   }
 
-  /** Fills `newest` from the tails, and returns the highest log time found. */
-  private gatherNewest(): number {
-    this.newest.exec(
+  /** Fills `latestChanges` from the tails, and returns the highest log time found. */
+  private loadLatestChanges(): number {
+    this.latestChanges.exec(
       'CREATE TABLE newest (key BLOB PRIMARY KEY, epoch INTEGER, seq INTEGER, content_type TEXT, value BLOB, kind TEXT)',
     );
-    const put = this.newest.prepare(
+    const put = this.latestChanges.prepare(
       `INSERT INTO newest VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (key) DO UPDATE
        SET epoch = excluded.epoch, seq = excluded.seq, content_type = excluded.content_type,
          value = excluded.value, kind = excluded.kind
        WHERE excluded.seq > newest.seq`,
     );
     let logTime = 0;
-    this.newest.exec('BEGIN');
+    this.latestChanges.exec('BEGIN');
     for (const tail of this.tails) {
       const changes = tail
         .prepare<[number, number, number], [...ChangeColumns, number]>(
@@ -135,20 +135,20 @@ export class RestoredPartition {
         logTime = Math.max(logTime, time);
       }
     }
-    this.newest.exec('COMMIT');
+    this.latestChanges.exec('COMMIT');
     return logTime;
   }
 
   /**
    * Yields each key in the range once: by default all keys, including internal ones. @throws CorruptBackupError
    */
-  *rows({ start, end }: KeyRange = allNames): Iterable<StoredRow> {
+  *rows({ start, end }: KeyRange = allKeys): Iterable<StoredRow> {
     const { partition } = this;
     const range = [start, end ?? keyspaceEnd] as const;
-    const isChanged = this.newest.prepare<[Uint8Array]>('SELECT 1 FROM newest WHERE key = ?');
-    const hasChanges = this.newest.prepare('SELECT 1 FROM newest LIMIT 1').get() !== undefined;
-    for (const part of this.parts) {
-      for (const found of new BulkRowReader(part).range({ start, end })) {
+    const isChanged = this.latestChanges.prepare<[Uint8Array]>('SELECT 1 FROM newest WHERE key = ?');
+    const hasChanges = this.latestChanges.prepare('SELECT 1 FROM newest LIMIT 1').get() !== undefined;
+    for (const rowFile of this.rowFiles) {
+      for (const found of new BulkRowReader(rowFile).range({ start, end })) {
         const { epoch, seq, contentType, checksum, keyBytes, content } = found;
         const key = content.subarray(0, keyBytes);
         if (hasChanges && isChanged.get(key) !== undefined) continue;
@@ -157,7 +157,7 @@ export class RestoredPartition {
         yield { key, epoch, seq, contentType, value: content.subarray(keyBytes), checksum };
       }
     }
-    const changes = this.newest
+    const changes = this.latestChanges
       .prepare<[Uint8Array, Uint8Array], ChangeColumns>(
         `SELECT key, epoch, seq, content_type, value, kind FROM newest
          WHERE kind = 'put' AND key >= ? AND key < ? ORDER BY key`,
@@ -170,18 +170,20 @@ export class RestoredPartition {
   }
 
   /** Yields the idempotency records, including expired ones, which the table evicts later. */
-  *replies(): Iterable<StoredIdempotencyRecord> {
-    const [first] = this.parts;
-    const before = first?.prepare<[], ReplyColumns>(`SELECT ${replyColumns} FROM replies ORDER BY seq`).raw();
+  *idempotencyRecords(): Iterable<StoredIdempotencyRecord> {
+    const [first] = this.rowFiles;
+    const before = first
+      ?.prepare<[], IdempotencyColumns>(`SELECT ${idempotencyColumns} FROM replies ORDER BY seq`)
+      .raw();
     let lastSeq = 0;
     for (const columns of before?.iterate() ?? []) {
       lastSeq = columns[0];
-      yield this.replyOf(columns);
+      yield this.toIdempotencyRecord(columns);
     }
     const later = this.tails.flatMap((tail) =>
       tail
-        .prepare<[number, number, number], ReplyColumns>(
-          `SELECT ${replyColumns} FROM replies WHERE partition = ? AND seq > ? AND seq <= ? ORDER BY seq`,
+        .prepare<[number, number, number], IdempotencyColumns>(
+          `SELECT ${idempotencyColumns} FROM replies WHERE partition = ? AND seq > ? AND seq <= ? ORDER BY seq`,
         )
         .raw()
         .all(this.partition, this.baseSeq, this.seq),
@@ -190,19 +192,19 @@ export class RestoredPartition {
       // Files from two workers can contain the same record.
       if (columns[0] <= lastSeq) continue;
       lastSeq = columns[0];
-      yield this.replyOf(columns);
+      yield this.toIdempotencyRecord(columns);
     }
   }
 
-  private replyOf(columns: ReplyColumns): StoredIdempotencyRecord {
+  private toIdempotencyRecord(columns: IdempotencyColumns): StoredIdempotencyRecord {
     const [seq, epoch, idempotencyKey, kind, created, digest, logTime, result] = columns;
     const plain = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
-    const reply = result === null ? plain : { ...plain, result: Buffer.from(result).toString('latin1') };
-    return { ...reply, checksum: idempotencyRecordChecksum(this.partition, reply) };
+    const record = result === null ? plain : { ...plain, result: Buffer.from(result).toString('latin1') };
+    return { ...record, checksum: idempotencyRecordChecksum(this.partition, record) };
   }
 
   close(): void {
-    this.newest.close();
-    this.closed();
+    this.latestChanges.close();
+    this.onClose();
   }
 }

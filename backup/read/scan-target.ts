@@ -31,30 +31,34 @@ export async function scanTarget(target: BackupTarget, prefix = ''): Promise<Sca
   const pointedTo = await followPointers(target, listing, warnings);
   const backups: StoredBackup[] = [];
   const unreadable: UnreadableBackup[] = [];
-  const marks = new Map<string, RestorePointFile[]>();
-  for (const [folder, files] of listing) {
-    const found = [...files].flatMap((name) => parseRestorePointFile(`${folder}/${name}`) ?? []);
+  const restorePoints = new Map<string, RestorePointFile[]>();
+  for (const [directory, files] of listing) {
+    const found = [...files].flatMap((name) => parseRestorePointFile(`${directory}/${name}`) ?? []);
     const isLog =
-      found.length > 0 && folder === `${names.logArchiveDirectory(parentTimelineDirectory(folder))}/marks`;
-    const isBackup = files.has(names.manifestFileName) && looksLikeBackup(folder, files);
+      found.length > 0 &&
+      directory === `${names.logArchiveDirectory(parentTimelineDirectory(directory))}/marks`;
+    const isBackup = files.has(names.manifestFileName) && looksLikeBackup(directory, files);
     if (!isBackup && !files.has(names.expiredManifestFileName) && [...files].some(names.isDataFileName))
       warnings.push(
-        `skipped ${folder}: it has no manifest, so the backup is running, was interrupted or is damaged`,
+        `skipped ${directory}: it has no manifest, so the backup is running, was interrupted or is damaged`,
       );
     if (!isLog && !isBackup) continue;
-    if (folder !== '.' && !names.isSafePath(folder)) {
-      warnings.push(`skipped ${folder}: directory names may contain only letters, digits, "_", "." and "-"`);
+    if (directory !== '.' && !names.isSafePath(directory)) {
+      warnings.push(
+        `skipped ${directory}: directory names may contain only letters, digits, "_", "." and "-"`,
+      );
     } else if (isLog) {
-      marks.set(parentTimelineDirectory(folder), sortRestorePoints(found));
+      restorePoints.set(parentTimelineDirectory(directory), sortRestorePoints(found));
     } else {
-      const backup = await readBackup(target, folder, files, pointedTo.has(folder));
+      const backup = await readBackup(target, directory, files, pointedTo.has(directory));
       if (backup !== null && 'manifest' in backup) backups.push(backup);
-      else if (backup !== null && isCertainlyBackup(folder, files)) unreadable.push(backup);
-      else if (backup !== null) warnings.push(`skipped ${folder}: it has no backup files or usable manifest`);
+      else if (backup !== null && isCertainlyBackup(directory, files)) unreadable.push(backup);
+      else if (backup !== null)
+        warnings.push(`skipped ${directory}: it has no backup files or usable manifest`);
     }
   }
   backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
-  return { backups, unreadable, restorePoints: marks, warnings };
+  return { backups, unreadable, restorePoints, warnings };
 }
 
 function addFile(listing: Listing, name: string): void {
@@ -67,7 +71,7 @@ async function followPointers(
   listing: Listing,
   warnings: string[],
 ): Promise<Set<string>> {
-  const folders = new Set<string>();
+  const directories = new Set<string>();
   for (const [timeline, files] of [...listing]) {
     for (const kind of ['backup', 'mark'] as const) {
       const pointer = names.joinTargetPath(timeline, names.pointerFileNames[kind]);
@@ -77,56 +81,56 @@ async function followPointers(
         warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind} cannot be detected`);
         continue;
       }
-      const folder = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
-      if (isOutdated(listing, kind, folder, name)) continue;
+      const directory = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
+      if (isOutdated(listing, kind, directory, name)) continue;
       const file = kind === 'backup' ? names.manifestFileName : name;
       // A running cluster may have written several files since the directory was listed.
-      if (listing.get(folder)?.has(file) !== true)
-        for await (const found of target.list(`${folder}/`)) addFile(listing, found.name);
-      addFile(listing, `${folder}/${file}`);
-      folders.add(folder);
+      if (listing.get(directory)?.has(file) !== true)
+        for await (const found of target.list(`${directory}/`)) addFile(listing, found.name);
+      addFile(listing, `${directory}/${file}`);
+      directories.add(directory);
     }
   }
-  return folders;
+  return directories;
 }
 
 /** A pointer is outdated after a failed update or a downgrade. Retention may then have deleted its file. */
-function isOutdated(listing: Listing, kind: 'backup' | 'mark', folder: string, name: string): boolean {
+function isOutdated(listing: Listing, kind: 'backup' | 'mark', directory: string, name: string): boolean {
   if (kind === 'mark')
-    return [...(listing.get(folder) ?? [])].some((other) => other > name && other.endsWith('.json'));
-  if (listing.get(folder)?.has(names.expiredManifestFileName) === true) return true;
+    return [...(listing.get(directory) ?? [])].some((other) => other > name && other.endsWith('.json'));
+  if (listing.get(directory)?.has(names.expiredManifestFileName) === true) return true;
   return [...listing].some(
     ([other, files]) =>
-      dirname(other) === dirname(folder) && other > folder && files.has(names.manifestFileName),
+      dirname(other) === dirname(directory) && other > directory && files.has(names.manifestFileName),
   );
 }
 
 /** Distinguishes a backup from other software's `manifest.json`. */
-function looksLikeBackup(folder: string, files: ReadonlySet<string>): boolean {
-  return basename(dirname(folder)) === 'backups' || isCertainlyBackup(folder, files);
+function looksLikeBackup(directory: string, files: ReadonlySet<string>): boolean {
+  return basename(dirname(directory)) === 'backups' || isCertainlyBackup(directory, files);
 }
 
 /** Returns whether the names alone identify a backup. Other software has `backups` directories, too. */
-function isCertainlyBackup(folder: string, files: ReadonlySet<string>): boolean {
-  return names.isBackupId(basename(folder)) || [...files].some(names.isDataFileName);
+function isCertainlyBackup(directory: string, files: ReadonlySet<string>): boolean {
+  return names.isBackupId(basename(directory)) || [...files].some(names.isDataFileName);
 }
 
 /** Returns null if retention deleted the backup after it was listed. */
 async function readBackup(
   target: BackupTarget,
-  folder: string,
+  directory: string,
   files: ReadonlySet<string>,
   isPointedTo: boolean,
 ): Promise<StoredBackup | UnreadableBackup | null> {
-  const file = names.joinTargetPath(folder, names.manifestFileName);
+  const file = names.joinTargetPath(directory, names.manifestFileName);
   const unreadable = (reason: string) => ({
-    directory: folder,
-    startedAtMs: timeOfId(basename(folder)),
+    directory,
+    startedAtMs: parseBackupIdTime(basename(directory)),
     reason: `${file}: ${reason}`,
   });
   try {
     const manifest = parseManifest((await readEntireFile(target, file)).toString());
-    if (!isMisplaced(folder, files, manifest)) return { directory: folder, manifest };
+    if (!isMisplaced(directory, files, manifest)) return { directory, manifest };
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
     if (error instanceof InvalidMetadataError) return unreadable(error.message);
@@ -136,14 +140,14 @@ async function readBackup(
 }
 
 /** Returns whether the manifest is neither in its original directory nor next to any of its files. */
-function isMisplaced(folder: string, files: ReadonlySet<string>, manifest: Manifest): boolean {
+function isMisplaced(directory: string, files: ReadonlySet<string>, manifest: Manifest): boolean {
   const isOriginal =
-    basename(folder) === manifest.id &&
-    `/${folder}`.includes(`/${names.timelineDirectory(manifest.clusterId, manifest.life, '')}`);
+    basename(directory) === manifest.id &&
+    `/${directory}`.includes(`/${names.timelineDirectory(manifest.clusterId, manifest.life, '')}`);
   return !isOriginal && manifest.files.length > 0 && !manifest.files.some(({ name }) => files.has(name));
 }
 
-function timeOfId(id: string): number | null {
+function parseBackupIdTime(id: string): number | null {
   const wallMs = names.isBackupId(id) ? Date.parse(id.replace(/-(\d\d)-(\d\dZ)$/, ':$1:$2')) : NaN;
   return Number.isNaN(wallMs) ? null : wallMs;
 }

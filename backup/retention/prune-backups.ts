@@ -23,9 +23,9 @@ import {
   type RetentionPolicy,
 } from '../../core/backup/retention.js';
 import { readEntireFile, TargetError, type StoredFile, type BackupTarget } from '../targets/target.js';
-import { listLog, pruneLogArchive } from './prune-log-archive.js';
+import { listLogArchive, pruneLogArchive } from './prune-log-archive.js';
 
-interface FoundFolder {
+interface BackupDirectory {
   id: string;
   /** Files in the directory, with names relative to it. */
   files: StoredFile[];
@@ -33,39 +33,48 @@ interface FoundFolder {
   manifest: Manifest | null;
 }
 
-interface SurveyOrder extends Pick<
+interface PruneCommand extends Pick<
   BackupCommandOf<'survey'>,
   'run' | 'directory' | 'wallMs' | 'busy' | 'logMs'
 > {
   keep: RetentionPolicy | null;
 }
 
-const toldMax = 10_000;
+const maxReportedBackups = 10_000;
 
 /** Lists the backups and applies retention, if the command has a policy. Errors are returned in `reason`. */
-export async function survey(target: BackupTarget, order: SurveyOrder): Promise<BackupReportOf<'surveyed'>> {
-  const { run, directory: folder, wallMs, busy, keep, logMs } = order;
+export async function pruneBackups(
+  target: BackupTarget,
+  command: PruneCommand,
+): Promise<BackupReportOf<'surveyed'>> {
+  const { run, directory: folder, wallMs, busy, keep, logMs } = command;
   const report = { type: 'surveyed' as const, run };
   try {
-    const found = await findFolders(target, `${folder}/backups/`);
+    const found = await listBackupDirectories(target, `${folder}/backups/`);
     const manifests = found.flatMap(({ manifest }) => (manifest === null ? [] : [manifest]));
-    const log = logMs === null ? undefined : await listLog(target, folder, manifests, wallMs);
+    const log = logMs === null ? undefined : await listLogArchive(target, folder, manifests, wallMs);
     const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? noLogRetention, log);
     if (keep !== null) {
-      for (const id of expired) await expire(target, `${folder}/backups/${id}`);
+      for (const id of expired) await expireBackup(target, `${folder}/backups/${id}`);
       const others = found.filter(({ id }) => id !== busy && !expired.includes(id));
-      for (const left of others) await tidy(target, `${folder}/backups/${left.id}`, left, wallMs);
+      for (const other of others)
+        await deleteUnreferencedFiles(target, `${folder}/backups/${other.id}`, other, wallMs);
     }
     const kept = manifests.filter(({ id }) => !expired.includes(id));
     if (log !== undefined) await pruneLogArchive(target, log, kept, logMs ?? noLogRetention);
-    const newestFirst = kept.sort((a, b) => b.begunAtMs - a.begunAtMs).slice(0, toldMax);
-    return { ...report, reason: '', backups: newestFirst.map(summaryOf), expired: expired.slice(0, toldMax) };
+    const newestFirst = kept.sort((a, b) => b.begunAtMs - a.begunAtMs).slice(0, maxReportedBackups);
+    return {
+      ...report,
+      reason: '',
+      backups: newestFirst.map(toBackupSummary),
+      expired: expired.slice(0, maxReportedBackups),
+    };
   } catch (error) {
     return { ...report, reason: sanitizeReason((error as Error).message), backups: [], expired: [] };
   }
 }
 
-function summaryOf(manifest: Manifest): BackupSummary {
+function toBackupSummary(manifest: Manifest): BackupSummary {
   const { id, outcome, begunAtMs, endedAtMs, keepUntilMs, mark } = manifest;
   return {
     id,
@@ -78,20 +87,20 @@ function summaryOf(manifest: Manifest): BackupSummary {
   };
 }
 
-async function findFolders(target: BackupTarget, prefix: string): Promise<FoundFolder[]> {
-  const folders = new Map<string, FoundFolder>();
+async function listBackupDirectories(target: BackupTarget, prefix: string): Promise<BackupDirectory[]> {
+  const directories = new Map<string, BackupDirectory>();
   for await (const file of target.list(prefix)) {
     const [id = '', name = ''] = file.name.slice(prefix.length).split('/', 2);
     if (!isBackupId(id)) continue;
-    const folder = folders.get(id) ?? { id, files: [], manifest: null };
-    folder.files.push({ ...file, name });
-    folders.set(id, folder);
+    const directory = directories.get(id) ?? { id, files: [], manifest: null };
+    directory.files.push({ ...file, name });
+    directories.set(id, directory);
   }
-  for (const folder of folders.values()) {
-    if (!folder.files.some(({ name }) => name === manifestFileName)) continue;
-    folder.manifest = await readManifest(target, `${prefix}${folder.id}/${manifestFileName}`);
+  for (const directory of directories.values()) {
+    if (!directory.files.some(({ name }) => name === manifestFileName)) continue;
+    directory.manifest = await readManifest(target, `${prefix}${directory.id}/${manifestFileName}`);
   }
-  return [...folders.values()];
+  return [...directories.values()];
 }
 
 /** Returns null if this release cannot read the manifest. Such a backup is never deleted. */
@@ -111,30 +120,35 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
  * backup is still valid and the next pass expires it. A running restore finds the manifest under its new name
  * for as long as the data files exist.
  */
-async function expire(target: BackupTarget, folder: string): Promise<void> {
-  const manifest = `${folder}/${manifestFileName}`;
-  await target.put(`${folder}/${expiredManifestFileName}`, await readEntireFile(target, manifest));
+async function expireBackup(target: BackupTarget, directory: string): Promise<void> {
+  const manifest = `${directory}/${manifestFileName}`;
+  await target.put(`${directory}/${expiredManifestFileName}`, await readEntireFile(target, manifest));
   await target.delete(manifest);
 }
 
 /** Deletes the files that no manifest references, once their grace period has passed. */
-async function tidy(target: BackupTarget, folder: string, found: FoundFolder, wallMs: number): Promise<void> {
+async function deleteUnreferencedFiles(
+  target: BackupTarget,
+  directory: string,
+  found: BackupDirectory,
+  wallMs: number,
+): Promise<void> {
   const { files, manifest } = found;
   const hasManifest = files.some(({ name }) => name === manifestFileName);
   const expiredAtMs = files.find(({ name }) => name === expiredManifestFileName)?.changedAtMs ?? null;
   const newestAtMs = Math.max(...files.map(({ changedAtMs }) => changedAtMs));
-  const isOver = isDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
-  const named = new Set([
+  const isDue = isDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
+  const referenced = new Set([
     manifestFileName,
     expiredManifestFileName,
     ...(manifest?.files ?? []).map(({ name }) => name),
   ]);
   const isStray = ({ name, changedAtMs }: StoredFile) =>
-    manifest !== null && !named.has(name) && wallMs - changedAtMs >= deletionGracePeriodMs;
-  const gone = isOver ? files : files.filter(isStray);
+    manifest !== null && !referenced.has(name) && wallMs - changedAtMs >= deletionGracePeriodMs;
+  const obsolete = isDue ? files : files.filter(isStray);
   // Delete the `expired` file last, because it records when the grace period started.
-  const sorted = gone.sort(
+  const sorted = obsolete.sort(
     (a, b) => Number(a.name === expiredManifestFileName) - Number(b.name === expiredManifestFileName),
   );
-  for (const { name } of sorted) await target.delete(`${folder}/${name}`);
+  for (const { name } of sorted) await target.delete(`${directory}/${name}`);
 }

@@ -18,23 +18,23 @@ export interface LogArchiveListing extends ArchivedRanges {
 /**
  * Lists the files and the contiguous ranges of a log archive.
  *
- * @param folder - The directory of one cluster incarnation.
+ * @param directory - The directory of one cluster incarnation.
  * @param backups - The backups in that directory.
  * @throws TargetError
  */
-export async function listLog(
+export async function listLogArchive(
   target: BackupTarget,
-  folder: string,
+  directory: string,
   backups: readonly Manifest[],
   wallMs: number,
 ): Promise<LogArchiveListing> {
   const files: StoredFile[] = [];
   let newestMs = 0;
-  for await (const file of target.list(`${logArchiveDirectory(folder)}/`)) {
+  for await (const file of target.list(`${logArchiveDirectory(directory)}/`)) {
     files.push(file);
     newestMs = Math.max(newestMs, file.changedAtMs);
   }
-  const ranges = (await findLogRanges(target, folder)).map(({ last }) => {
+  const ranges = (await findLogRanges(target, directory)).map(({ last }) => {
     const bases = backups.filter((backup) => coversRestorePoint(backup, last));
     return { toMs: last.wallMs, baseIds: new Set(bases.map(({ id }) => id)) };
   });
@@ -42,7 +42,7 @@ export async function listLog(
 }
 
 /**
- * Deletes the files that no restore point of the last `logMs` milliseconds needs.
+ * Deletes the files that no restore point of the last `retentionMs` milliseconds needs.
  *
  * @param backups - The backups that are retained.
  * @throws TargetError
@@ -51,8 +51,8 @@ export async function pruneLogArchive(
   target: BackupTarget,
   log: LogArchiveListing,
   backups: readonly RetentionCandidate[],
-  logMs: number,
+  retentionMs: number,
 ): Promise<void> {
-  for (const name of planLogDeletion(log.files, logRetentionCutoffMs(backups, logMs, log)))
+  for (const name of planLogDeletion(log.files, logRetentionCutoffMs(backups, retentionMs, log)))
     await target.delete(name);
 }

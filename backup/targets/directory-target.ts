@@ -11,12 +11,12 @@ import { randomId } from '../../platform/random.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Name suffix of files that are still being written. */
-const unfinishedMark = '.unfinished-';
-const folderMode = 0o700;
+const temporarySuffix = '.unfinished-';
+const directoryMode = 0o700;
 const fileMode = 0o600;
 
 /** Error codes that an administrator must fix. All others are treated as transient. */
-const lasting = new Set([
+const permanentErrorCodes = new Set([
   'EACCES',
   'EPERM',
   'EROFS',
@@ -29,57 +29,57 @@ const lasting = new Set([
 
 export class DirectoryTarget implements BackupTarget {
   readonly description: string;
-  private readonly folder: string;
+  private readonly directory: string;
 
   /** @param warn - Receives warnings about skipped directories. By default they are written to stderr. */
   constructor(
-    folder: string,
+    directory: string,
     private readonly warn = (text: string): void => void process.stderr.write(`kvorum: warning: ${text}\n`),
   ) {
-    this.folder = path.resolve(folder);
-    this.description = this.folder;
+    this.directory = path.resolve(directory);
+    this.description = this.directory;
   }
 
   /** Writes a file atomically. Iterable content is streamed to disk without being buffered in full. */
   async put(name: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
-    const file = this.fileOf(name);
-    const folder = path.dirname(file);
-    const unfinished = `${file}${unfinishedMark}${randomId().slice(0, 8)}`;
+    const file = this.resolvePath(name);
+    const directory = path.dirname(file);
+    const temporary = `${file}${temporarySuffix}${randomId().slice(0, 8)}`;
     try {
-      const firstMade = await mkdir(folder, { recursive: true, mode: folderMode });
-      const handle = await open(unfinished, 'wx', fileMode);
+      const firstCreated = await mkdir(directory, { recursive: true, mode: directoryMode });
+      const handle = await open(temporary, 'wx', fileMode);
       try {
         await writeFile(handle, content);
         await handle.sync();
       } finally {
         await handle.close();
       }
-      await rename(unfinished, file);
-      await this.syncFolders(folder, firstMade);
+      await rename(temporary, file);
+      await this.syncDirectories(directory, firstCreated);
     } catch (error) {
-      await rm(unfinished, { force: true }).catch(() => undefined);
-      throw failureOf(error, `${file} cannot be written`);
+      await rm(temporary, { force: true }).catch(() => undefined);
+      throw toTargetError(error, `${file} cannot be written`);
     }
   }
 
   /**
    * Syncs the file's directory and the parent of every newly created one, so the path survives a power loss.
    */
-  private async syncFolders(folder: string, firstMade: string | undefined): Promise<void> {
-    const last = firstMade === undefined ? folder : path.dirname(firstMade);
-    for (let at = folder; ; at = path.dirname(at)) {
-      const handle = await open(at, 'r');
+  private async syncDirectories(directory: string, firstCreated: string | undefined): Promise<void> {
+    const last = firstCreated === undefined ? directory : path.dirname(firstCreated);
+    for (let current = directory; ; current = path.dirname(current)) {
+      const handle = await open(current, 'r');
       await handle.sync().finally(() => handle.close());
-      if (at === last || at === path.dirname(at)) return;
+      if (current === last || current === path.dirname(current)) return;
     }
   }
 
   async get(name: string): Promise<Readable> {
-    const file = this.fileOf(name);
+    const file = this.resolvePath(name);
     try {
       await access(file);
     } catch (error) {
-      throw failureOf(error, `${file} cannot be read`);
+      throw toTargetError(error, `${file} cannot be read`);
     }
     return createReadStream(file, { highWaterMark: 1024 * 1024 });
   }
@@ -88,41 +88,42 @@ export class DirectoryTarget implements BackupTarget {
   async *list(prefix: string): AsyncIterable<StoredFile> {
     const start = path.posix.dirname(`${prefix}x`);
     const pending = [start];
-    for (let folder = pending.pop(); folder !== undefined; folder = pending.pop()) {
+    for (let directory = pending.pop(); directory !== undefined; directory = pending.pop()) {
       try {
-        const entries = await readdir(path.join(this.folder, folder), { withFileTypes: true });
+        const entries = await readdir(path.join(this.directory, directory), { withFileTypes: true });
         for (const entry of entries) {
-          const name = joinTargetPath(folder, entry.name);
+          const name = joinTargetPath(directory, entry.name);
           if (!name.startsWith(prefix)) continue;
           if (entry.isDirectory()) pending.push(name);
-          const found = entry.isFile() ? await statIfPresent(path.join(this.folder, name)) : null;
+          const found = entry.isFile() ? await statIfPresent(path.join(this.directory, name)) : null;
           if (found !== null) yield { name, bytes: found.size, changedAtMs: found.mtimeMs };
         }
       } catch (error) {
-        const failure = failureOf(error, `${path.join(this.folder, folder)} cannot be listed`);
+        const failure = toTargetError(error, `${path.join(this.directory, directory)} cannot be listed`);
         if (failure.kind === 'missing') continue;
-        if (failure.kind !== 'refused' || folder === start || mayContainBackups(folder)) throw failure;
+        if (failure.kind !== 'refused' || directory === start || mayContainBackups(directory)) throw failure;
         this.warn(`skipped an inaccessible directory: ${failure.message}`);
       }
     }
   }
 
   async delete(name: string): Promise<void> {
-    const file = this.fileOf(name);
+    const file = this.resolvePath(name);
     try {
       await rm(file, { force: true });
-      for (let at = path.dirname(file); at !== this.folder; at = path.dirname(at)) await rmdir(at);
+      for (let current = path.dirname(file); current !== this.directory; current = path.dirname(current))
+        await rmdir(current);
     } catch (error) {
       // Removal of parent directories stops at the first one that is not empty.
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(code))
-        throw failureOf(error, `${file} cannot be deleted`);
+        throw toTargetError(error, `${file} cannot be deleted`);
     }
   }
 
-  private fileOf(name: string): string {
+  private resolvePath(name: string): string {
     if (!isSafePath(name)) throw new TargetError('refused', `'${name}' cannot be the name of a file`);
-    return path.join(this.folder, ...name.split('/'));
+    return path.join(this.directory, ...name.split('/'));
   }
 }
 
@@ -134,9 +135,9 @@ function statIfPresent(file: string): Promise<Stats | null> {
   });
 }
 
-function failureOf(error: unknown, what: string): TargetError {
+function toTargetError(error: unknown, action: string): TargetError {
   if (error instanceof TargetError) return error;
   const { code = '', message } = error as NodeJS.ErrnoException;
-  const kind = code === 'ENOENT' ? 'missing' : lasting.has(code) ? 'refused' : 'unreachable';
-  return new TargetError(kind, `${what}: ${message}`, { cause: error });
+  const kind = code === 'ENOENT' ? 'missing' : permanentErrorCodes.has(code) ? 'refused' : 'unreachable';
+  return new TargetError(kind, `${action}: ${message}`, { cause: error });
 }

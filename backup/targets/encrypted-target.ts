@@ -43,9 +43,9 @@ export function loadBackupKeys(
   environment: NodeJS.ProcessEnv = process.env,
 ): BackupKeys {
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
-  const wrong = recipients.find((text) => !isRecipient(text));
-  if (wrong !== undefined)
-    throw new TargetError('refused', `${wrong} is no public key of age, such as age1…`);
+  const invalid = recipients.find((text) => !isRecipient(text));
+  if (invalid !== undefined)
+    throw new TargetError('refused', `${invalid} is no public key of age, such as age1…`);
   return {
     recipients,
     identities: readIdentities(environment[decryptionKeyVariable] ?? ''),

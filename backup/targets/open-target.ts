@@ -6,39 +6,41 @@ import { EncryptedTarget, loadBackupKeys } from './encrypted-target.js';
 import type { BackupTarget } from './target.js';
 
 /** The location of a backup target is malformed. */
-export class InvalidTarget extends Error {
-  override readonly name = 'InvalidTarget';
+export class InvalidTargetError extends Error {
+  override readonly name = 'InvalidTargetError';
 }
 
 /**
  * Opens the target at a location in its command-line form: a directory or an S3 URL.
  *
- * @throws {@link InvalidTarget} if the location is malformed.
+ * @throws {@link InvalidTargetError} if the location is malformed.
  */
 export async function openTargetAt(location: string): Promise<BackupTarget> {
   const spec = parseTarget(location);
   if (spec !== null) return openTarget(spec);
-  throw new InvalidTarget(`'${location}' is neither a directory nor an address such as s3://BUCKET/PREFIX`);
+  throw new InvalidTargetError(
+    `'${location}' is neither a directory nor an address such as s3://BUCKET/PREFIX`,
+  );
 }
 
 /**
  * Opens a target that a controller has specified as the JSON form of a `TargetSpec`.
  *
- * @throws {@link InvalidTarget} if the specification is malformed.
+ * @throws {@link InvalidTargetError} if the specification is malformed.
  */
 export async function openSerializedTarget(json: string): Promise<BackupTarget> {
   const spec = validateTargetSpec(JSON.parse(json));
   if (spec !== null) return openTarget(spec);
-  throw new InvalidTarget('the target is malformed');
+  throw new InvalidTargetError('the target is malformed');
 }
 
 /** Opens the target, together with its encryption keys. @throws TargetError if a key is invalid. */
 export async function openTarget(spec: TargetSpec): Promise<BackupTarget> {
   const keys = loadBackupKeys(spec.recipients ?? []);
-  return new EncryptedTarget(await openPlace(spec), keys);
+  return new EncryptedTarget(await openLocation(spec), keys);
 }
 
-async function openPlace(spec: TargetSpec): Promise<BackupTarget> {
+async function openLocation(spec: TargetSpec): Promise<BackupTarget> {
   if ('folder' in spec) return new DirectoryTarget(spec.folder);
   if ('claim' in spec) return new PvcTarget(spec.claim, inheritedClusterKeys());
   const { S3Target } = await import('./s3-target.js');

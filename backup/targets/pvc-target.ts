@@ -15,10 +15,10 @@ import { failureKindForStatus } from './pvc-server.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */
-const silenceMs = 30_000;
+const idleTimeoutMs = 30_000;
 /** Requests are retried because the pod may be moving to another node. */
-const triesMax = 6;
-const firstPauseMs = 500;
+const maxAttempts = 6;
+const initialBackoffMs = 500;
 
 /**
  * Reads the cluster key from the file that the parent worker specifies in the environment.
@@ -33,51 +33,51 @@ export function inheritedClusterKeys(environment: NodeJS.ProcessEnv = process.en
 
 export class PvcTarget implements BackupTarget {
   readonly description: string;
-  private readonly folder: string;
+  private readonly prefix: string;
 
   constructor(
-    private readonly place: PvcLocation,
+    private readonly location: PvcLocation,
     private readonly clusterKeys: ClusterKeys,
   ) {
-    this.description = describeTarget({ claim: place });
-    const folder = place.folder.replace(/^\/+|\/+$/g, '');
-    this.folder = folder === '' ? '' : `${folder}/`;
+    this.description = describeTarget({ claim: location });
+    const prefix = location.folder.replace(/^\/+|\/+$/g, '');
+    this.prefix = prefix === '' ? '' : `${prefix}/`;
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    await readAll(await this.ask('PUT', this.pathOf(name), content));
+    await readAll(await this.request('PUT', this.urlPath(name), content));
   }
 
   async get(name: string): Promise<Readable> {
-    const answer = await this.ask('GET', this.pathOf(name));
-    return Readable.from(this.partsOf(answer), { objectMode: false });
+    const response = await this.request('GET', this.urlPath(name));
+    return Readable.from(this.readBody(response), { objectMode: false });
   }
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
-    const answer = await this.ask('GET', `/?prefix=${encodeURIComponent(this.folder + prefix)}`);
-    const parts: Buffer[] = [];
-    for await (const part of this.partsOf(answer)) parts.push(part);
-    const files = JSON.parse(Buffer.concat(parts).toString()) as StoredFile[];
-    for (const file of files) yield { ...file, name: file.name.slice(this.folder.length) };
+    const response = await this.request('GET', `/?prefix=${encodeURIComponent(this.prefix + prefix)}`);
+    const chunks: Buffer[] = [];
+    for await (const chunk of this.readBody(response)) chunks.push(chunk);
+    const files = JSON.parse(Buffer.concat(chunks).toString()) as StoredFile[];
+    for (const file of files) yield { ...file, name: file.name.slice(this.prefix.length) };
   }
 
   async delete(name: string): Promise<void> {
-    await readAll(await this.ask('DELETE', this.pathOf(name)));
+    await readAll(await this.request('DELETE', this.urlPath(name)));
   }
 
   /**
    * Returns the URL path of a file. Rejects names that need escaping or could leave the directory with `..`.
    */
-  private pathOf(name: string): string {
-    const whole = this.folder + name;
-    if (!isSafePath(whole)) throw new TargetError('refused', `'${whole}' cannot be the name of a file`);
-    return `/${whole}`;
+  private urlPath(name: string): string {
+    const fullName = this.prefix + name;
+    if (!isSafePath(fullName)) throw new TargetError('refused', `'${fullName}' cannot be the name of a file`);
+    return `/${fullName}`;
   }
 
   /** Yields the response body, and converts an interrupted read into a `TargetError`. */
-  private async *partsOf(answer: IncomingMessage): AsyncGenerator<Buffer> {
+  private async *readBody(response: IncomingMessage): AsyncGenerator<Buffer> {
     try {
-      for await (const part of answer) yield part as Buffer;
+      for await (const chunk of response) yield chunk as Buffer;
     } catch (error) {
       throw this.unreachable(error);
     }
@@ -88,32 +88,36 @@ export class PvcTarget implements BackupTarget {
     return new TargetError('unreachable', reason, { cause: error });
   }
 
-  private async ask(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
-    for (let tries = 1; ; tries += 1) {
+  private async request(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
+    for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.askOnce(method, pathname, content);
+        return await this.requestOnce(method, pathname, content);
       } catch (error) {
         const failure = error instanceof TargetError ? error : this.unreachable(error);
-        if (failure.kind !== 'unreachable' || tries >= triesMax) throw failure;
-        await pause(firstPauseMs * 2 ** (tries - 1));
+        if (failure.kind !== 'unreachable' || attempt >= maxAttempts) throw failure;
+        await pause(initialBackoffMs * 2 ** (attempt - 1));
       }
     }
   }
 
-  private async askOnce(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
+  private async requestOnce(
+    method: string,
+    pathname: string,
+    content?: Uint8Array,
+  ): Promise<IncomingMessage> {
     let cause: unknown;
     for (const key of this.clusterKeys.all) {
-      let answer: IncomingMessage;
+      let response: IncomingMessage;
       try {
-        answer = await this.send(key, method, pathname, content);
+        response = await this.send(key, method, pathname, content);
       } catch (error) {
         // The cluster key may be being rotated, so try the next one.
         cause = error;
         continue;
       }
-      const { statusCode = 0 } = answer;
-      if (statusCode < 300) return answer;
-      const reason = await readAll(answer);
+      const { statusCode = 0 } = response;
+      if (statusCode < 300) return response;
+      const reason = await readAll(response);
       throw new TargetError(failureKindForStatus(statusCode), `${this.description}: ${reason}`);
     }
     throw this.unreachable(cause);
@@ -125,24 +129,24 @@ export class PvcTarget implements BackupTarget {
     pathname: string,
     content: Uint8Array | undefined,
   ): Promise<IncomingMessage> {
-    const { host, port } = this.place;
+    const { host, port } = this.location;
     const sent = request({
       ...{ method, path: pathname },
       headers: { Host: host, 'Content-Length': content?.length ?? 0 },
       createConnection: () => dial({ host, port }, key),
     });
-    sent.setTimeout(silenceMs, () => sent.destroy(new Error('it says nothing')));
-    const answered = once(sent, 'response') as Promise<[IncomingMessage]>;
+    sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('it says nothing')));
+    const responded = once(sent, 'response') as Promise<[IncomingMessage]>;
     sent.end(content);
-    const [answer] = await answered;
+    const [response] = await responded;
     // Later errors reach the caller through the response stream.
     sent.on('error', () => undefined);
-    return answer;
+    return response;
   }
 }
 
-async function readAll(answer: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = [];
-  for await (const part of answer) parts.push(part as Buffer);
-  return Buffer.concat(parts).toString();
+async function readAll(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of response) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks).toString();
 }

@@ -17,14 +17,14 @@ import { describeTarget, type S3Location } from '../../core/backup/target-spec.j
 import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { TargetError, type TargetErrorKind, type StoredFile, type BackupTarget } from './target.js';
 
-const connectMs = 5_000;
+const connectTimeoutMs = 5_000;
 /** Socket idle timeout. */
-const silenceMs = 30_000;
-const attemptsMax = 5;
-const usualRegion = 'us-east-1';
+const idleTimeoutMs = 30_000;
+const maxAttempts = 5;
+const defaultRegion = 'us-east-1';
 
 /** Errors that a retry cannot fix. */
-const lasting = new Set([
+const permanentErrorCodes = new Set([
   ...['AccessDenied', 'InvalidAccessKeyId', 'SignatureDoesNotMatch', 'NoSuchBucket', 'InvalidBucketName'],
   ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],
 ]);
@@ -35,24 +35,24 @@ export class S3Target implements BackupTarget {
   private readonly bucket: string;
   private readonly prefix: string;
 
-  constructor(private readonly place: S3Location) {
+  constructor(private readonly location: S3Location) {
     // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
-    const { bucket, prefix } = place;
-    this.description = describeTarget({ s3: place });
+    const { bucket, prefix } = location;
+    this.description = describeTarget({ s3: location });
     this.bucket = bucket;
     this.prefix = prefix === '' ? '' : `${prefix}/`;
-    this.client = this.newClient({ connectionTimeout: connectMs, socketTimeout: silenceMs });
+    this.client = this.createClient({ connectionTimeout: connectTimeoutMs, socketTimeout: idleTimeoutMs });
   }
 
-  private newClient(requestHandler: S3ClientConfig['requestHandler']): S3Client {
-    const { region, endpoint } = this.place;
-    useCredentials();
+  private createClient(requestHandler: S3ClientConfig['requestHandler']): S3Client {
+    const { region, endpoint } = this.location;
+    loadCredentials();
     return new S3Client({
-      region: region === '' ? (process.env.AWS_REGION ?? usualRegion) : region,
+      region: region === '' ? (process.env.AWS_REGION ?? defaultRegion) : region,
       // Servers other than AWS rarely support virtual-hosted-style addressing.
       ...(endpoint === '' ? {} : { endpoint, forcePathStyle: true }),
-      maxAttempts: attemptsMax,
+      maxAttempts,
       requestHandler,
       // Some servers reject the SDK's default checksum headers. Uploads are verified by reading them back.
       requestChecksumCalculation: 'WHEN_REQUIRED',
@@ -61,27 +61,27 @@ export class S3Target implements BackupTarget {
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    const place = { Bucket: this.bucket, Key: this.prefix + name };
-    await this.ask(`writing ${name}`, () =>
-      this.client.send(new PutObjectCommand({ ...place, Body: content, ContentLength: content.length })),
+    const object = { Bucket: this.bucket, Key: this.prefix + name };
+    await this.request(`writing ${name}`, () =>
+      this.client.send(new PutObjectCommand({ ...object, Body: content, ContentLength: content.length })),
     );
   }
 
   async get(name: string): Promise<Readable> {
-    const found = await this.ask(`reading ${name}`, () =>
+    const found = await this.request(`reading ${name}`, () =>
       this.client.send(new GetObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
     );
     const { Body: body } = found;
     if (body === undefined)
       throw new TargetError('unreachable', `${this.description}: ${name} has no content`);
-    const parts = readParts(body as Readable, `${this.description}: reading ${name}`);
-    return Readable.from(parts, { objectMode: false });
+    const chunks = readBody(body as Readable, `${this.description}: reading ${name}`);
+    return Readable.from(chunks, { objectMode: false });
   }
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
     let next: string | undefined;
     do {
-      const page = await this.ask(`listing ${prefix}`, () =>
+      const page = await this.request(`listing ${prefix}`, () =>
         this.client.send(
           new ListObjectsV2Command({
             Bucket: this.bucket,
@@ -97,49 +97,50 @@ export class S3Target implements BackupTarget {
   }
 
   async delete(name: string): Promise<void> {
-    await this.ask(`deleting ${name}`, () =>
+    await this.request(`deleting ${name}`, () =>
       this.client.send(new DeleteObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
     );
   }
 
-  private async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
+  private async request<T>(action: string, call: () => Promise<T>): Promise<T> {
     try {
       return await call();
     } catch (error) {
-      const failure = failureOf(error, `${this.description}: ${what}`);
+      const failure = toTargetError(error, `${this.description}: ${action}`);
       // Reload the credentials, which may be rotated while this process runs for months. Reuse the request
       // handler, so that in-flight and later requests keep its connections.
-      if (failure.kind === 'refused') this.client = this.newClient(this.client.config.requestHandler);
+      if (failure.kind === 'refused') this.client = this.createClient(this.client.config.requestHandler);
       throw failure;
     }
   }
 }
 
 /** Yields the response body, and converts an interrupted read into a `TargetError`. */
-async function* readParts(body: Readable, what: string): AsyncIterable<Buffer> {
+async function* readBody(body: Readable, action: string): AsyncIterable<Buffer> {
   try {
-    for await (const part of body) yield part as Buffer;
+    for await (const chunk of body) yield chunk as Buffer;
   } catch (error) {
-    throw failureOf(error, what);
+    throw toTargetError(error, action);
   }
 }
 
-function failureOf(error: unknown, what: string): TargetError {
+function toTargetError(error: unknown, action: string): TargetError {
   const { name, message } = error as Error;
   const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
   const isMissing = name === 'NoSuchKey' || (status === 404 && name !== 'NoSuchBucket');
-  const isLasting = lasting.has(name) || status === 401 || status === 403;
-  const kind: TargetErrorKind = isMissing ? 'missing' : isLasting ? 'refused' : 'unreachable';
-  return new TargetError(kind, `${what}: ${message === '' ? name : message}`, { cause: error });
+  const isPermanent = permanentErrorCodes.has(name) || status === 401 || status === 403;
+  const kind: TargetErrorKind = isMissing ? 'missing' : isPermanent ? 'refused' : 'unreachable';
+  return new TargetError(kind, `${action}: ${message === '' ? name : message}`, { cause: error });
 }
 
 /**
  * Copies the `AWS_*` files of the credentials directory, such as a mounted Secret, into the environment. Each
  * process that opens the target reads them, so rotating them needs no worker restart.
  */
-function useCredentials(): void {
-  const folder = process.env[credentialsVariable] ?? '';
-  if (folder === '' || !existsSync(folder)) return;
-  for (const name of readdirSync(folder))
-    if (/^AWS_[A-Z_]+$/.test(name)) process.env[name] = readFileSync(path.join(folder, name), 'utf8').trim();
+function loadCredentials(): void {
+  const directory = process.env[credentialsVariable] ?? '';
+  if (directory === '' || !existsSync(directory)) return;
+  for (const name of readdirSync(directory))
+    if (/^AWS_[A-Z_]+$/.test(name))
+      process.env[name] = readFileSync(path.join(directory, name), 'utf8').trim();
 }

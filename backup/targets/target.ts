@@ -52,9 +52,9 @@ export class TargetError extends Error {
 }
 
 export async function readEntireFile(target: BackupTarget, name: string): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  for await (const part of await target.get(name)) parts.push(part as Buffer);
-  return Buffer.concat(parts);
+  const chunks: Buffer[] = [];
+  for await (const chunk of await target.get(name)) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks);
 }
 
 export function sha256Hex(content: Uint8Array): string {
@@ -64,12 +64,12 @@ export function sha256Hex(content: Uint8Array): string {
 /** Returns the SHA-256 hash of a stored file, streaming its content. */
 export async function storedSha256(target: BackupTarget, name: string): Promise<string> {
   const hash = createHash('sha256');
-  for await (const part of await target.get(name)) hash.update(part as Buffer);
+  for await (const chunk of await target.get(name)) hash.update(chunk as Buffer);
   return hash.digest('hex');
 }
 
-const triesMax = 5;
-const firstPauseMs = 500;
+const maxAttempts = 5;
+const initialBackoffMs = 500;
 
 /**
  * Writes a file, reads it back and compares the hashes, because a target may acknowledge data that it did not
@@ -79,15 +79,15 @@ const firstPauseMs = 500;
  */
 export async function putAndVerify(target: BackupTarget, name: string, content: Uint8Array): Promise<string> {
   const sha256 = sha256Hex(content);
-  for (let tries = 1; ; tries += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       await target.put(name, content);
       if ((await storedSha256(target, name)) === sha256) return sha256;
       throw new TargetError('unreachable', `${target.description} gives ${name} back with other content`);
     } catch (error) {
-      const mayPass = error instanceof TargetError && error.kind !== 'refused';
-      if (!mayPass || tries >= triesMax) throw error;
-      await pause(firstPauseMs * 2 ** (tries - 1));
+      const isTransient = error instanceof TargetError && error.kind !== 'refused';
+      if (!isTransient || attempt >= maxAttempts) throw error;
+      await pause(initialBackoffMs * 2 ** (attempt - 1));
     }
   }
 }

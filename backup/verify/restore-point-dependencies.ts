@@ -18,11 +18,11 @@ import { readEntireFile, TargetError, type BackupTarget } from '../targets/targe
  */
 export async function hasRestorePoint(
   target: BackupTarget,
-  folder: string,
+  directory: string,
   number: number,
   lastWritten: string,
 ): Promise<boolean> {
-  const prefix = `${logArchiveDirectory(folder)}/${restorePointFilePrefix(number)}`;
+  const prefix = `${logArchiveDirectory(directory)}/${restorePointFilePrefix(number)}`;
   if (lastWritten.startsWith(prefix)) return (await readIfPresent(target, lastWritten)) !== null;
   for await (const { name } of target.list(prefix)) if (name.endsWith('.json')) return true;
   return false;
@@ -35,10 +35,10 @@ export async function hasRestorePoint(
  */
 export async function checkBaseBackup(
   target: BackupTarget,
-  folder: string,
+  directory: string,
   id: string,
 ): Promise<LogArchiveReportOf<'unusableBase'>['problem'] | null> {
-  const content = await readIfPresent(target, `${backupDirectory(folder, id)}/${manifestFileName}`);
+  const content = await readIfPresent(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
   if (content === null) return 'missing';
   try {
     const { files, recipients } = parseManifest(content.toString());

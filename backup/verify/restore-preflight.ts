@@ -24,7 +24,7 @@ export async function preflightRestore(request: string, warn: (warning: string) 
   const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(wanted, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;
-  const instant = cut === null ? 'of no one instant' : `as it was at ${formatTimestamp(wallMs)}`;
+  const point = cut === null ? 'of no one instant' : `as it was at ${formatTimestamp(wallMs)}`;
   const log = mark === null ? '' : ' and the log after it';
-  return `${id}${log}: the store ${clusterId}, ${instant}, from ${backup.directory}`;
+  return `${id}${log}: the store ${clusterId}, ${point}, from ${backup.directory}`;
 }

@@ -42,7 +42,7 @@ export interface VerifyOptions extends RecoveryTarget {
   /** Also verifies all other recovery points: of every cluster, unless one is selected. */
   all: boolean;
   /** A private directory for decrypted files. */
-  workFolder: string;
+  workDirectory: string;
   /** Called for each recovery point that passed. */
   onVerified?: (verified: VerifiedBackup) => void;
 }
@@ -58,7 +58,7 @@ export interface VerifyReport {
   unchecked: number;
 }
 
-const attemptsMax = 3;
+const maxAttempts = 3;
 
 /**
  * Verifies the recovery point that a restore with the same options selects. A failed verification of all
@@ -70,8 +70,8 @@ export async function verifyTarget(target: BackupTarget, options: VerifyOptions)
   for (let attempt = 1; ; attempt += 1) {
     const catalog = await BackupCatalog.open(target);
     const report = await verifyCatalog(catalog, options);
-    const mayRepeat = options.all && report.problems.length > 0 && attempt < attemptsMax;
-    if (!mayRepeat || !(await wasPruned(catalog))) return report;
+    const shouldRetry = options.all && report.problems.length > 0 && attempt < maxAttempts;
+    if (!shouldRetry || !(await wasPruned(catalog))) return report;
   }
 }
 
@@ -106,13 +106,13 @@ class Verification {
     this.report = { problems: [], warnings: [...catalog.warnings], ranges: [], unchecked: 0 };
   }
 
-  async run(wanted: RecoveryTarget): Promise<void> {
+  async run(request: RecoveryTarget): Promise<void> {
     try {
-      const { timelines } = this.catalog.scope(wanted);
-      const selected = await this.verifySelected(wanted);
-      const isLatest = wanted.at === undefined && wanted.backup === '';
+      const { timelines } = this.catalog.scope(request);
+      const selected = await this.verifySelected(request);
+      const isLatest = request.at === undefined && request.backup === '';
       if (isLatest || this.options.all)
-        for (const { reason } of timelines.flatMap(({ unreadable }) => unreadable)) this.problem(reason);
+        for (const { reason } of timelines.flatMap(({ unreadable }) => unreadable)) this.addProblem(reason);
       const store = listClusterIds(timelines).join();
       if (this.options.all) {
         this.report.ranges.push({ store, ranges: await this.verifyAll(timelines) });
@@ -120,23 +120,23 @@ class Verification {
         const [newest, ...older] = listReadableBackups(timelines);
         if (isLatest && newest?.manifest.outcome === 'partial')
           this.report.warnings.push(`the newest backup, ${newest.manifest.id}, is partial and is not used`);
-        this.report.ranges.push({ store, ranges: [rangeOf(selected)] });
+        this.report.ranges.push({ store, ranges: [toRecoveryWindow(selected)] });
         this.report.unchecked += older.length;
       }
     } catch (error) {
       if (!(error instanceof BackupSelectionError)) throw error;
-      this.problem(error.message);
+      this.addProblem(error.message);
     }
   }
 
   /** Returns the selected point if it is intact. */
-  private async verifySelected(wanted: RecoveryTarget): Promise<RecoveryPointRef | null> {
+  private async verifySelected(request: RecoveryTarget): Promise<RecoveryPointRef | null> {
     let selected: RecoveryPointRef | null = null;
-    await this.recording(async () => {
-      await this.catalog.selectIntact(wanted, async (instant) => {
-        const { id, outcome } = instant.backup.manifest;
-        if (await this.verify(instant)) selected = instant;
-        if (outcome === 'partial') this.problem(`Backup ${id} is partial.`);
+    await this.recordCorruption(async () => {
+      await this.catalog.selectIntact(request, async (point) => {
+        const { id, outcome } = point.backup.manifest;
+        if (await this.verify(point)) selected = point;
+        if (outcome === 'partial') this.addProblem(`Backup ${id} is partial.`);
       });
     });
     return selected;
@@ -148,80 +148,79 @@ class Verification {
    */
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];
-    const stretches = await this.catalog.stretchesOf(timelines);
+    const ranges = await this.catalog.listLogRanges(timelines);
     for (const { backups, restorePoints: marks } of timelines) {
-      await this.recording(async () => {
-        for await (const _ of readRestorePointsBackward(marks, this.catalog.readMark)) continue;
+      await this.recordCorruption(async () => {
+        for await (const _ of readRestorePointsBackward(marks, this.catalog.readRestorePoint)) continue;
       });
       let limitMs = Infinity;
       for (const backup of backups) {
-        const alone = backupRecoveryPoint(backup);
-        const instant = lastRecoveryPointBefore([backup], stretches, limitMs) ?? alone;
-        if (backup.manifest.outcome === 'good') limitMs = alone.wallMs - 1;
+        const base = backupRecoveryPoint(backup);
+        const point = lastRecoveryPointBefore([backup], ranges, limitMs) ?? base;
+        if (backup.manifest.outcome === 'good') limitMs = base.wallMs - 1;
         else
           this.report.warnings.push(`backup ${backup.manifest.id} is partial and is restored only by name`);
-        await this.recording(async () => {
-          if (await this.verify(instant)) passed.push(instant);
+        await this.recordCorruption(async () => {
+          if (await this.verify(point)) passed.push(point);
         });
       }
     }
-    if (this.report.problems.length === 0)
-      return listRecoveryWindows(listReadableBackups(timelines), stretches);
-    return passed.map(rangeOf).sort((a, b) => a.toMs - b.toMs);
+    if (this.report.problems.length === 0) return listRecoveryWindows(listReadableBackups(timelines), ranges);
+    return passed.map(toRecoveryWindow).sort((a, b) => a.toMs - b.toMs);
   }
 
   /** Returns whether the point is intact and consistent. @throws CorruptBackupError, once per point */
-  private async verify(instant: RecoveryPointRef): Promise<boolean> {
-    const key = formatRecoveryPoint(instant);
+  private async verify(point: RecoveryPointRef): Promise<boolean> {
+    const key = formatRecoveryPoint(point);
     const known = this.results.get(key);
     if (known !== undefined) return known;
     this.results.set(key, false);
-    const verified = await verifyBackup(this.catalog, instant, this.options.workFolder);
+    const verified = await verifyBackup(this.catalog, point, this.options.workDirectory);
     this.options.onVerified?.(verified);
     this.results.set(key, verified.outcome === 'good');
     return verified.outcome === 'good';
   }
 
-  private async recording(check: () => Promise<void>): Promise<void> {
+  private async recordCorruption(check: () => Promise<void>): Promise<void> {
     try {
       await check();
     } catch (error) {
       if (!(error instanceof CorruptBackupError)) throw error;
-      this.problem(error.message);
+      this.addProblem(error.message);
     }
   }
 
-  private problem(text: string): void {
+  private addProblem(text: string): void {
     if (!this.report.problems.some((known) => known.startsWith(text))) this.report.problems.push(text);
   }
 }
 
-function rangeOf({ backup, wallMs }: RecoveryPointRef): RecoveryWindow {
+function toRecoveryWindow({ backup, wallMs }: RecoveryPointRef): RecoveryWindow {
   return { fromMs: backupRecoveryPoint(backup).wallMs, toMs: wallMs };
 }
 
 /** Reads or hashes all files of one recovery point. @throws CorruptBackupError, TargetError */
 async function verifyBackup(
   catalog: BackupCatalog,
-  instant: RecoveryPointRef,
-  workFolder: string,
+  point: RecoveryPointRef,
+  workDirectory: string,
 ): Promise<VerifiedBackup> {
   const { target } = catalog;
-  const { manifest } = instant.backup;
+  const { manifest } = point.backup;
   const { id, clusterId, outcome, mark, partitions } = manifest;
-  const files = await catalog.filesOf(instant);
-  const isLocked =
+  const files = await catalog.listDataFiles(point);
+  const lacksPrivateKey =
     (target.keys?.identities ?? []).length === 0 && files.some(({ name }) => isEncrypted(name));
-  if (isLocked) await catalog.checkFiles(instant);
+  if (lacksPrivateKey) await catalog.checkFiles(point);
   return {
     id,
     clusterId,
     outcome,
-    at: mark === null ? null : new Date(instant.wallMs).toISOString(),
-    hasLog: instant.restorePoint !== null,
+    at: mark === null ? null : new Date(point.wallMs).toISOString(),
+    hasLog: point.restorePoint !== null,
     partitions: partitions.length,
     missingPartitions: missingPartitions(manifest),
-    keys: isLocked ? null : await countKeys(target, instant, workFolder),
+    keys: lacksPrivateKey ? null : await countKeys(target, point, workDirectory),
     bytes: totalBackupBytes(manifest),
   };
 }
@@ -229,20 +228,20 @@ async function verifyBackup(
 /** Reads every row and idempotency record as a restore does, and returns the number of keys. */
 async function countKeys(
   target: BackupTarget,
-  instant: RecoveryPointRef,
-  workFolder: string,
+  point: RecoveryPointRef,
+  workDirectory: string,
 ): Promise<number> {
-  const { outcome, partitionCount, partitions } = instant.backup.manifest;
-  const wanted =
+  const { outcome, partitionCount, partitions } = point.backup.manifest;
+  const expected =
     outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);
-  const reader = await PointInTimeReader.open(target, formatRecoveryPoint(instant), workFolder);
+  const reader = await PointInTimeReader.open(target, formatRecoveryPoint(point), workDirectory);
   let keys = 0;
   try {
-    for (const partition of wanted) {
+    for (const partition of expected) {
       const restored = await reader.partition(partition);
       try {
         for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
-        for (const _ of restored.replies()) continue;
+        for (const _ of restored.idempotencyRecords()) continue;
       } finally {
         restored.close();
       }

@@ -12,7 +12,7 @@ import {
   exportDecryptionKey,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
-import { withPrivateFolder } from '../../platform/private-directory.js';
+import { withPrivateDirectory } from '../../platform/private-directory.js';
 import { runCommand } from '../subprocess.js';
 import { findController, isLoopback, type ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
@@ -192,7 +192,9 @@ export async function verifyBackups(
   exportDecryptionKey(options.backupIdentity ?? '');
   if (options.restore === true && options.all !== true) return runTestRestore(place, options);
   const target = await library.openTargetAt(place).catch((error: unknown) => {
-    throw error instanceof library.InvalidTarget ? new UsageError(error.message, { cause: error }) : error;
+    throw error instanceof library.InvalidTargetError
+      ? new UsageError(error.message, { cause: error })
+      : error;
   });
   const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
   const onVerified = (verified: VerifiedBackup) =>
@@ -200,10 +202,10 @@ export async function verifyBackups(
       output === 'json' ? formatReadableJson(verified) : `${describeVerified(verified)}\n`,
     );
   const selection = { store, backup, all, ...(at === undefined ? {} : { at }) };
-  const { problems, warnings, ranges, unchecked } = await withPrivateFolder(
+  const { problems, warnings, ranges, unchecked } = await withPrivateDirectory(
     tmpdir(),
     'kvorum-verify-',
-    (workFolder) => library.verifyTarget(target, { ...selection, workFolder, onVerified }),
+    (workDirectory) => library.verifyTarget(target, { ...selection, workDirectory, onVerified }),
   );
   for (const warning of warnings) printNotice(`warning: ${warning}`);
   for (const one of ranges)

@@ -48,9 +48,9 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
   const selection = { target: from, store, defaultStore, backup, atMs, prefix: validateArgumentText(prefix) };
   const task = {
     ...selection,
-    from: 0,
-    checksFirst: true,
-    workFolder: createPrivateDirectory(tmpdir(), 'kvorum-keys-'),
+    skipPartitions: 0,
+    verifyFirst: true,
+    workDirectory: createPrivateDirectory(tmpdir(), 'kvorum-keys-'),
   };
   let written = 0;
   try {
@@ -61,7 +61,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     printNotice(
       `from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`} (cluster ${clusterId})`,
     );
-    const totals = await library.restoreKeys(source.parts(), {
+    const totals = await library.restoreKeys(source.batches(), {
       async write(rows) {
         const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
         return toBatchResult(await importKeys(into, lines, { partial: true, onConflict, dryRun, timeoutMs }));
@@ -75,7 +75,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     return printSummary(totals, task.prefix, options);
   } catch (error) {
     if (error instanceof KvorumError && written > 0) throw interruption(error, error.code, written);
-    if (!(error instanceof library.KeyReaderFailure)) throw error;
+    if (!(error instanceof library.KeyReaderError)) throw error;
     if (written > 0) throw interruption(error, 'archive-unreadable', written);
     printNotice(error.message);
     return 'notApplied';

@@ -86,7 +86,7 @@ const manifest = readFileSync(new URL('../../../package.json', import.meta.url),
 const program = {
   name: 'kvorum',
   version: (JSON.parse(manifest) as { version: string }).version,
-  usual: [
+  commonOptions: [
     'workers',
     'replicationFactor',
     'dataDir',
@@ -99,7 +99,7 @@ const program = {
     'logLevel',
   ],
   description: 'Starts a local Kvorum cluster, with the controller and each worker in a separate process.',
-  closing: `
+  epilog: `
 Examples:
   npm start                                        controller on port 7400, workers on 7401 to 7404
   npm start -- --workers 5 --data-dir /var/tmp/kv  five workers and another data directory

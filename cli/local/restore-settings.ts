@@ -52,8 +52,8 @@ export type RestoreSettingValues = SettingValues<typeof restoreSettings>;
 const program = {
   name: 'kvorum-restore',
   description: 'Creates a new local cluster from a backup.',
-  usual: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
-  closing: `
+  commonOptions: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
+  epilog: `
 Example:
   npm run restore -- --from /backups --data-dir restored
   npm start -- --data-dir restored`,

@@ -17,12 +17,12 @@ import {
   BackupCatalog,
   copyRecoveryPoint,
   CorruptBackupError,
-  KeyReaderFailure,
+  KeyReaderError,
   KeySource,
   openSerializedTarget,
   openTarget,
   BackupSelectionError,
-  type KeyPart,
+  type KeyBatch,
   type KeyReaderTask,
 } from '../../backup/index.js';
 import { largestValueOptions } from '../../platform/configuration/limit-settings.js';
@@ -97,7 +97,13 @@ try {
   const task = {
     // A copy contains only the selected point. Its latest point is therefore the right one.
     ...(isCopied ? { ...wanted, backup: wanted.atMs === null ? wanted.backup : '', atMs: null } : wanted),
-    ...{ target: place, isFullRestore: true, prefix: '', from: 0, workFolder: path.join(folder, 'keys') },
+    ...{
+      target: place,
+      isFullRestore: true,
+      prefix: '',
+      skipPartitions: 0,
+      workDirectory: path.join(folder, 'keys'),
+    },
   };
   const source = await KeySource.open(task, () => Date.now());
   const { found } = source;
@@ -114,7 +120,7 @@ try {
 
 /** Returns whether an error shows that the backup cannot be restored, as opposed to a failure of the test. */
 function isBackupAtFault(error: unknown): boolean {
-  if (error instanceof KeyReaderFailure) return !error.mayPass;
+  if (error instanceof KeyReaderError) return !error.isTransient;
   return [NotRestored, CorruptBackupError, BackupSelectionError].some((kind) => error instanceof kind);
 }
 
@@ -136,7 +142,7 @@ async function copied({
 
 /** Restores the point that `source` has opened, and returns the number of keys that were compared. */
 async function tryRestore(from: string, source: KeySource): Promise<number> {
-  const { folder: backup, hasLog, instantMs } = source.found;
+  const { directory: backup, hasLog, instantMs } = source.found;
   // Pinned, because a running cluster keeps adding recovery points.
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
   const chosen = ['--from', from, '--backup', backup, ...at];
@@ -155,7 +161,7 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   }
   const url = `http://${host}:${port + 1}`;
   let keys = 0;
-  for await (const part of source.parts()) keys += await compare(url, part);
+  for await (const part of source.batches()) keys += await compare(url, part);
   await writeAndRead(url);
   return keys;
 }
@@ -171,7 +177,7 @@ function restoreError(output: string): string | undefined {
  * Compares rows with the restored cluster and returns the number compared. Skips keys with a TTL or an owner,
  * which may have expired.
  */
-async function compare(url: string, { rows }: KeyPart): Promise<number> {
+async function compare(url: string, { rows }: KeyBatch): Promise<number> {
   const lasting = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
   if (lasting.length === 0) return 0;
   const body = lasting.map((row) => `${JSON.stringify(row)}\n`).join('');

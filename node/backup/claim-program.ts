@@ -38,7 +38,7 @@ const program = {
   description: 'Serves a volume to the workers of a cluster as their backup target.',
 };
 
-const lingerMs = 8_000;
+const shutdownDelayMs = 8_000;
 
 const { values } = readSettings(program, settings, validateClusterKeySettings);
 const { folder, host, logLevel: level, logFormat: format } = values;
@@ -48,4 +48,4 @@ const server = createPvcServer(new DirectoryTarget(folder), watchKeyFile(values.
 const port = await listenOn(server, host, values.port);
 logger.info('the volume is handed out', { folder, host, port });
 // When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.
-stopOnSignals(() => setTimeout(() => process.exit(0), lingerMs));
+stopOnSignals(() => setTimeout(() => process.exit(0), shutdownDelayMs));

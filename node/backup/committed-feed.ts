@@ -25,10 +25,10 @@ export interface FeedOptions {
    * @param firstSeq - The first entry that is available, or null if none was found.
    * @returns Whether to continue from `firstSeq`.
    */
-  missed: (partition: number, firstSeq: number | null) => boolean;
+  onGap: (partition: number, firstSeq: number | null) => boolean;
 }
 
-interface Followed {
+interface FollowedPartition {
   /** Position up to which entries have been sent to the child or are buffered for the next message. */
   readSeq: number;
   isReading: boolean;
@@ -36,44 +36,44 @@ interface Followed {
   release: (() => void) | null;
 }
 
-interface Found {
+interface PendingGroup {
   partition: number;
-  followed: Followed;
+  followed: FollowedPartition;
   epoch: 0;
   entries: readonly Entry[];
 }
 
 /** Maximum size of one log read, and approximate size of one message. More would delay other work. */
-const stretchBytesMax = 512 * 1024;
+const maxReadBytes = 512 * 1024;
 /** Maximum number of bytes that the child has not yet acknowledged. */
-const underWayBytesMax = 8 * 1024 * 1024;
+const maxInFlightBytes = 8 * 1024 * 1024;
 
 export class CommittedFeed {
-  private readonly followed = new Map<number, Followed>();
-  private underWayBytes = 0;
+  private readonly followed = new Map<number, FollowedPartition>();
+  private inFlightBytes = 0;
   /**
    * Whether more entries were available than could be sent. The child's next acknowledgement resumes the
    * feed.
    */
   private isBehind = false;
-  private found: Found[] = [];
-  private foundBytes = 0;
-  private readsUnderWay = 0;
+  private pending: PendingGroup[] = [];
+  private pendingBytes = 0;
+  private readsInFlight = 0;
 
   constructor(private readonly options: FeedOptions) {}
 
   follow(partition: number, afterSeq: number): void {
-    this.forget(partition);
+    this.unfollow(partition);
     this.followed.set(partition, { readSeq: afterSeq, isReading: false, release: null });
   }
 
-  forget(partition: number): boolean {
+  unfollow(partition: number): boolean {
     this.followed.get(partition)?.release?.();
     return this.followed.delete(partition);
   }
 
-  forgetAll(): void {
-    for (const partition of this.partitions) this.forget(partition);
+  unfollowAll(): void {
+    for (const partition of this.partitions) this.unfollow(partition);
   }
 
   get partitions(): number[] {
@@ -89,13 +89,13 @@ export class CommittedFeed {
   }
 
   /** Records that the child has processed `bytes`. Returns whether the feed should be polled immediately. */
-  taken(bytes: number): boolean {
-    this.underWayBytes -= bytes;
+  acknowledge(bytes: number): boolean {
+    this.inFlightBytes -= bytes;
     return this.isBehind;
   }
 
   /** Polls all followed partitions for newly committed entries. */
-  turn(): void {
+  poll(): void {
     this.isBehind = false;
     for (const replica of this.options.replicas.inspect()) {
       const { partition, log } = replica;
@@ -103,52 +103,54 @@ export class CommittedFeed {
       if (followed === undefined) continue;
       followed.release ??= retainAfter(replica, followed);
       if (followed.isReading || log.durableCommitSeq <= followed.readSeq) continue;
-      this.isBehind ||= this.underWayBytes + this.foundBytes >= underWayBytesMax;
+      this.isBehind ||= this.inFlightBytes + this.pendingBytes >= maxInFlightBytes;
       if (!this.isBehind) this.read(partition, followed, log.durableCommitSeq);
     }
   }
 
-  private read(partition: number, followed: Followed, committedSeq: number): void {
+  private read(partition: number, followed: FollowedPartition, committedSeq: number): void {
     followed.isReading = true;
-    this.readsUnderWay += 1;
-    const read = { fromSeq: followed.readSeq + 1, throughSeq: Infinity, bytesMax: stretchBytesMax };
+    this.readsInFlight += 1;
+    const read = { fromSeq: followed.readSeq + 1, throughSeq: Infinity, bytesMax: maxReadBytes };
     this.options.replicas.readHistory(partition, read, (outcome) => {
-      this.readsUnderWay -= 1;
+      this.readsInFlight -= 1;
       followed.isReading = false;
       const isFollowed = this.followed.get(partition) === followed;
-      const entries = isFollowed ? this.wantedOf(partition, read.fromSeq, outcome) : [];
+      const entries = isFollowed ? this.entriesToSend(partition, read.fromSeq, outcome) : [];
       const last = entries.at(-1);
       // The read hit its size limit, or was rejected because too many log reads are in progress.
       if (isFollowed && (last?.seq ?? 0) < committedSeq) this.isBehind = true;
-      if (last !== undefined) this.gather(partition, followed, entries);
+      if (last !== undefined) this.buffer(partition, followed, entries);
       // Wait for the other reads of this poll, so that their entries share one message.
-      if (this.readsUnderWay === 0) this.send();
+      if (this.readsInFlight === 0) this.send();
     });
   }
 
-  private wantedOf(partition: number, fromSeq: number, outcome: HistoryReadOutcome): readonly Entry[] {
+  private entriesToSend(partition: number, fromSeq: number, outcome: HistoryReadOutcome): readonly Entry[] {
     if (outcome.type === 'notApplied' && outcome.reason === 'overloaded') return [];
     const entries = outcome.type === 'found' ? outcome.entries : [];
     const firstSeq = entries[0]?.seq ?? null;
-    return firstSeq === fromSeq || this.options.missed(partition, firstSeq) ? entries : [];
+    return firstSeq === fromSeq || this.options.onGap(partition, firstSeq) ? entries : [];
   }
 
-  private gather(partition: number, followed: Followed, entries: readonly Entry[]): void {
-    this.found.push({ partition, followed, epoch: 0, entries });
-    for (const { bytes } of entries) this.foundBytes += bytes.length;
+  private buffer(partition: number, followed: FollowedPartition, entries: readonly Entry[]): void {
+    this.pending.push({ partition, followed, epoch: 0, entries });
+    for (const { bytes } of entries) this.pendingBytes += bytes.length;
     followed.readSeq = entries.at(-1)?.seq ?? followed.readSeq;
-    if (this.foundBytes >= stretchBytesMax) this.send();
+    if (this.pendingBytes >= maxReadBytes) this.send();
   }
 
   /** Sends the buffered entries to the child. */
   send(): void {
     // Skip partitions that were restarted or dropped meanwhile, because the child would see a gap.
-    const wanted = this.found.filter(({ partition, followed }) => this.followed.get(partition) === followed);
-    this.found = [];
-    this.foundBytes = 0;
-    if (wanted.length === 0) return;
-    const packed = new Uint8Array(packGroups(wanted));
-    this.underWayBytes += packed.length;
+    const current = this.pending.filter(
+      ({ partition, followed }) => this.followed.get(partition) === followed,
+    );
+    this.pending = [];
+    this.pendingBytes = 0;
+    if (current.length === 0) return;
+    const packed = new Uint8Array(packGroups(current));
+    this.inFlightBytes += packed.length;
     this.options.send(packed);
   }
 }

@@ -37,8 +37,8 @@ export function createBackupHandlers({
     report: (controller, report) => controllers.send(controller, { type: 'log', report }),
   });
   return {
-    handleCommand: (controller, order) => backups.order(controller, order),
-    handleLogCommand: (controller, order) => log.order(controller, order),
+    handleCommand: (controller, order) => backups.command(controller, order),
+    handleLogCommand: (controller, order) => log.command(controller, order),
     controllerDisconnected(controller) {
       backups.controllerGone(controller);
       log.controllerGone(controller);
@@ -51,12 +51,12 @@ export function createBackupHandlers({
  * already authorized the restore.
  */
 export function createKeyRestoreSupervisor(
-  { limits, dataDir: workFolder }: WorkerConfiguration,
+  { limits, dataDir: workDirectory }: WorkerConfiguration,
   controllers: { send(controller: string, report: WorkerReport): void },
   store: () => KvBackend,
 ): KeyRestoreSupervisor {
   return new KeyRestoreSupervisor({
-    ...{ limits, workFolder, store },
+    ...{ limits, workDirectory, store },
     report: (controller, report) => controllers.send(controller, { type: 'keyRestore', report }),
   });
 }
@@ -69,12 +69,12 @@ export function createRestorer(
   { id: worker, clusterId, dataDir, limits }: WorkerConfiguration,
   { clock, store, logger, end }: { clock: Clock; store: LocalStore; logger: Logger; end: () => void },
 ): LocalStoreRestorer {
-  const startAgain = async (reason: string) => {
+  const restartWorker = async (reason: string) => {
     logger.info('the worker starts again', { reason });
     end();
     await store.close().catch((error: unknown) => logger.warn('store not closed', errorLogFields(error)));
     process.exit(restartExitCode);
   };
-  const restart = (reason: string) => void startAgain(reason);
+  const restart = (reason: string) => void restartWorker(reason);
   return new LocalStoreRestorer({ worker, clusterId, dataDir, limits, clock, restart });
 }

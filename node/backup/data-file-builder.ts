@@ -24,8 +24,8 @@ export class DataFileBuilder {
   readonly database: Database.Database;
   rows = 0;
   /** Estimated size, accurate enough to decide when the file is full. */
-  private bytesTaken = 0;
-  private readonly place: 'main' | 'temp';
+  private estimatedBytes = 0;
+  private readonly schemaName: 'main' | 'temp';
 
   /**
    * @param reader - A connection to the source database, which may be read-only. If given, the file is built
@@ -38,30 +38,30 @@ export class DataFileBuilder {
     reader?: Database.Database,
   ) {
     this.database = reader ?? new Database(':memory:');
-    this.place = reader === undefined ? 'main' : 'temp';
+    this.schemaName = reader === undefined ? 'main' : 'temp';
     this.database.pragma('temp_store = MEMORY');
-    this.database.pragma(`${this.place}.journal_mode = OFF`);
-    this.database.pragma(`${this.place}.application_id = ${fileKinds[kind]}`);
-    this.database.pragma(`${this.place}.user_version = ${schemaVersion}`);
+    this.database.pragma(`${this.schemaName}.journal_mode = OFF`);
+    this.database.pragma(`${this.schemaName}.application_id = ${fileKinds[kind]}`);
+    this.database.pragma(`${this.schemaName}.user_version = ${schemaVersion}`);
     const schema = schemas[kind];
     this.database.exec(reader === undefined ? schema : schema.replaceAll('CREATE ', 'CREATE TEMP '));
     this.database.exec('BEGIN');
   }
 
   /** Records an added row. `bytes` is the size of its key and value. */
-  added(bytes: number): void {
+  countRow(bytes: number): void {
     this.rows += 1;
-    this.grown(bytes);
+    this.countBytes(bytes);
   }
 
   /** Adds to the size estimate without counting a row. */
-  grown(bytes: number): void {
-    const whole = bytes + rowOverheadBytes;
-    this.bytesTaken += whole > pageBytes ? Math.ceil(whole / pageBytes) * pageBytes : whole;
+  countBytes(bytes: number): void {
+    const total = bytes + rowOverheadBytes;
+    this.estimatedBytes += total > pageBytes ? Math.ceil(total / pageBytes) * pageBytes : total;
   }
 
   get isFull(): boolean {
-    return this.bytesTaken >= this.fullBytes;
+    return this.estimatedBytes >= this.fullBytes;
   }
 
   /**
@@ -69,22 +69,22 @@ export class DataFileBuilder {
    *
    * @throws StorageError if the file is corrupt, for example because of faulty memory.
    */
-  async seal(about: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
-    const { database, kind, rows, place } = this;
+  async seal(metadata: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
+    const { database, kind, rows, schemaName } = this;
     database.exec('COMMIT');
-    const state = database.pragma(`${place}.integrity_check`, { simple: true });
+    const state = database.pragma(`${schemaName}.integrity_check`, { simple: true });
     const counted = database
-      .prepare<[], number>(`SELECT count(*) FROM ${place}.${kind === 'partition' ? 'rows' : 'changes'}`)
+      .prepare<[], number>(`SELECT count(*) FROM ${schemaName}.${kind === 'partition' ? 'rows' : 'changes'}`)
       .pluck()
       .get();
     if (state !== 'ok' || counted !== rows) {
       this.discard();
       throw new StorageError(`a file of the backup is damaged in memory: ${String(state)}`);
     }
-    const image = database.serialize({ attached: place });
+    const image = database.serialize({ attached: schemaName });
     this.discard();
     const content = await compress(image, compression);
-    return { kind, rows, content, ...about };
+    return { kind, rows, content, ...metadata };
   }
 
   discard(): void {

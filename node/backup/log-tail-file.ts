@@ -15,17 +15,17 @@ interface Range {
 export class TailFile {
   private readonly file;
   private readonly ranges = new Map<number, Range[]>();
-  private readonly changes;
-  private readonly replies;
+  private readonly insertChange;
+  private readonly insertIdempotencyRecord;
 
   constructor(fileBytes: number) {
     this.file = new DataFileBuilder('tail', fileBytes);
     const { database } = this.file;
-    this.changes = database.prepare(
+    this.insertChange = database.prepare(
       `INSERT INTO changes (partition, epoch, seq, log_time, kind, key, content_type, value)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
     );
-    this.replies = database.prepare(
+    this.insertIdempotencyRecord = database.prepare(
       `INSERT INTO replies (partition, seq, epoch, idempotency_key, kind, created, digest, log_time, result)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
     );
@@ -40,7 +40,7 @@ export class TailFile {
   }
 
   /** Returns the position ranges for which the file contains every committed entry. */
-  get followed(): { partition: number; afterSeq: number; throughSeq: number }[] {
+  get coveredRanges(): { partition: number; afterSeq: number; throughSeq: number }[] {
     return [...this.ranges].flatMap(([partition, ranges]) =>
       ranges.map(({ after, through }) => ({ partition, afterSeq: after, throughSeq: through })),
     );
@@ -53,8 +53,8 @@ export class TailFile {
     if (first === undefined || last === undefined) return;
     for (const entry of entries) this.addEntry(partition, entry);
     const ranges = this.ranges.get(partition) ?? [];
-    const newest = ranges.at(-1);
-    if (newest?.through === first.seq - 1) newest.through = last.seq;
+    const latest = ranges.at(-1);
+    if (latest?.through === first.seq - 1) latest.through = last.seq;
     else ranges.push({ after: first.seq - 1, through: last.seq });
     this.ranges.set(partition, ranges);
   }
@@ -64,15 +64,15 @@ export class TailFile {
     const { logTime, idempotencyKey, created, digest, kind } = entryContent(entry);
     for (const change of entryChanges(entry)) {
       const { key, contentType, value } = change;
-      this.changes.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
-      this.file.added(key.length + value.length);
+      this.insertChange.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
+      this.file.countRow(key.length + value.length);
     }
     if (idempotencyKey === '') return;
     const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
-    const replied = kind === 'delete' ? 'delete' : 'put';
-    const told = [idempotencyKey, replied, created ? 1 : 0, digest, logTime, result];
-    this.replies.run(partition, seq, epoch, ...told);
-    this.file.grown(idempotencyKey.length + (result?.length ?? 0));
+    const recordKind = kind === 'delete' ? 'delete' : 'put';
+    const columns = [idempotencyKey, recordKind, created ? 1 : 0, digest, logTime, result];
+    this.insertIdempotencyRecord.run(partition, seq, epoch, ...columns);
+    this.file.countBytes(idempotencyKey.length + (result?.length ?? 0));
   }
 
   seal(): Promise<SealedFile> {

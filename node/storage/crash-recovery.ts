@@ -15,7 +15,7 @@ export interface StartingBoot {
   runId: string;
 }
 
-const unnamedRun: StartingBoot = { worker: '', runId: '' };
+const anonymousBoot: StartingBoot = { worker: '', runId: '' };
 /** Maximum number of log bytes applied per transaction. */
 const applyBytes = 4 * 1024 * 1024;
 
@@ -25,7 +25,7 @@ const applyBytes = 4 * 1024 * 1024;
  * @throws DataLossError if the files have lost data.
  * @throws StorageError if they cannot be read or synced.
  */
-export function recoverLocalStore(log: LogFile, table: TableFile, run = unnamedRun): RecoveredLocalStore {
+export function recoverLocalStore(log: LogFile, table: TableFile, boot = anonymousBoot): RecoveredLocalStore {
   if (log.store.storeId !== table.storeId) {
     throw new DataLossError(`the log is of store ${log.store.storeId}, the table of ${table.storeId}`);
   }
@@ -46,7 +46,7 @@ export function recoverLocalStore(log: LogFile, table: TableFile, run = unnamedR
     table.drop(partition);
   }
   table.checkpoint();
-  log.startRun(run);
+  log.recordBoot(boot);
   return log.recovered(
     (partition) => table.replica(partition)?.appliedSeq ?? 0,
     (partition) => table.replica(partition)?.appliedLogTime ?? 0,
@@ -59,16 +59,16 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
     // Keep the rows until a snapshot transfer replaces them.
     if (replica.lostLog) return table.dropStage(partition);
     // The replica was deleted or never synced, so only its promise is kept.
-    if (table.partitions().includes(partition)) orFull(table.drop(partition));
+    if (table.partitions().includes(partition)) throwIfFull(table.drop(partition));
     return;
   }
-  finishCopy(table, replica);
+  finishSnapshotInstall(table, replica);
   const appliedSeq = table.replica(partition)?.appliedSeq ?? 0;
   if (appliedSeq > replica.lastSeq) {
-    throw lost(partition, `the table is at ${appliedSeq}, the log ends at ${replica.lastSeq}`);
+    throw dataLossError(partition, `the table is at ${appliedSeq}, the log ends at ${replica.lastSeq}`);
   }
   if (appliedSeq < replica.baseSeq) {
-    throw lost(partition, `the table is at ${appliedSeq}, the log begins after ${replica.baseSeq}`);
+    throw dataLossError(partition, `the table is at ${appliedSeq}, the log begins after ${replica.baseSeq}`);
   }
   const corruptSeq = log.corruptSeqs.get(partition) ?? 0;
   if (corruptSeq > appliedSeq) {
@@ -78,41 +78,41 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
   }
   // The corrupt entries are already durable in the table, so they can be compacted away.
   if (corruptSeq > 0) commit(log, { type: 'trim', partition, throughSeq: corruptSeq });
-  bringForward(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
+  replayLog(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
 }
 
-function finishCopy(table: TableFile, { partition, snapshotNumber, baseSeq }: LogSummary): void {
+function finishSnapshotInstall(table: TableFile, { partition, snapshotNumber, baseSeq }: LogSummary): void {
   if ((table.replica(partition)?.snapshotNumber ?? 0) !== snapshotNumber) {
     const stage = table.stageOf(partition);
     if (stage?.number !== snapshotNumber || !stage.complete) {
       if (isRuleEnabled('snapshot-before-log'))
-        throw lost(partition, `the table lacks copy ${snapshotNumber}`);
+        throw dataLossError(partition, `the table lacks copy ${snapshotNumber}`);
       const empty = { number: snapshotNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
       if (stage?.number !== snapshotNumber) table.stage(partition, empty);
     }
-    orFull(table.installCopy(partition, snapshotNumber));
+    throwIfFull(table.installCopy(partition, snapshotNumber));
   }
   table.dropStage(partition);
 }
 
-function bringForward(log: LogFile, table: TableFile, partition: number, throughSeq: number): void {
+function replayLog(log: LogFile, table: TableFile, partition: number, throughSeq: number): void {
   for (;;) {
     const appliedSeq = table.replica(partition)?.appliedSeq ?? 0;
     if (appliedSeq >= throughSeq) return;
     const entries = log.read(partition, appliedSeq + 1, applyBytes).filter(({ seq }) => seq <= throughSeq);
     if (entries.length === 0) return;
-    orFull(table.apply([{ partition, entries }]));
+    throwIfFull(table.apply([{ partition, entries }]));
   }
 }
 
 function commit(log: LogFile, command: LogCommand): void {
-  for (const { status } of log.commit([command])) orFull(status);
+  for (const { status } of log.commit([command])) throwIfFull(status);
 }
 
-function orFull(outcome: string): void {
+function throwIfFull(outcome: string): void {
   if (outcome === 'full') throw new StorageError('no room on the disk to start');
 }
 
-function lost(partition: number, what: string): DataLossError {
-  return new DataLossError(`partition ${partition}: ${what}`);
+function dataLossError(partition: number, detail: string): DataLossError {
+  return new DataLossError(`partition ${partition}: ${detail}`);
 }

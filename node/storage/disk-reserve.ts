@@ -9,55 +9,60 @@ import path from 'node:path';
 
 const reserveBytes = 8 * 1024 * 1024;
 /**
- * The reserve is deleted at startup if less than this is free, and recreated at `timesFree` times its size.
+ * The reserve is deleted at startup if less than this is free, and recreated at `freeSpaceFactor` times its size.
  */
 const neededBytes = reserveBytes;
-const timesFree = 16;
+const freeSpaceFactor = 16;
 
-const fileIn = (folder: string) => path.join(folder, 'reserve');
-const unfinishedIn = (folder: string) => path.join(folder, 'reserve.new');
+const reservePath = (directory: string) => path.join(directory, 'reserve');
+const temporaryPath = (directory: string) => path.join(directory, 'reserve.new');
 
 /**
  * Deletes the reserve if the disk is nearly full, and returns whether it did. Call before opening the store.
  */
-export function releaseDiskReserve(folder: string): boolean {
-  const found = [fileIn(folder), unfinishedIn(folder)].filter((file) => existsSync(file));
+export function releaseDiskReserve(directory: string): boolean {
+  const found = [reservePath(directory), temporaryPath(directory)].filter((file) => existsSync(file));
   if (found.length === 0) return false;
-  const { bavail, bsize } = statfsSync(folder);
+  const { bavail, bsize } = statfsSync(directory);
   if (bavail * bsize >= neededBytes) return false;
   for (const file of found) rmSync(file);
   return true;
 }
 
-/** Recreates the reserve of an open store. Call `keep` periodically with the disk's free space. */
+/** Recreates the reserve of an open store. Call `ensure` periodically with the disk's free space. */
 export class DiskReserve {
-  private isMaking = false;
+  private isCreating = false;
 
-  constructor(private readonly folder: string) {}
+  constructor(private readonly directory: string) {}
 
-  keep(freeBytes: number): void {
-    if (this.isMaking || freeBytes < timesFree * reserveBytes || existsSync(fileIn(this.folder))) return;
-    this.isMaking = true;
+  ensure(freeBytes: number): void {
+    if (
+      this.isCreating ||
+      freeBytes < freeSpaceFactor * reserveBytes ||
+      existsSync(reservePath(this.directory))
+    )
+      return;
+    this.isCreating = true;
     // Ignore failures: the next check retries, and other writes report disk errors.
-    void this.make()
+    void this.create()
       .catch(() => undefined)
-      .finally(() => (this.isMaking = false));
+      .finally(() => (this.isCreating = false));
   }
 
   /** Writes random bytes, so that the file system cannot compress the file or store it sparsely. */
-  private async make(): Promise<void> {
-    const unfinished = unfinishedIn(this.folder);
+  private async create(): Promise<void> {
+    const temporary = temporaryPath(this.directory);
     try {
-      const file = await open(unfinished, 'w');
+      const file = await open(temporary, 'w');
       try {
         await file.writeFile(randomBytes(reserveBytes));
         await file.sync();
       } finally {
         await file.close();
       }
-      await rename(unfinished, fileIn(this.folder));
+      await rename(temporary, reservePath(this.directory));
     } catch (error) {
-      await rm(unfinished, { force: true });
+      await rm(temporary, { force: true });
       throw error;
     }
   }

@@ -8,26 +8,26 @@ import type { DiskSpace, DatabaseFileUsage } from '../../core/replication/state/
 import { msToAlignedTime } from '../../platform/time/aligned-timer.js';
 import { listQuarantinedStores } from './quarantine.js';
 
-const everyMs = 250;
-const idleMs = 1_000;
+const pollIntervalMs = 250;
+const idlePollIntervalMs = 1_000;
 
 export function watchDiskSpace(
-  folder: string,
+  directory: string,
   isIdle: () => boolean,
-  measured: (space: Omit<DiskSpace, keyof DatabaseFileUsage>) => void,
+  onMeasured: (space: Omit<DiskSpace, keyof DatabaseFileUsage>) => void,
 ): void {
-  const look = async () => {
+  const readSpace = async () => {
     // List first, so that space freed by deleting a store is never reported while that store is still listed.
-    const putAside = await listQuarantinedStores(folder);
-    const { bavail, blocks, bsize } = await statfs(folder);
+    const putAside = await listQuarantinedStores(directory);
+    const { bavail, blocks, bsize } = await statfs(directory);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, quarantined: putAside };
   };
   const measure = async () => {
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
-    const found = await look().catch(() => null);
+    const space = await readSpace().catch(() => null);
     // Call `isIdle` before reporting, because the report itself counts as activity.
-    setTimeout(() => void measure(), isIdle() ? msToAlignedTime(idleMs) : everyMs).unref();
-    if (found !== null) measured(found);
+    setTimeout(() => void measure(), isIdle() ? msToAlignedTime(idlePollIntervalMs) : pollIntervalMs).unref();
+    if (space !== null) onMeasured(space);
   };
   void measure();
 }

@@ -14,26 +14,26 @@ export interface EntryGroup {
 
 type ReadonlyGroup = Readonly<Omit<EntryGroup, 'entries'>> & { readonly entries: readonly Entry[] };
 
-const groupHeadBytes = 14;
+const groupHeaderBytes = 14;
 
 export function packGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
   let length = 0;
   for (const { entries } of groups) {
-    length += groupHeadBytes;
+    length += groupHeaderBytes;
     for (const { bytes } of entries) length += 4 + bytes.length;
   }
   const packed = new Uint8Array(length);
   const view = new DataView(packed.buffer);
-  let at = 0;
+  let offset = 0;
   for (const { partition, epoch, entries } of groups) {
-    view.setUint16(at, partition);
-    view.setFloat64(at + 2, epoch);
-    view.setUint32(at + 10, entries.length);
-    at += groupHeadBytes;
+    view.setUint16(offset, partition);
+    view.setFloat64(offset + 2, epoch);
+    view.setUint32(offset + 10, entries.length);
+    offset += groupHeaderBytes;
     for (const { bytes } of entries) {
-      view.setUint32(at, bytes.length);
-      packed.set(bytes, at + 4);
-      at += 4 + bytes.length;
+      view.setUint32(offset, bytes.length);
+      packed.set(bytes, offset + 4);
+      offset += 4 + bytes.length;
     }
   }
   return packed.buffer;
@@ -43,16 +43,20 @@ export function packGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
 export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
   const view = new DataView(buffer);
   const groups: EntryGroup[] = [];
-  for (let at = 0; at < buffer.byteLength;) {
-    const group: EntryGroup = { partition: view.getUint16(at), epoch: view.getFloat64(at + 2), entries: [] };
-    const count = view.getUint32(at + 10);
-    at += groupHeadBytes;
+  for (let offset = 0; offset < buffer.byteLength;) {
+    const group: EntryGroup = {
+      partition: view.getUint16(offset),
+      epoch: view.getFloat64(offset + 2),
+      entries: [],
+    };
+    const count = view.getUint32(offset + 10);
+    offset += groupHeaderBytes;
     for (let index = 0; index < count; index += 1) {
-      const length = view.getUint32(at);
-      const bytes = new Uint8Array(buffer, at + 4, length);
+      const length = view.getUint32(offset);
+      const bytes = new Uint8Array(buffer, offset + 4, length);
       // Epoch and seq are read from the entry's own header.
-      group.entries.push({ epoch: view.getFloat64(at + 8), seq: view.getFloat64(at + 16), bytes });
-      at += 4 + length;
+      group.entries.push({ epoch: view.getFloat64(offset + 8), seq: view.getFloat64(offset + 16), bytes });
+      offset += 4 + length;
     }
     groups.push(group);
   }

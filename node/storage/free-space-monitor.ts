@@ -8,16 +8,16 @@ import { watchDiskSpace } from './disk-space.js';
 import type { LocalStore } from './open-local-store.js';
 
 export function monitorFreeSpace(
-  folder: string,
+  directory: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
   store: Pick<LocalStore, 'space'>,
 ): void {
-  const reserve = new DiskReserve(folder);
+  const reserve = new DiskReserve(directory);
   watchDiskSpace(
-    folder,
+    directory,
     () => worker.isIdle,
     (space) => {
-      reserve.keep(space.freeBytes);
+      reserve.ensure(space.freeBytes);
       worker.diskMeasured({ ...space, ...store.space() });
     },
   );

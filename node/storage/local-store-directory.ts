@@ -46,17 +46,17 @@ export class LocalStoreDirectory {
    *
    * @throws DataDirectoryLockedError, or ForeignStoreError if the store predates the oldest supported data format.
    */
-  constructor(private readonly folder: string) {
-    mkdirSync(folder, { recursive: true });
-    this.paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
+  constructor(private readonly directory: string) {
+    mkdirSync(directory, { recursive: true });
+    this.paths = { log: path.join(directory, 'log.db'), table: path.join(directory, 'table.db') };
     rejectObsoleteLogFile(this.paths.log);
-    this.lock = new Database(path.join(folder, 'lock.db'), { timeout: lockWaitMs });
+    this.lock = new Database(path.join(directory, 'lock.db'), { timeout: lockWaitMs });
     try {
       this.lock.exec('BEGIN EXCLUSIVE');
     } catch (error) {
       this.lock.close();
       if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock of the folder', error);
-      throw new DataDirectoryLockedError(`${folder} is in use by another process`);
+      throw new DataDirectoryLockedError(`${directory} is in use by another process`);
     }
   }
 
@@ -67,7 +67,7 @@ export class LocalStoreDirectory {
   /** Creates the files if neither exists. @throws DataLossError if only one of them is missing. */
   ensureFiles(identity: LocalStoreIdentity): void {
     const { log, table } = this.paths;
-    if (findInterruptedQuarantine(this.folder) !== undefined) this.putAside('disowned');
+    if (findInterruptedQuarantine(this.directory) !== undefined) this.quarantine('disowned');
     if (existsSync(log)) {
       if (!existsSync(table)) throw new DataLossError(`${table} is gone`);
       return;
@@ -103,15 +103,15 @@ export class LocalStoreDirectory {
     }
     for (const sidecar of sidecars.slice(1)) rmSync(`${table}${sidecar}`, { force: true });
     renameSync(`${table}.new`, table);
-    syncDirectory(this.folder);
+    syncDirectory(this.directory);
     renameSync(`${log}.new`, log);
-    syncDirectory(this.folder);
+    syncDirectory(this.directory);
   }
 
   /**
    * Checks the store's owner. @throws ForeignStoreError if the log is readable and has another cluster or worker.
    */
-  refuseOthers(clusterId: string, worker: string): void {
+  assertOwner(clusterId: string, worker: string): void {
     if (!existsSync(this.paths.log)) return;
     try {
       new LogFile(this.paths.log, { clusterId, worker, newStoreId: '' }).close();
@@ -122,8 +122,8 @@ export class LocalStoreDirectory {
   }
 
   /** Quarantines the files, and returns their new paths. */
-  putAside(word: QuarantineKind): string[] {
-    return quarantineFiles(this.folder, word);
+  quarantine(kind: QuarantineKind): string[] {
+    return quarantineFiles(this.directory, kind);
   }
 }
 

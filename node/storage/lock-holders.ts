@@ -7,7 +7,7 @@ import path from 'node:path';
 
 /** SQLite busy timeout: how long a connection waits for another process before it reports a locked file. */
 export const busyTimeoutMs = 500;
-const retellMs = 10_000;
+const reportIntervalMs = 10_000;
 
 /** Captures type, PID and inode from a line such as `1: POSIX  ADVISORY  WRITE 4711 08:01:393229 120 120`. */
 const lockLine = /^\d+: \S+ +\S+ +(READ|WRITE) +(\d+) \S+:(\d+) /gm;
@@ -26,13 +26,13 @@ export function describeLockHolders(file: string): string {
       .filter(({ pid, inode }) => inodes.includes(inode) && pid !== String(process.pid));
     const writing = locks.filter(({ type }) => type === 'WRITE');
     const pids = new Set((writing.length > 0 ? writing : locks).map(({ pid }) => pid));
-    return [...pids].map((pid) => `${nameOf(pid)} (process ${pid})`).join(', ');
+    return [...pids].map((pid) => `${readProcessName(pid)} (process ${pid})`).join(', ');
   } catch {
     return '';
   }
 }
 
-function nameOf(pid: string): string {
+function readProcessName(pid: string): string {
   return readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
 }
 
@@ -41,24 +41,24 @@ export type FileLockReason = 'written' | 'read';
 
 export interface LockedFile {
   file: string;
-  heldFor: FileLockReason;
+  reason: FileLockReason;
   /** Process names and PIDs, or '' if unknown. */
-  heldBy: string;
+  holders: string;
 }
 
-/** Reports files that another process has locked, at most once per `retellMs` for each file. */
+/** Reports files that another process has locked, at most once per `reportIntervalMs` for each file. */
 export class FileLockReporter {
-  private readonly toldAt = new Map<string, number>();
+  private readonly reportedAt = new Map<string, number>();
 
-  constructor(private readonly tell: (held: LockedFile) => void) {}
+  constructor(private readonly onLocked: (locked: LockedFile) => void) {}
 
-  readonly found = (file: string, heldFor: FileLockReason): void => {
+  readonly report = (file: string, reason: FileLockReason): void => {
     const now = performance.now();
-    if (now - (this.toldAt.get(file) ?? -Infinity) < retellMs) return;
-    const heldBy = describeLockHolders(file);
+    if (now - (this.reportedAt.get(file) ?? -Infinity) < reportIntervalMs) return;
+    const holders = describeLockHolders(file);
     // The reader may be this process.
-    if (heldFor === 'read' && heldBy === '') return;
-    this.toldAt.set(file, now);
-    this.tell({ file: path.basename(file), heldFor, heldBy });
+    if (reason === 'read' && holders === '') return;
+    this.reportedAt.set(file, now);
+    this.onLocked({ file: path.basename(file), reason, holders });
   };
 }

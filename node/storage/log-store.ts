@@ -33,11 +33,11 @@ export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
   /** The boot of the worker that opens the store. */
-  run?: StartingBoot;
+  boot?: StartingBoot;
   limits: Limits;
-  measured: StorageStats;
+  stats: StorageStats;
   /** Called when another process has locked the file. */
-  onHeld: (file: string, heldFor: FileLockReason) => void;
+  onLocked: (file: string, reason: FileLockReason) => void;
   /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
   /** Schedules `run` once, after the messages of this event loop iteration have been sent. */
@@ -45,14 +45,14 @@ export interface LogStoreOptions {
   /** Target size of the WAL, in bytes. */
   walBytes: number;
   /** Decides on which thread batches are written. */
-  commitStrategy?: Pick<CommitStrategy, 'commitsHere' | 'took'>;
+  commitStrategy?: Pick<CommitStrategy, 'shouldCommitInline' | 'recordCommit'>;
 }
 
 /** Maximum number of bytes waiting for the disk. Callers apply backpressure, so exceeding it is fatal. */
-const queuedBytesMax = 1024 * 1024 * 1024;
+const maxQueuedBytes = 1024 * 1024 * 1024;
 const noteDelayMs = 100;
 /** Maximum number of entries located for one read. */
-const readEntriesMax = 4_096;
+const maxReadEntries = 4_096;
 /** Measures durations on the main thread. */
 const clock = new ThreadClock();
 
@@ -64,10 +64,10 @@ export class LogStore implements Log {
   private readonly checkpoints: LogCheckpoints;
   private readonly commitStrategy;
   /** Number of transactions written on the main thread. */
-  commitsHere = 0;
+  inlineCommits = 0;
   /** The writer thread's current job, or null if it is idle. */
   private busy: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
-  private turnPlanned = false;
+  private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
   private closing = false;
@@ -85,8 +85,8 @@ export class LogStore implements Log {
     this.checkpoints = new LogCheckpoints(walBytes, () => this.reader.post({ type: 'checkpoint' }));
     const data: { workerData: LogThreadData } = { workerData: { path: paths.log } };
     const fail = (error: Error) => this.fail(error);
-    this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.written(reply), fail);
-    this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.readOrMoved(reply), fail);
+    this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.onWriterReply(reply), fail);
+    this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.onReaderReply(reply), fail);
   }
 
   /**
@@ -96,9 +96,9 @@ export class LogStore implements Log {
    * @throws DataLossError, ForeignStoreError, StorageError. Later failures are passed to `onFailure`.
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
-    const { paths, clusterId, limits, run } = options;
-    const whose = run === undefined ? {} : { worker: run.worker };
-    const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...whose });
+    const { paths, clusterId, limits, boot: run } = options;
+    const owner = run === undefined ? {} : { worker: run.worker };
+    const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...owner });
     try {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
@@ -124,49 +124,49 @@ export class LogStore implements Log {
 
   /** Number of submitted bytes that are not durable yet. */
   get queuedBytes(): number {
-    const underWay = this.busy === null || this.busy === 'checkpoint' ? 0 : this.busy.batch.bytes;
-    return this.batches.bytes + underWay;
+    const inFlightBytes = this.busy === null || this.busy === 'checkpoint' ? 0 : this.busy.batch.bytes;
+    return this.batches.bytes + inFlightBytes;
   }
 
   /**
    * Space inside the file that is free for new entries, and that is used by entries which may still be
    * needed.
    */
-  get fileSpace(): { emptyBytes: number; keptBytes: number } {
-    const { freeSlots, keptSlots } = this.file;
-    return { emptyBytes: freeSlots * blockBytes, keptBytes: keptSlots * blockBytes };
+  get fileSpace(): { freeBytes: number; usedBytes: number } {
+    const { freeSlots, usedSlots: keptSlots } = this.file;
+    return { freeBytes: freeSlots * blockBytes, usedBytes: keptSlots * blockBytes };
   }
 
   submit(commands: LogCommand[], done: (results: LogResult[]) => void): void {
     // Drop the commands without a callback, as if the process had already exited.
     if (this.closing || this.failed) return;
     this.batches.add(commands, done);
-    if (commands.some(({ type }) => type !== 'note')) this.planTurn();
+    if (commands.some(({ type }) => type !== 'note')) this.scheduleFlush();
     else this.noteTimer ??= setTimeout(() => this.flush(), noteDelayMs);
     const { queuedBytes } = this;
-    if (queuedBytes > queuedBytesMax)
+    if (queuedBytes > maxQueuedBytes)
       this.fail(new StorageError(`${queuedBytes} bytes wait for the log's disk`));
   }
 
-  read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void {
+  read(partition: number, fromSeq: number, maxBytes: number, done: (entries: Entry[]) => void): void {
     if (this.closing || this.failed) return;
-    const ask = () => {
-      const places = this.file.locate(partition, fromSeq, readEntriesMax);
+    const postRead = () => {
+      const locations = this.file.locate(partition, fromSeq, maxReadEntries);
       const id = this.nextReadId;
       this.nextReadId += 1;
       this.reads.set(id, done);
-      this.reader.post({ type: 'read', id, partition, fromSeq, places, bytesMax });
+      this.reader.post({ type: 'read', id, partition, fromSeq, locations, maxBytes });
     };
     // Order the read after all commands that were submitted before it.
-    this.batches.addRead(ask);
-    this.planTurn();
+    this.batches.addRead(postRead);
+    this.scheduleFlush();
   }
 
-  private planTurn(): void {
-    if (this.turnPlanned) return;
-    this.turnPlanned = true;
+  private scheduleFlush(): void {
+    if (this.isFlushScheduled) return;
+    this.isFlushScheduled = true;
     this.options.afterTurn(() => {
-      this.turnPlanned = false;
+      this.isFlushScheduled = false;
       this.flush();
     });
   }
@@ -176,12 +176,12 @@ export class LogStore implements Log {
     if (this.noteTimer !== null) clearTimeout(this.noteTimer);
     this.noteTimer = null;
     this.batches.flush();
-    this.goOn();
+    this.processQueue();
   }
 
-  private goOn(): void {
+  private processQueue(): void {
     while (this.busy === null && !this.failed) {
-      if (this.checkpoints.isToFinish) {
+      if (this.checkpoints.mustFinish) {
         this.busy = 'checkpoint';
         this.writer.post({ type: 'finishCheckpoint' });
         return;
@@ -197,28 +197,28 @@ export class LogStore implements Log {
 
   /** Commits a batch on the main thread, or passes it to the writer thread. */
   private commit(batch: LogBatch): void {
-    const written = this.attempt(() => {
+    const onWriterReply = this.runOrFail(() => {
       const { results, rows } = this.file.stage(batch.commands);
       if (isEmpty(rows)) return { results, outcome: this.file.write(rows), ms: null };
-      const here = this.commitStrategy.commitsHere(batch) ? this.writeHere(results, rows) : null;
-      if (here !== null) return here;
+      const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
+      if (inline !== null) return inline;
       this.busy = { batch, results };
       this.writer.post({ type: 'commit', rows });
       return null;
     });
-    if (written === null) return;
-    const { results, outcome, ms } = written;
+    if (onWriterReply === null) return;
+    const { results, outcome, ms } = onWriterReply;
     this.settle(batch, results, outcome, ms);
   }
 
   /**
    * Writes on the main thread. Returns null if the file is locked, so that the writer thread waits instead.
    */
-  private writeHere(results: LogResult[], rows: LogRows) {
+  private writeInline(results: LogResult[], rows: LogRows) {
     const startedAt = clock.now();
     try {
       const outcome = this.file.write(rows);
-      this.commitsHere += 1;
+      this.inlineCommits += 1;
       return { results, outcome, ms: clock.since(startedAt) };
     } catch (error) {
       if (error instanceof FileLockedError) return null;
@@ -226,7 +226,7 @@ export class LogStore implements Log {
     }
   }
 
-  private attempt<T>(run: () => T): T | null {
+  private runOrFail<T>(run: () => T): T | null {
     try {
       return run();
     } catch (error) {
@@ -244,49 +244,49 @@ export class LogStore implements Log {
     outcome: 'done' | 'full' | 'locked',
     ms: number | null,
   ): void {
-    const holds = this.file.settle(outcome);
+    const isCommitted = this.file.settle(outcome);
     if (outcome === 'full') this.checkpoints.onDiskFull();
-    if (outcome === 'locked') this.options.onHeld(this.options.paths.log, 'written');
+    if (outcome === 'locked') this.options.onLocked(this.options.paths.log, 'written');
     if (ms !== null) {
-      const { commitSeconds, commitEntries } = this.options.measured;
+      const { commitSeconds, commitEntries } = this.options.stats;
       // Ignore failed commits: they sync nothing, so they are fast on any disk.
-      if (holds) this.commitStrategy.took(ms, performance.now(), batch);
+      if (isCommitted) this.commitStrategy.recordCommit(ms, performance.now(), batch);
       commitSeconds.record(ms / 1_000);
       commitEntries.record(entryCount(batch.commands));
-      this.checkpoints.wrote(this.file.takeWrittenBlocks());
+      this.checkpoints.onCommit(this.file.takeWrittenBlocks());
     }
-    let at = 0;
+    let offset = 0;
     for (const { count, done } of batch.submitted) {
       done(
         outcome === 'done'
-          ? results.slice(at, at + count)
-          : new Array<LogResult>(count).fill(undone[outcome]),
+          ? results.slice(offset, offset + count)
+          : new Array<LogResult>(count).fill(failureResults[outcome]),
       );
-      at += count;
+      offset += count;
     }
     for (const read of batch.reads) read();
   }
 
-  private written(reply: LogWriterReply): void {
+  private onWriterReply(reply: LogWriterReply): void {
     if (this.failed) return;
     const { busy } = this;
     this.busy = null;
     if (reply.type === 'checkpointed') {
-      this.checkpoints.finished(reply.isAll);
-      if (this.checkpoints.isHeldUp) this.options.onHeld(this.options.paths.log, 'read');
+      this.checkpoints.onFinished(reply.isComplete);
+      if (this.checkpoints.isBlocked) this.options.onLocked(this.options.paths.log, 'read');
     } else {
       assert(busy !== null && busy !== 'checkpoint', 'what was written was staged');
       this.settle(busy.batch, busy.results, reply.outcome, reply.ms);
     }
     // An inline commit must not delay the responses just produced, but a threaded one can start now.
-    if (this.commitStrategy.commitsHere(noBatch)) this.planTurn();
-    else this.goOn();
+    if (this.commitStrategy.shouldCommitInline(noBatch)) this.scheduleFlush();
+    else this.processQueue();
   }
 
-  private readOrMoved(reply: LogReaderReply): void {
+  private onReaderReply(reply: LogReaderReply): void {
     if (reply.type === 'checkpointed') {
-      this.checkpoints.moved();
-      return this.goOn();
+      this.checkpoints.onBackgroundDone();
+      return this.processQueue();
     }
     const done = this.reads.get(reply.id);
     this.reads.delete(reply.id);
@@ -313,7 +313,7 @@ export class LogStore implements Log {
       await this.drain();
       if (cleanly && !this.failed) {
         this.file.database.pragma(`busy_timeout = ${busyTimeoutMs}`);
-        this.file.endRun();
+        this.file.recordCleanShutdown();
         this.file.makeDurable();
       }
     } finally {
@@ -336,7 +336,7 @@ export class LogStore implements Log {
 }
 
 const noBatch = { commands: [], bytes: 0 };
-const undone = { full: { status: 'full' }, locked: { status: 'locked' } } as const;
+const failureResults = { full: { status: 'full' }, locked: { status: 'locked' } } as const;
 
 function entryCount(commands: readonly LogCommand[]): number {
   let count = 0;

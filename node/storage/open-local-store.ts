@@ -23,7 +23,7 @@ export interface OpenLocalStoreOptions {
   /** Random hexadecimal ID for the store, used only if the directory has no store yet. */
   newStoreId: string;
   /** The worker that opens the store, and its boot. If omitted, a store with any owner is accepted. */
-  run?: StartingBoot;
+  boot?: StartingBoot;
   limits: Limits;
   /**
    * Called at most once, when a file can no longer be read or written. No further callbacks follow. The
@@ -31,7 +31,7 @@ export interface OpenLocalStoreOptions {
    */
   onFailure: (error: Error) => void;
   /** Called when another process has locked a file, and again every ten seconds while that lasts. */
-  onHeld?: (held: LockedFile) => void;
+  onLocked?: (locked: LockedFile) => void;
   /**
    * Called when the scrub finds corrupt rows in a partition, or with null if the file's structure is corrupt.
    */
@@ -45,7 +45,7 @@ export interface OpenLocalStoreOptions {
    */
   scrubRowsPerSecond?: number;
   /** How long space in the table must be unused before it is returned to the disk. Defaults to one minute. */
-  emptyForMs?: number;
+  vacuumDelayMs?: number;
   /** Target size of the log's WAL. The default depends on the size of the disk. */
   walBytes?: number;
   /** Decides on which thread the log is written. The default adapts to the disk's latency. */
@@ -57,7 +57,7 @@ export interface LocalStore {
   recovered: RecoveredLocalStore;
   log: LogStore;
   table: TableStore;
-  measured: StorageStats;
+  stats: StorageStats;
   /** Paths of the log and table files. */
   paths: StorePaths;
   /** Returns the free and used space inside the files. */
@@ -73,12 +73,12 @@ export interface LocalStore {
 }
 
 /** Target size of the log's WAL as a share of its limit. It grows several times larger if checkpoints lag. */
-const walShareWanted = 1 / 4;
+const targetWalShare = 1 / 4;
 /** Delay between attempts to open files that another process has locked. */
-const lockedRestMs = 500;
+const lockRetryMs = 500;
 
 /**
- * Opens the local store in `folder`, and creates it if necessary. Waits for as long as another process has
+ * Opens the local store in `directory`, and creates it if necessary. Waits for as long as another process has
  * locked one of the database files.
  *
  * @throws DataDirectoryLockedError if another process has locked the directory.
@@ -86,30 +86,30 @@ const lockedRestMs = 500;
  * @throws ForeignStoreError if the files belong to another cluster, another worker or an unsupported release.
  * @throws StorageError if the files cannot be read or synced. The worker must not start.
  */
-export async function openLocalStore(folder: string, options: OpenLocalStoreOptions): Promise<LocalStore> {
-  const notes = new FileLockReporter((held) => options.onHeld?.(held));
+export async function openLocalStore(directory: string, options: OpenLocalStoreOptions): Promise<LocalStore> {
+  const lockReporter = new FileLockReporter((locked) => options.onLocked?.(locked));
   for (;;) {
     try {
-      return await openOnce(folder, options, notes.found);
+      return await openOnce(directory, options, lockReporter.report);
     } catch (error) {
       if (!(error instanceof FileLockedError)) throw error;
       // Ask the operating system which of the two files is locked.
-      const files = ['log.db', 'table.db'].map((name) => path.join(folder, name));
-      notes.found(
-        files.find((file) => describeLockHolders(file) !== '') ?? path.join(folder, 'log.db'),
+      const files = ['log.db', 'table.db'].map((name) => path.join(directory, name));
+      lockReporter.report(
+        files.find((file) => describeLockHolders(file) !== '') ?? path.join(directory, 'log.db'),
         'written',
       );
-      await new Promise((resolve) => setTimeout(resolve, lockedRestMs));
+      await new Promise((resolve) => setTimeout(resolve, lockRetryMs));
     }
   }
 }
 
 async function openOnce(
-  folder: string,
+  directory: string,
   options: OpenLocalStoreOptions,
-  tell: FileLockReporter['found'],
+  reportLock: FileLockReporter['report'],
 ): Promise<LocalStore> {
-  const held = new LocalStoreDirectory(folder);
+  const storeDirectory = new LocalStoreDirectory(directory);
   let log: LogStore | null = null;
   let failed = false;
   const onFailure = (error: Error) => {
@@ -117,46 +117,50 @@ async function openOnce(
     failed = true;
   };
   try {
-    held.ensureFiles(options);
+    storeDirectory.ensureFiles(options);
     const { endOfTurn = queueMicrotask, afterTurn = endOfTurn } = options;
-    const { paths } = held;
-    const measured = new StorageStats();
-    const { walBytes = walSizeLimitForDisk(folder) * walShareWanted } = options;
-    const onHeld: typeof tell = (file, heldFor) => {
-      if (heldFor === 'written') measured.set('locked', measured.get('locked') + 1);
-      tell(file, heldFor);
+    const { paths } = storeDirectory;
+    const stats = new StorageStats();
+    const { walBytes = walSizeLimitForDisk(directory) * targetWalShare } = options;
+    const onLocked: typeof reportLock = (file, reason) => {
+      if (reason === 'written') stats.set('locked', stats.get('locked') + 1);
+      reportLock(file, reason);
     };
-    const told = { measured, onFailure, onHeld };
-    const opened = LogStore.open({ ...options, ...told, paths, afterTurn, walBytes });
+    const shared = { stats, onFailure, onLocked };
+    const opened = LogStore.open({ ...options, ...shared, paths, afterTurn, walBytes });
     log = opened.log;
     rebuildTableFile(paths.table);
-    const table = await TableStore.open({ ...options, ...told, path: paths.table, endOfTurn });
+    const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
     const { recovered } = opened;
     let closing: Promise<void> | null = null;
-    const close = () => (closing ??= closeStore(held, opened.log, table));
-    const space = () => spaceIn(opened.log, table);
-    return { recovered, log, table, measured, paths, space, close };
+    const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
+    const space = () => fileUsage(opened.log, table);
+    return { recovered, log, table, stats, paths, space, close };
   } catch (error) {
     failed = true;
     await log?.close(false);
-    held.release();
+    storeDirectory.release();
     throw error;
   }
 }
 
-function spaceIn({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
-  const { emptyBytes, keptBytes } = fileSpace;
+function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
+  const { freeBytes: emptyBytes, usedBytes: keptBytes } = fileSpace;
   return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: emptyBytes, keptInLogBytes: keptBytes };
 }
 
-async function closeStore(held: LocalStoreDirectory, log: LogStore, table: TableStore): Promise<void> {
+async function closeStore(
+  storeDirectory: LocalStoreDirectory,
+  log: LogStore,
+  table: TableStore,
+): Promise<void> {
   let cleanly = false;
   try {
     await table.close();
     cleanly = true;
   } finally {
     // Close the log last, so that it records a clean shutdown only if the table closed successfully.
-    await log.close(cleanly).finally(() => held.release());
+    await log.close(cleanly).finally(() => storeDirectory.release());
   }
 }
 
@@ -168,16 +172,16 @@ async function closeStore(held: LocalStoreDirectory, log: LogStore, table: Table
  * @throws DataDirectoryLockedError, or ForeignStoreError if the store belongs to another worker or cluster.
  */
 export function quarantineLocalStore(
-  folder: string,
+  directory: string,
   clusterId: string,
   worker: string,
-  word: QuarantineKind = 'disowned',
+  kind: QuarantineKind = 'disowned',
 ): string[] {
-  const held = new LocalStoreDirectory(folder);
+  const storeDirectory = new LocalStoreDirectory(directory);
   try {
-    held.refuseOthers(clusterId, worker);
-    return held.putAside(word);
+    storeDirectory.assertOwner(clusterId, worker);
+    return storeDirectory.quarantine(kind);
   } finally {
-    held.release();
+    storeDirectory.release();
   }
 }

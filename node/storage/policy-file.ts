@@ -17,15 +17,15 @@ const fileName = 'access.json';
 export class PolicyFile implements PolicyStore {
   readonly stored: SerializedPolicy | null;
   /** Number of policies rejected as invalid, including the one found on disk. */
-  refused = 0;
+  rejectedCount = 0;
   /** Why the most recent document was rejected; '' if it was accepted. */
   problem = '';
   /** Called with each policy that takes effect. */
-  adopt: (copy: SerializedPolicy) => void = () => undefined;
+  adopt: (policy: SerializedPolicy) => void = () => undefined;
   private written: Promise<void> = Promise.resolve();
 
   constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly logger: Pick<Logger, 'error' | 'warn'>,
   ) {
     this.stored = this.read();
@@ -35,50 +35,50 @@ export class PolicyFile implements PolicyStore {
    * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
    * faulty disk cannot block a revocation.
    */
-  save(copy: SerializedPolicy, done: (isGood: boolean) => void): void {
-    const fault = faultOf(copy);
-    this.problem = fault === '' ? '' : `version ${copy.version} of the access policy: ${fault}`;
-    if (fault !== '') {
-      this.refused += 1;
-      this.logger.error('who may do what is not changed', { version: copy.version, reason: fault });
+  save(policy: SerializedPolicy, done: (isValid: boolean) => void): void {
+    const problem = validatePolicy(policy);
+    this.problem = problem === '' ? '' : `version ${policy.version} of the access policy: ${problem}`;
+    if (problem !== '') {
+      this.rejectedCount += 1;
+      this.logger.error('who may do what is not changed', { version: policy.version, reason: problem });
     }
     this.written = this.written
-      .then(() => (fault === '' ? this.write(copy) : undefined))
+      .then(() => (problem === '' ? this.write(policy) : undefined))
       .catch((error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
-        this.logger.warn('who may do what is not kept on the disk', { version: copy.version, reason });
+        this.logger.warn('who may do what is not kept on the disk', { version: policy.version, reason });
       })
       // Call `done` outside the promise chain, so that its errors are not mistaken for disk errors.
-      .then(() => queueMicrotask(() => done(fault === '')));
+      .then(() => queueMicrotask(() => done(problem === '')));
   }
 
   private async write({ version, hash, body }: SerializedPolicy): Promise<void> {
-    const file = path.join(this.folder, fileName);
-    const fresh = await open(`${file}.new`, 'w', 0o600);
+    const file = path.join(this.directory, fileName);
+    const temporary = await open(`${file}.new`, 'w', 0o600);
     try {
-      await fresh.writeFile(`${JSON.stringify({ version, hash, body: policyText(body) })}\n`);
-      await fresh.sync();
+      await temporary.writeFile(`${JSON.stringify({ version, hash, body: policyText(body) })}\n`);
+      await temporary.sync();
     } finally {
-      await fresh.close();
+      await temporary.close();
     }
     await rename(`${file}.new`, file);
-    const folder = await open(this.folder, 'r');
-    await folder.sync().finally(() => folder.close());
+    const directory = await open(this.directory, 'r');
+    await directory.sync().finally(() => directory.close());
   }
 
   private read(): SerializedPolicy | null {
-    const file = path.join(this.folder, fileName);
+    const file = path.join(this.directory, fileName);
     let reason: string;
     try {
       const { version, hash, body } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
-      const copy = { version: Number(version), hash: String(hash), body: Buffer.from(String(body)) };
-      reason = Number.isSafeInteger(copy.version) ? faultOf(copy) : 'it has no version';
-      if (reason === '') return copy;
+      const policy = { version: Number(version), hash: String(hash), body: Buffer.from(String(body)) };
+      reason = Number.isSafeInteger(policy.version) ? validatePolicy(policy) : 'it has no version';
+      if (reason === '') return policy;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
       reason = error instanceof Error ? error.message : String(error);
     }
-    this.refused += 1;
+    this.rejectedCount += 1;
     this.problem = `${file}: ${reason}`;
     this.logger.error('nobody is let in until it is known anew who may do what', { file, reason });
     return null;
@@ -86,7 +86,7 @@ export class PolicyFile implements PolicyStore {
 }
 
 /** Returns why the policy is invalid, or '' if it is valid. */
-function faultOf({ hash, body }: SerializedPolicy): string {
+function validatePolicy({ hash, body }: SerializedPolicy): string {
   if (createHash('sha256').update(body).digest('hex') !== hash) return 'it is damaged';
   try {
     parsePolicy(policyText(body));

@@ -18,35 +18,35 @@ export type QuarantineKind = 'disowned' | 'kept';
 /** The log is renamed first, because the remaining files are not a valid store without it. */
 const files = ['log.db', 'table.db'] as const;
 const sidecars = ['', '-wal', '-shm'] as const;
-const askedPrefix = 'take-back-';
-const begunPattern = /^put-aside-(disowned|kept)-(\d+)$/;
+const requestPrefix = 'take-back-';
+const markerPattern = /^put-aside-(disowned|kept)-(\d+)$/;
 const pattern = /^(log\.db|table\.db)\.(disowned|kept)-(\d+)(-wal|-shm)?$/;
 
-interface AsideFile {
+interface QuarantinedFile {
   name: string;
   /** The file's name before it was quarantined. */
   original: string;
-  word: string;
+  kind: string;
   number: number;
 }
 
-function parseName(name: string): AsideFile | null {
-  const [, file, word = '', number, sidecar = ''] = pattern.exec(name) ?? [];
+function parseName(name: string): QuarantinedFile | null {
+  const [, file, kind = '', number, sidecar = ''] = pattern.exec(name) ?? [];
   if (file === undefined) return null;
-  return { name, original: `${file}${sidecar}`, word, number: Number(number) };
+  return { name, original: `${file}${sidecar}`, kind, number: Number(number) };
 }
 
-function asideFiles(names: readonly string[]): AsideFile[] {
+function parseNames(names: readonly string[]): QuarantinedFile[] {
   return [...names].sort().flatMap((name) => parseName(name) ?? []);
 }
 
 /** Lists the quarantined stores, oldest first. Concurrent changes are reflected by the next call. */
-export async function listQuarantinedStores(folder: string): Promise<QuarantinedStore[]> {
+export async function listQuarantinedStores(directory: string): Promise<QuarantinedStore[]> {
   const found = new Map<number, QuarantinedStore>();
-  for (const { name, word, number } of asideFiles(await readdir(folder))) {
+  for (const { name, kind, number } of parseNames(await readdir(directory))) {
     const store = found.get(number) ?? { number, bytes: 0, isRetained: false };
-    const { size } = await stat(path.join(folder, name)).catch(() => ({ size: 0 }));
-    found.set(number, { number, bytes: store.bytes + size, isRetained: store.isRetained || word === 'kept' });
+    const { size } = await stat(path.join(directory, name)).catch(() => ({ size: 0 }));
+    found.set(number, { number, bytes: store.bytes + size, isRetained: store.isRetained || kind === 'kept' });
   }
   return [...found.values()].sort((a, b) => a.number - b.number);
 }
@@ -54,14 +54,15 @@ export async function listQuarantinedStores(folder: string): Promise<Quarantined
 /**
  * Returns the number for the next quarantined store. It exceeds all existing ones, so the highest is latest.
  */
-export function nextQuarantineNumber(folder: string): number {
-  return Math.max(0, ...asideFiles(readdirSync(folder)).map(({ number }) => number)) + 1;
+export function nextQuarantineNumber(directory: string): number {
+  return Math.max(0, ...parseNames(readdirSync(directory)).map(({ number }) => number)) + 1;
 }
 
 /** Returns the numbers of the stores that have both files and can be unquarantined, oldest first. */
-export function completeQuarantineNumbers(folder: string): number[] {
-  const found = asideFiles(readdirSync(folder));
-  const numbersOf = (file: string) => found.filter((one) => one.original === file).map((one) => one.number);
+export function completeQuarantineNumbers(directory: string): number[] {
+  const found = parseNames(readdirSync(directory));
+  const numbersOf = (file: string) =>
+    found.filter((candidate) => candidate.original === file).map((candidate) => candidate.number);
   const tables = numbersOf('table.db');
   return numbersOf('log.db')
     .filter((number) => tables.includes(number))
@@ -69,21 +70,25 @@ export function completeQuarantineNumbers(folder: string): number[] {
 }
 
 /** Returns whether unquarantining was interrupted: the table has been restored, but the log has not. */
-export function isUnquarantineInterrupted(folder: string, number: number): boolean {
-  const names = readdirSync(folder);
-  const beside = asideFiles(names).filter((file) => file.number === number);
+export function isUnquarantineInterrupted(directory: string, number: number): boolean {
+  const names = readdirSync(directory);
+  const quarantined = parseNames(names).filter((file) => file.number === number);
   return (
-    beside.some(({ original }) => original === 'log.db') &&
-    !beside.some(({ original }) => original === 'table.db') &&
+    quarantined.some(({ original }) => original === 'log.db') &&
+    !quarantined.some(({ original }) => original === 'table.db') &&
     names.includes('table.db') &&
     !names.includes('log.db')
   );
 }
 
 /** Returns the path of a file of the quarantined store with this number. */
-export function quarantinedFilePath(folder: string, wanted: (typeof files)[number], number: number): string {
-  const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
-  return path.join(folder, found.find(({ original }) => original === wanted)?.name ?? '');
+export function quarantinedFilePath(
+  directory: string,
+  fileName: (typeof files)[number],
+  number: number,
+): string {
+  const found = parseNames(readdirSync(directory)).filter((file) => file.number === number);
+  return path.join(directory, found.find(({ original }) => original === fileName)?.name ?? '');
 }
 
 /**
@@ -92,84 +97,86 @@ export function quarantinedFilePath(folder: string, wanted: (typeof files)[numbe
  * An interrupted quarantine is finished with its original kind and number. Otherwise half of a `kept` store
  * could get a `disowned` name and be deleted.
  */
-export function quarantineFiles(folder: string, wanted: QuarantineKind): string[] {
-  const begun = findInterruptedQuarantine(folder) ?? `put-aside-${wanted}-${nextQuarantineNumber(folder)}`;
-  const [, word = wanted, number = ''] = begunPattern.exec(begun) ?? [];
-  forgetBegun(folder, begun);
-  makeNote(folder, begun);
+export function quarantineFiles(directory: string, requestedKind: QuarantineKind): string[] {
+  const marker =
+    findInterruptedQuarantine(directory) ?? `put-aside-${requestedKind}-${nextQuarantineNumber(directory)}`;
+  const [, kind = requestedKind, number = ''] = markerPattern.exec(marker) ?? [];
+  deleteMarkers(directory, marker);
+  createMarker(directory, marker);
   const present = files.flatMap((file) => sidecars.map((sidecar) => ({ file, sidecar })));
   const renamed = present
-    .filter(({ file, sidecar }) => existsSync(path.join(folder, `${file}${sidecar}`)))
+    .filter(({ file, sidecar }) => existsSync(path.join(directory, `${file}${sidecar}`)))
     .map(({ file, sidecar }) => {
-      const target = path.join(folder, `${file}.${word}-${number}${sidecar}`);
-      renameSync(path.join(folder, `${file}${sidecar}`), target);
+      const target = path.join(directory, `${file}.${kind}-${number}${sidecar}`);
+      renameSync(path.join(directory, `${file}${sidecar}`), target);
       return target;
     });
-  syncDirectory(folder);
-  forgetBegun(folder);
+  syncDirectory(directory);
+  deleteMarkers(directory);
   return renamed;
 }
 
 /**
  * Returns the marker of an interrupted quarantine, or undefined if there is none or the log is not renamed.
  */
-export function findInterruptedQuarantine(folder: string): string | undefined {
-  const names = readdirSync(folder);
-  return names.includes('log.db') ? undefined : names.find((name) => begunPattern.test(name));
+export function findInterruptedQuarantine(directory: string): string | undefined {
+  const names = readdirSync(directory);
+  return names.includes('log.db') ? undefined : names.find((name) => markerPattern.test(name));
 }
 
-function forgetBegun(folder: string, except?: string): void {
-  const notes = readdirSync(folder).filter((name) => begunPattern.test(name) && name !== except);
-  for (const name of notes) rmSync(path.join(folder, name), { force: true });
+function deleteMarkers(directory: string, except?: string): void {
+  const markers = readdirSync(directory).filter((name) => markerPattern.test(name) && name !== except);
+  for (const name of markers) rmSync(path.join(directory, name), { force: true });
 }
 
 /** Creates a marker. It is an empty file, so that this works on a full disk. */
-function makeNote(folder: string, name: string): void {
-  closeSync(openSync(path.join(folder, name), 'w'));
-  syncDirectory(folder);
+function createMarker(directory: string, name: string): void {
+  closeSync(openSync(path.join(directory, name), 'w'));
+  syncDirectory(directory);
 }
 
 /**
  * Unquarantines a store. The directory must be locked and have no active store. The log is renamed last,
  * because the store is not valid until then.
  */
-export function unquarantineFiles(folder: string, number: number): void {
-  const found = asideFiles(readdirSync(folder)).filter((file) => file.number === number);
+export function unquarantineFiles(directory: string, number: number): void {
+  const found = parseNames(readdirSync(directory)).filter((file) => file.number === number);
   for (const { name, original } of found.reverse()) {
-    renameSync(path.join(folder, name), path.join(folder, original));
-    syncDirectory(folder);
+    renameSync(path.join(directory, name), path.join(directory, original));
+    syncDirectory(directory);
   }
 }
 
 /** Requests that the store with this number be unquarantined at the next start. */
-export function writeUnquarantineRequest(folder: string, number: number): void {
-  clearUnquarantineRequest(folder);
-  makeNote(folder, `${askedPrefix}${number}`);
+export function writeUnquarantineRequest(directory: string, number: number): void {
+  clearUnquarantineRequest(directory);
+  createMarker(directory, `${requestPrefix}${number}`);
 }
 
 /** Returns the number of the store to unquarantine at the next start, or null if none was requested. */
-export function readUnquarantineRequest(folder: string): number | null {
-  const name = existsSync(folder) ? readdirSync(folder).find(isAsking) : undefined;
-  return name === undefined ? null : Number(name.slice(askedPrefix.length));
+export function readUnquarantineRequest(directory: string): number | null {
+  const name = existsSync(directory) ? readdirSync(directory).find(isRequestMarker) : undefined;
+  return name === undefined ? null : Number(name.slice(requestPrefix.length));
 }
 
-export function clearUnquarantineRequest(folder: string): void {
-  for (const name of readdirSync(folder).filter(isAsking)) rmSync(path.join(folder, name), { force: true });
+export function clearUnquarantineRequest(directory: string): void {
+  for (const name of readdirSync(directory).filter(isRequestMarker))
+    rmSync(path.join(directory, name), { force: true });
 }
 
-function isAsking(name: string): boolean {
-  return name.startsWith(askedPrefix) && /^\d+$/.test(name.slice(askedPrefix.length));
+function isRequestMarker(name: string): boolean {
+  return name.startsWith(requestPrefix) && /^\d+$/.test(name.slice(requestPrefix.length));
 }
 
 /** Deletes the files of a quarantined store, unless it is `kept`. */
-export async function deleteQuarantinedStore(folder: string, number: number): Promise<void> {
-  for (const { name, word, ...file } of asideFiles(await readdir(folder))) {
-    if (file.number === number && word === 'disowned') await rm(path.join(folder, name), { force: true });
+export async function deleteQuarantinedStore(directory: string, number: number): Promise<void> {
+  for (const { name, kind, ...file } of parseNames(await readdir(directory))) {
+    if (file.number === number && kind === 'disowned') await rm(path.join(directory, name), { force: true });
   }
 }
 
-export function syncDirectory(folder: string): void {
-  const descriptor = openSync(folder, 'r');
+export function syncDirectory(directory: string): void {
+  const descriptor = openSync(directory, 'r');
   try {
     fsyncSync(descriptor);
   } finally {

@@ -49,10 +49,10 @@ export function migrate(
 ): void {
   const found = database.pragma('user_version', { simple: true }) as number;
   const owner = database.pragma('application_id', { simple: true }) as number;
-  const newest = migrations.at(-1)?.number ?? 0;
-  if (found > newest) {
+  const latest = migrations.at(-1)?.number ?? 0;
+  if (found > latest) {
     throw new ForeignStoreError(
-      `${database.name} has schema ${found}, and this release knows up to ${newest}: nothing in it was changed; ` +
+      `${database.name} has schema ${found}, and this release knows up to ${latest}: nothing in it was changed; ` +
         'start the newer release again',
     );
   }

@@ -73,9 +73,9 @@ export function describeError(error: unknown): string {
   return code === '' ? message : `${code}: ${message}`;
 }
 
-export function toStorageError(doing: string, cause: unknown): StorageError {
+export function toStorageError(operation: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
-  const text = `${doing}: ${describeError(cause)}`;
+  const text = `${operation}: ${describeError(cause)}`;
   return isLockError(cause) ? new FileLockedError(text, { cause }) : new StorageError(text, { cause });
 }
 

@@ -14,16 +14,16 @@ export class StorageStats {
   readonly applySeconds: BucketHistogram;
   private readonly totals: Float64Array;
 
-  constructor(readonly memory = new SharedArrayBuffer(bytesInAll())) {
+  constructor(readonly memory = new SharedArrayBuffer(totalBytes())) {
     let offset = 0;
-    const place = (bounds: readonly number[]) => {
-      const placed = new BucketHistogram(bounds, memory, offset);
+    const allocate = (bounds: readonly number[]) => {
+      const histogram = new BucketHistogram(bounds, memory, offset);
       offset += BucketHistogram.bytesFor(bounds);
-      return placed;
+      return histogram;
     };
-    this.commitEntries = place(batchBuckets);
-    this.commitSeconds = place(latencyBuckets);
-    this.applySeconds = place(latencyBuckets);
+    this.commitEntries = allocate(batchBuckets);
+    this.commitSeconds = allocate(latencyBuckets);
+    this.applySeconds = allocate(latencyBuckets);
     this.totals = new Float64Array(memory, offset, totalNames.length);
   }
 
@@ -36,12 +36,12 @@ export class StorageStats {
   }
 }
 
-function bytesInAll(): number {
+function totalBytes(): number {
   const distributions = [batchBuckets, latencyBuckets, latencyBuckets].map((bounds) =>
     BucketHistogram.bytesFor(bounds),
   );
   return distributions.reduce(
-    (sum, bytes) => sum + bytes,
+    (total, bytes) => total + bytes,
     totalNames.length * Float64Array.BYTES_PER_ELEMENT,
   );
 }

@@ -27,9 +27,9 @@ import { SharedReadTransaction } from './table/shared-read-transaction.js';
 export interface TableStoreOptions {
   path: string;
   limits: Limits;
-  measured: StorageStats;
+  stats: StorageStats;
   /** Called when another process has locked the file. */
-  onHeld: (file: string, heldFor: FileLockReason) => void;
+  onLocked: (file: string, reason: FileLockReason) => void;
   /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
   onFailure: (error: Error) => void;
   /**
@@ -40,50 +40,50 @@ export interface TableStoreOptions {
   /** Schedules `run` once, at the end of this event loop iteration. */
   endOfTurn: (run: () => void) => void;
   scrubRowsPerSecond?: number;
-  emptyForMs?: number;
+  vacuumDelayMs?: number;
 }
 
 /** Default delay before space freed by deletions is returned to the disk. */
-const emptyForMsDefault = 60_000;
+const defaultVacuumDelayMs = 60_000;
 
 /** Responses to the requests that may change idempotency records. */
-const changing = new Set<TableReply['type']>(['applied', 'installed', 'done']);
+const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
 export class TableStore implements Table {
   private readonly thread: StorageThread<TableRequest, TableReply>;
   private readonly connection: Database.Database;
   private readonly reader: TableReader;
-  private readonly snapshot: SharedReadTransaction;
-  private readonly asked = new Map<number, (answer: TableResult) => void>();
+  private readonly transaction: SharedReadTransaction;
+  private readonly pending = new Map<number, (result: TableResult) => void>();
   private nextId = 1;
   private closed = false;
   private rejectClose: ((error: Error) => void) | null = null;
 
   private constructor(options: TableStoreOptions, onOpened: () => void, onFailure: (error: Error) => void) {
-    const { path, limits, measured, scrubRowsPerSecond = null, emptyForMs = emptyForMsDefault } = options;
+    const { path, limits, stats, scrubRowsPerSecond = null, vacuumDelayMs = defaultVacuumDelayMs } = options;
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -16384');
     this.reader = new TableReader(this.connection);
-    this.snapshot = new SharedReadTransaction(this.connection, options.endOfTurn, () =>
-      this.reader.viewEnded(),
+    this.transaction = new SharedReadTransaction(this.connection, options.endOfTurn, () =>
+      this.reader.clearScanCache(),
     );
     const data: TableWriterData = {
       path,
       limits,
       scrubRowsPerSecond,
-      emptyForMs,
-      measured: measured.memory,
+      vacuumDelayMs,
+      stats: stats.memory,
     };
     this.thread = new StorageThread(
       './table/table-writer.js',
       { workerData: data },
       (reply) => {
-        this.snapshot.end();
-        if (changing.has(reply.type)) this.reader.changed();
+        this.transaction.end();
+        if (writeReplyTypes.has(reply.type)) this.reader.changed();
         if (reply.type === 'opened') onOpened();
         else if (reply.type === 'corrupt') options.onCorruption(reply.partition);
-        else if (reply.type === 'locked') options.onHeld(path, 'written');
-        else this.answered(reply);
+        else if (reply.type === 'locked') options.onLocked(path, 'written');
+        else this.onResult(reply);
       },
       (error) => {
         this.closed = true;
@@ -113,27 +113,27 @@ export class TableStore implements Table {
   }
 
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    this.snapshot.begin();
+    this.transaction.begin();
     return this.reader.get(partition, key);
   }
 
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
-    this.snapshot.begin();
+    this.transaction.begin();
     return this.reader.has(partition, key);
   }
 
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
-    this.snapshot.begin();
+    this.transaction.begin();
     return this.reader.readRange(partition, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {
-    this.snapshot.begin();
+    this.transaction.begin();
     return this.reader.valueBytes(partition, key);
   }
 
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    this.snapshot.begin();
+    this.transaction.begin();
     return this.reader.getReply(partition, idempotencyKey);
   }
 
@@ -147,42 +147,42 @@ export class TableStore implements Table {
     done: (outcome: 'applied' | 'full') => void,
   ): void {
     const packed = packGroups(batches.map(({ partition, entries }) => ({ partition, epoch: 0, entries })));
-    const id = this.expect('applied', ({ outcome }) => done(outcome));
+    const id = this.register('applied', ({ outcome }) => done(outcome));
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }
 
-  private expect<K extends keyof TableResults>(type: K, done: (answer: TableResults[K]) => void): number {
+  private register<K extends keyof TableResults>(type: K, done: (result: TableResults[K]) => void): number {
     const id = this.nextId;
     this.nextId += 1;
-    this.asked.set(id, (answer) => {
-      assert(answer.type === type, 'an answer is of the kind asked for');
-      done(answer as TableResults[K] & TableResult);
+    this.pending.set(id, (result) => {
+      assert(result.type === type, 'an answer is of the kind asked for');
+      done(result as TableResults[K] & TableResult);
     });
     return id;
   }
 
-  private answered(answer: TableResult): void {
-    const done = this.asked.get(answer.id);
-    this.asked.delete(answer.id);
-    done?.(answer);
+  private onResult(result: TableResult): void {
+    const done = this.pending.get(result.id);
+    this.pending.delete(result.id);
+    done?.(result);
   }
 
   checkpoint(done: (synced: AppliedPosition[]) => void): void {
-    this.thread.post({ type: 'checkpoint', id: this.expect('synced', ({ positions }) => done(positions)) });
+    this.thread.post({ type: 'checkpoint', id: this.register('synced', ({ positions }) => done(positions)) });
   }
 
   openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void {
-    const id = this.expect('copyOpened', ({ handle, atSeq }) => done({ handle, atSeq }));
+    const id = this.register('copyOpened', ({ handle, atSeq }) => done({ handle, atSeq }));
     this.thread.post({ type: 'openCopy', id, partition });
   }
 
   readSnapshot(
     handle: number,
-    bytesMax: number,
+    maxBytes: number,
     done: (chunk: { rows: Uint8Array; last: boolean }) => void,
   ): void {
-    const id = this.expect('copyRead', ({ rows, last }) => done({ rows, last }));
-    this.thread.post({ type: 'readCopy', id, handle, bytesMax });
+    const id = this.register('copyRead', ({ rows, last }) => done({ rows, last }));
+    this.thread.post({ type: 'readCopy', id, handle, maxBytes });
   }
 
   closeSnapshot(handle: number): void {
@@ -194,19 +194,19 @@ export class TableStore implements Table {
     stage: StagedChunk,
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void {
-    const id = this.expect('staged', ({ outcome }) => done(outcome));
+    const id = this.register('staged', ({ outcome }) => done(outcome));
     // Copy the rows, which may be a view into a larger frame that would otherwise be cloned entirely.
     const rows = stage.rows.slice();
-    this.thread.post({ type: 'stage', id, partition, part: { ...stage, rows } }, [rows.buffer]);
+    this.thread.post({ type: 'stage', id, partition, chunk: { ...stage, rows } }, [rows.buffer]);
   }
 
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void {
-    const id = this.expect('installed', ({ logTime }) => done(logTime));
+    const id = this.register('installed', ({ logTime }) => done(logTime));
     this.thread.post({ type: 'installCopy', id, partition, stageNumber });
   }
 
   drop(partition: number, done: () => void): void {
-    this.thread.post({ type: 'drop', id: this.expect('done', done), partition });
+    this.thread.post({ type: 'drop', id: this.register('done', done), partition });
   }
 
   /** Applies all submitted entries, syncs them and closes the file. @throws StorageError if that fails. */
@@ -217,7 +217,7 @@ export class TableStore implements Table {
       if (this.closed) return;
       await new Promise<void>((resolve, reject) => {
         this.rejectClose = reject;
-        this.thread.post({ type: 'close', id: this.expect('done', () => resolve()) });
+        this.thread.post({ type: 'close', id: this.register('done', () => resolve()) });
       });
     } finally {
       this.closed = true;

@@ -28,40 +28,46 @@ export class UnquarantineError extends Error {
 export interface UnquarantineResult {
   number: number;
   /** New paths of the files of the previously active store. */
-  putAside: string[];
+  quarantinedFiles: string[];
 }
 
 /**
- * Unquarantines the store with the number `wanted`, or the latest one if that is null.
+ * Unquarantines the store with the number `requested`, or the latest one if that is null.
  *
  * @throws UnquarantineError, or DataDirectoryLockedError if a process has locked the directory.
  */
-export function unquarantine(folder: string, wanted: number | null): UnquarantineResult {
-  const number = numberIn(folder, wanted);
-  const held = new LocalStoreDirectory(folder);
+export function unquarantine(directory: string, requested: number | null): UnquarantineResult {
+  const number = resolveNumber(directory, requested);
+  const storeDirectory = new LocalStoreDirectory(directory);
   try {
-    const putAside = isFinishing(folder, number) ? [] : makeRoom(held, folder, number);
-    unquarantineFiles(folder, number);
-    clearUnquarantineRequest(folder);
-    return { number, putAside };
+    const quarantinedFiles = isFinishing(directory, number)
+      ? []
+      : quarantineActiveStore(storeDirectory, directory, number);
+    unquarantineFiles(directory, number);
+    clearUnquarantineRequest(directory);
+    return { number, quarantinedFiles };
   } finally {
-    held.release();
+    storeDirectory.release();
   }
 }
 
-function makeRoom(held: LocalStoreDirectory, folder: string, number: number): string[] {
-  prove(folder, number, held.paths.log);
+function quarantineActiveStore(
+  storeDirectory: LocalStoreDirectory,
+  directory: string,
+  number: number,
+): string[] {
+  verifyQuarantinedStore(directory, number, storeDirectory.paths.log);
   // Record the request first, so that the worker's next start finishes the operation after a crash.
-  writeUnquarantineRequest(folder, number);
-  return held.putAside('disowned');
+  writeUnquarantineRequest(directory, number);
+  return storeDirectory.quarantine('disowned');
 }
 
 /**
  * Requests unquarantining at the worker's next start, and returns the store's number. @throws UnquarantineError
  */
-export function requestUnquarantine(folder: string, wanted: number | null): number {
-  const number = numberIn(folder, wanted);
-  writeUnquarantineRequest(folder, number);
+export function requestUnquarantine(directory: string, requested: number | null): number {
+  const number = resolveNumber(directory, requested);
+  writeUnquarantineRequest(directory, number);
   return number;
 }
 
@@ -71,23 +77,23 @@ export function requestUnquarantine(folder: string, wanted: number | null): numb
  *
  * @throws UnquarantineError, or DataDirectoryLockedError if another process has locked the directory.
  */
-export function runPendingUnquarantine(folder: string): UnquarantineResult | null {
-  const number = readUnquarantineRequest(folder);
+export function runPendingUnquarantine(directory: string): UnquarantineResult | null {
+  const number = readUnquarantineRequest(directory);
   if (number === null) return null;
   try {
-    return unquarantine(folder, number);
+    return unquarantine(directory, number);
   } catch (error) {
-    if (error instanceof UnquarantineError) clearUnquarantineRequest(folder);
+    if (error instanceof UnquarantineError) clearUnquarantineRequest(directory);
     throw error;
   }
 }
 
 /** Like {@link runPendingUnquarantine}, but logs the result or the rejection. */
-export function runAndLogPendingUnquarantine(folder: string, logger: Logger): void {
+export function runAndLogPendingUnquarantine(directory: string, logger: Logger): void {
   try {
-    const taken = runPendingUnquarantine(folder);
-    if (taken !== null)
-      logger.warn('a store was taken back, as asked', { event: 'store_unquarantined', ...taken });
+    const result = runPendingUnquarantine(directory);
+    if (result !== null)
+      logger.warn('a store was taken back, as asked', { event: 'store_unquarantined', ...result });
   } catch (error) {
     if (!(error instanceof UnquarantineError)) throw error;
     logger.error('the store that was asked for is not taken back', {
@@ -98,24 +104,26 @@ export function runAndLogPendingUnquarantine(folder: string, logger: Logger): vo
 }
 
 /** Resolves the store's number. It runs before locking, which would create a file in a mistyped directory. */
-function numberIn(folder: string, wanted: number | null): number {
-  if (!existsSync(folder)) throw new UnquarantineError(`there is no folder ${folder}`);
-  if (wanted !== null && isFinishing(folder, wanted)) return wanted;
-  const numbers = completeQuarantineNumbers(folder);
-  const number = wanted ?? numbers.at(-1);
+function resolveNumber(directory: string, requested: number | null): number {
+  if (!existsSync(directory)) throw new UnquarantineError(`there is no folder ${directory}`);
+  if (requested !== null && isFinishing(directory, requested)) return requested;
+  const numbers = completeQuarantineNumbers(directory);
+  const number = requested ?? numbers.at(-1);
   if (number === undefined) {
     throw new UnquarantineError(
-      `no store was put aside in ${folder}, which has to be the folder of one worker`,
+      `no store was put aside in ${directory}, which has to be the folder of one worker`,
     );
   }
   if (numbers.includes(number)) return number;
-  const there = numbers.length === 0 ? 'there is none' : `there are ${numbers.join(', ')}`;
-  throw new UnquarantineError(`no store was put aside in ${folder} under the number ${number}: ${there}`);
+  const available = numbers.length === 0 ? 'there is none' : `there are ${numbers.join(', ')}`;
+  throw new UnquarantineError(
+    `no store was put aside in ${directory} under the number ${number}: ${available}`,
+  );
 }
 
 /** Returns whether an earlier attempt was interrupted between renaming the two files. */
-function isFinishing(folder: string, number: number): boolean {
-  return readUnquarantineRequest(folder) === number && isUnquarantineInterrupted(folder, number);
+function isFinishing(directory: string, number: number): boolean {
+  return readUnquarantineRequest(directory) === number && isUnquarantineInterrupted(directory, number);
 }
 
 /**
@@ -123,21 +131,21 @@ function isFinishing(folder: string, number: number): boolean {
  * active store, the worker's next start checks the owner and changes nothing on a mismatch. It also
  * checkpoints both files, so that each is complete without its WAL.
  */
-function prove(folder: string, number: number, present: string): void {
-  const log = quarantinedFilePath(folder, 'log.db', number);
-  const table = quarantinedFilePath(folder, 'table.db', number);
-  const owner = existsSync(present) ? ownerOf(present) : null;
+function verifyQuarantinedStore(directory: string, number: number, activeLog: string): void {
+  const log = quarantinedFilePath(directory, 'log.db', number);
+  const table = quarantinedFilePath(directory, 'table.db', number);
+  const owner = existsSync(activeLog) ? readOwner(activeLog) : null;
   try {
     rejectObsoleteLogFile(log);
-    const { clusterId } = owner ?? ownerOf(log);
+    const { clusterId } = owner ?? readOwner(log);
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
-    for (const file of [log, table]) makeWhole(file);
+    for (const file of [log, table]) checkpointFile(file);
   } catch (error) {
     if (error instanceof ForeignStoreError) throw new UnquarantineError(error.message, { cause: error });
     if (error instanceof FileLockedError) {
-      const who = describeLockHolders(log) || describeLockHolders(table) || 'another process';
+      const holders = describeLockHolders(log) || describeLockHolders(table) || 'another process';
       throw new UnquarantineError(
-        `${who} is at the store under the number ${number}: end that, then ask again`,
+        `${holders} is at the store under the number ${number}: end that, then ask again`,
       );
     }
     const reason = describeError(error);
@@ -147,7 +155,7 @@ function prove(folder: string, number: number, present: string): void {
   }
 }
 
-function makeWhole(file: string): void {
+function checkpointFile(file: string): void {
   const database = new Database(file, { fileMustExist: true });
   try {
     checkpointAll(database);
@@ -157,7 +165,7 @@ function makeWhole(file: string): void {
 }
 
 /** Returns the cluster of a log, and its worker if one has started on it. */
-function ownerOf(file: string): { clusterId: string; worker?: string } {
+function readOwner(file: string): { clusterId: string; worker?: string } {
   const database = new Database(file, { fileMustExist: true });
   try {
     const clusterId = database.prepare<[], string>('SELECT cluster_id FROM store').pluck().get() ?? '';

@@ -3,18 +3,19 @@ import { existsSync, statfsSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
 
-const limitBytesMax = 64 * 1024 * 1024;
+const maxLimitBytes = 64 * 1024 * 1024;
 /** Share of the disk, about a third of the reserve that new values must leave free. */
 const diskShare = 1 / 64;
 
-export function walSizeLimitForDisk(folder: string): number {
-  const { blocks, bsize } = statfsSync(folder);
-  return Math.floor(Math.min(limitBytesMax, blocks * bsize * diskShare));
+export function walSizeLimitForDisk(directory: string): number {
+  const { blocks, bsize } = statfsSync(directory);
+  return Math.floor(Math.min(maxLimitBytes, blocks * bsize * diskShare));
 }
 
 /** Sets the size to which SQLite truncates the WAL when it resets it. */
 export function setWalSizeLimit(database: Database.Database): void {
-  const folder = path.dirname(database.name);
-  const limitBytes = database.memory || !existsSync(folder) ? limitBytesMax : walSizeLimitForDisk(folder);
+  const directory = path.dirname(database.name);
+  const limitBytes =
+    database.memory || !existsSync(directory) ? maxLimitBytes : walSizeLimitForDisk(directory);
   database.pragma(`journal_size_limit = ${limitBytes}`);
 }

@@ -40,7 +40,7 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
         headers,
         onBehalfOf,
         timeoutMs,
-        bytesMax: maxBytes,
+        maxBytes,
       })) as Caller;
     } catch (error) {
       if (error instanceof StatusError && error.status === 401) return null;

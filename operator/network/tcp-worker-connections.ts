@@ -83,7 +83,7 @@ export class TcpWorkerConnections implements WorkerConnections {
         stream.handler = {
           frame: (payload) => this.receive(id, payload),
           closed: (end) => {
-            dialer.lost(end);
+            dialer.onClosed(end);
             if (this.streams.get(id)?.stream !== stream) return;
             this.streams.delete(id);
             this.inbox().workerDisconnected(id);

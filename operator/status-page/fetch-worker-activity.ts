@@ -8,5 +8,5 @@ const bytesMax = 1024 * 1024;
 
 export function createActivityFetcher(keys: ClusterKeys): ActivityFetcher {
   return (url, since) =>
-    fetchFromProcess(keys, { url: `${url}/v1/activity?since=${since}`, timeoutMs, bytesMax });
+    fetchFromProcess(keys, { url: `${url}/v1/activity?since=${since}`, timeoutMs, maxBytes: bytesMax });
 }

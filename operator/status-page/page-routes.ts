@@ -9,9 +9,9 @@ export const streamPath = '/page/stream';
 /** Location of the status page's static files. */
 export const statusPageAssets = {
   path: '/',
-  folder: 'page/',
+  directory: 'page/',
   style: 'live.css',
-  firstModule: 'ui/status/main.js',
+  entryModule: 'ui/status/main.js',
 };
 /** Matches the URL paths that belong to the status page. */
 export const statusPagePaths = /^\/(page\/.*)?$/;

@@ -32,12 +32,12 @@ export interface AuditRecord {
 /** Backlog above which records other than those of writes are dropped. */
 const dropAboveBytes = 1024 * 1024;
 /** Backlog above which new writes are rejected. */
-const backlogBytesMax = 16 * 1024 * 1024;
+const maxBacklogBytes = 16 * 1024 * 1024;
 /**
  * Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with
  * others.
  */
-const pieceBytesMax = 4_096;
+const maxWriteBytes = 4_096;
 const retryMs = 1_000;
 
 export interface AuditOutput {
@@ -47,9 +47,9 @@ export interface AuditOutput {
 }
 
 export class AuditLog {
-  private lost = 0;
+  private dropped = 0;
   /** Total number of records dropped since the process started. */
-  lostTotal = 0;
+  droppedTotal = 0;
 
   constructor(
     /** The current audit level. The access policy can override it. */
@@ -60,26 +60,26 @@ export class AuditLog {
 
   /** Whether more than 16 MiB of records are unwritten, so that new writes must be rejected. */
   get isBacklogged(): boolean {
-    return this.output.backlogBytes > backlogBytesMax;
+    return this.output.backlogBytes > maxBacklogBytes;
   }
 
   /** Appends a record. The first record after a gap has the number of dropped records in `droppedLines`. */
-  tell(line: AuditRecord): void {
+  append(line: AuditRecord): void {
     const isWrite = line.audit === 'allowed' && (line.verb === 'write' || line.verb === 'delete');
     if (!isWrite && this.output.backlogBytes > dropAboveBytes) {
-      this.lost += 1;
-      this.lostTotal += 1;
+      this.dropped += 1;
+      this.droppedTotal += 1;
       return;
     }
     const time = new Date(this.wall()).toISOString();
-    const before = this.lost === 0 ? {} : { droppedLines: this.lost };
+    const before = this.dropped === 0 ? {} : { droppedLines: this.dropped };
     this.output.write(`${JSON.stringify({ time, ...line, ...before })}\n`);
-    this.lost = 0;
+    this.dropped = 0;
   }
 }
 
 function standardOutput(): AuditOutput {
-  const destination = pino.destination({ fd: 1, sync: false, maxWrite: pieceBytesMax });
+  const destination = pino.destination({ fd: 1, sync: false, maxWrite: maxWriteBytes });
   const output = {
     backlogBytes: 0,
     write(line: string) {

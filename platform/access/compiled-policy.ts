@@ -54,7 +54,7 @@ export function serializePolicy({ mode, audit, grants, issuers, tls, rejected }:
     audit: audit === undefined ? undefined : storedName(audit),
     tls,
     rejected,
-    grants: byName(grants, ({ name }) => name).map(formatted),
+    grants: byName(grants, ({ name }) => name).map(serializeGrant),
     issuers: byName(issuers, ({ issuer }) => issuer).map(({ issuer, audiences, isKubernetes, keys }) => ({
       issuer,
       audiences: [...audiences].sort(),
@@ -64,7 +64,7 @@ export function serializePolicy({ mode, audit, grants, issuers, tls, rejected }:
   });
 }
 
-function formatted({ name, subjects, rules, limits }: AccessGrant): object {
+function serializeGrant({ name, subjects, rules, limits }: AccessGrant): object {
   // JSON cannot represent Infinity, so unlimited values are omitted.
   const given = Object.entries(limits ?? {}).filter(([, amount]) => Number.isFinite(amount));
   const limited = given.length === 0 ? {} : { limits: Object.fromEntries(given) };
@@ -76,7 +76,7 @@ const serializedGrant = z.object({ name: z.string(), spec: z.unknown() });
 export interface ParsedPolicy {
   rules: CompiledPolicy;
   /** An error message for each grant that could not be parsed. */
-  leftOut: string[];
+  skipped: string[];
 }
 
 /**
@@ -92,14 +92,14 @@ export function parsePolicy(text: string): ParsedPolicy {
     throw new AccessDocumentError('the document is no JSON', { cause: error });
   }
   const document = parseWith(z.looseObject({}), value);
-  const leftOut: string[] = [];
-  const grants = listOf(document.grants).flatMap((item) => {
+  const skipped: string[] = [];
+  const grants = toArray(document.grants).flatMap((item) => {
     try {
       const { name, spec } = parseWith(serializedGrant, item, '', ['grants']);
       return parseGrantSpec(name, spec, `${name}: `);
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
-      leftOut.push(error.message);
+      skipped.push(error.message);
       return [];
     }
   });
@@ -110,24 +110,24 @@ export function parsePolicy(text: string): ParsedPolicy {
     document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
   const issuers = parseIssuers(document.issuers);
   const rejected = typeof document.rejected === 'string' ? document.rejected : undefined;
-  return { rules: { mode, audit, grants, issuers, tls, rejected }, leftOut };
+  return { rules: { mode, audit, grants, issuers, tls, rejected }, skipped };
 }
 
 /** Returns the well-formed issuers of a list. Tokens of the others are rejected. */
 export function parseIssuers(value: unknown): TokenIssuer[] {
-  return listOf(value)
+  return toArray(value)
     .filter(isFields)
     .flatMap(({ issuer, audiences, isKubernetes, keys }) => {
       if (typeof issuer !== 'string') return [];
       return {
         issuer,
-        audiences: listOf(audiences).filter((audience) => typeof audience === 'string'),
+        audiences: toArray(audiences).filter((audience) => typeof audience === 'string'),
         isKubernetes: isKubernetes === true,
         keys: parsePublicKeys(keys),
       };
     });
 }
 
-function listOf(value: unknown): unknown[] {
+function toArray(value: unknown): unknown[] {
   return Array.isArray(value) ? value : [];
 }

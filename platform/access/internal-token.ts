@@ -7,14 +7,14 @@ import type { ClusterKeys } from '../stream/cluster-keys.js';
 
 const purpose = 'views of a worker';
 
-function tokenOf(secret: Buffer): string {
+function deriveToken(secret: Buffer): string {
   return `Bearer kvv_${createHmac('sha256', secret).update(purpose).digest('base64url')}`;
 }
 
 /** Returns the `Authorization` header for the internal token, or no header before a key is loaded. */
 export function internalAuthorizationHeader(keys: Pick<ClusterKeys, 'all'>): Record<string, string> {
   const [key] = keys.all;
-  return key === undefined ? {} : { Authorization: tokenOf(key.secret) };
+  return key === undefined ? {} : { Authorization: deriveToken(key.secret) };
 }
 
 /** Whether `authorization` is the internal token of any current cluster key. Compares in constant time. */
@@ -24,7 +24,7 @@ export function isInternalAuthorization(
 ): boolean {
   const given = Buffer.from(authorization);
   return (keys?.all ?? []).some(({ secret }) => {
-    const expected = Buffer.from(tokenOf(secret));
+    const expected = Buffer.from(deriveToken(secret));
     return given.length === expected.length && timingSafeEqual(given, expected);
   });
 }

@@ -34,7 +34,7 @@ export interface VerifiedClaims {
   serviceAccount: ServiceAccount | null;
   claims: Readonly<Record<string, unknown>>;
   /** Expiry time, including the clock skew tolerance, in milliseconds since the Unix epoch. */
-  endsAt: number;
+  expiresAt: number;
   /** Identifies the signing key. */
   key: string;
 }
@@ -77,7 +77,7 @@ export class JwtVerifier {
     for (const issuer of issuers) {
       const keySet = createLocalJWKSet({ keys: [...issuer.keys] });
       this.issuers.set(issuer.issuer, { ...issuer, keySet });
-      for (const key of issuer.keys) this.keys.add(nameOf(issuer, key));
+      for (const key of issuer.keys) this.keys.add(keyIdentity(issuer, key));
     }
   }
 
@@ -91,21 +91,21 @@ export class JwtVerifier {
    *
    * @throws {@link TokenRejectedError}
    */
-  expect(token: string, wallMs: number): void {
-    const { header, payload } = read(token);
+  precheck(token: string, wallMs: number): void {
+    const { header, payload } = parseToken(token);
     const issuer = this.issuers.get(payload.iss ?? '');
     if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
     if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('Its algorithm is not taken.');
-    if (audiencesOf(payload, issuer).length === 0)
+    if (matchAudiences(payload, issuer).length === 0)
       throw new TokenRejectedError(
         `The token is not made for the audience '${issuer.audiences.join("' or '")}'.`,
       );
-    const isOver = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
-    if (isOver) throw new TokenRejectedError('The token has expired.');
+    const isExpired = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
+    if (isExpired) throw new TokenRejectedError('The token has expired.');
     // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
     if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
       throw new TokenRejectedError('The token counts from later on (nbf), by the clock of this worker.');
-    if (keyOf(issuer, header.kid) === undefined)
+    if (findKey(issuer, header.kid) === undefined)
       throw new TokenRejectedError('The token is signed with a key that its issuer does not name.');
   }
 
@@ -115,8 +115,8 @@ export class JwtVerifier {
    * @throws {@link TokenRejectedError} if the token is invalid.
    */
   async verify(token: string, wallMs: number): Promise<VerifiedClaims> {
-    this.expect(token, wallMs);
-    const issuer = this.issuers.get(read(token).payload.iss ?? '');
+    this.precheck(token, wallMs);
+    const issuer = this.issuers.get(parseToken(token).payload.iss ?? '');
     if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
     try {
       const { payload, protectedHeader } = await jwtVerify(token, issuer.keySet, {
@@ -129,11 +129,11 @@ export class JwtVerifier {
       });
       return {
         issuer: issuer.issuer,
-        audiences: audiencesOf(payload, issuer),
-        serviceAccount: issuer.isKubernetes ? accountOf(payload) : null,
+        audiences: matchAudiences(payload, issuer),
+        serviceAccount: issuer.isKubernetes ? parseServiceAccount(payload) : null,
         claims: payload,
-        endsAt: ((payload.exp ?? 0) + toleranceSeconds) * 1_000,
-        key: nameOf(issuer, keyOf(issuer, protectedHeader.kid) ?? {}),
+        expiresAt: ((payload.exp ?? 0) + toleranceSeconds) * 1_000,
+        key: keyIdentity(issuer, findKey(issuer, protectedHeader.kid) ?? {}),
       };
     } catch (error) {
       if (error instanceof TokenRejectedError) throw error;
@@ -145,7 +145,7 @@ export class JwtVerifier {
 }
 
 /** Decodes a token and checks the types of its registered claims, which jose's decoder only declares. */
-function read(token: string) {
+function parseToken(token: string) {
   const { header, payload } = decode(token);
   for (const [name, isValid, expected] of claimTypes)
     if (payload[name] !== undefined && !isValid(payload[name]))
@@ -161,7 +161,7 @@ function decode(token: string) {
   }
 }
 
-function audiencesOf({ aud = [] }: JWTPayload, { audiences }: TokenIssuer): string[] {
+function matchAudiences({ aud = [] }: JWTPayload, { audiences }: TokenIssuer): string[] {
   const given = Array.isArray(aud) ? aud : [aud];
   return audiences.filter((audience) => given.includes(audience));
 }
@@ -169,15 +169,15 @@ function audiencesOf({ aud = [] }: JWTPayload, { audiences }: TokenIssuer): stri
 /**
  * Returns the key with the ID `kid`. Tokens must specify an ID, because several keys could match otherwise.
  */
-function keyOf({ keys }: TokenIssuer, kid: string | undefined): PublicKey | undefined {
+function findKey({ keys }: TokenIssuer, kid: string | undefined): PublicKey | undefined {
   return kid === undefined ? undefined : keys.find((key) => key.kid === kid);
 }
 
-function nameOf({ issuer }: TokenIssuer, key: PublicKey): string {
+function keyIdentity({ issuer }: TokenIssuer, key: PublicKey): string {
   return `${issuer} ${JSON.stringify(key)}`;
 }
 
-function accountOf({ sub = '' }: JWTPayload): ServiceAccount {
+function parseServiceAccount({ sub = '' }: JWTPayload): ServiceAccount {
   const [, namespace, name] = accountSubject.exec(sub) ?? [];
   if (namespace !== undefined && name !== undefined) return { namespace, name };
   throw new TokenRejectedError('The token stands for no ServiceAccount.');

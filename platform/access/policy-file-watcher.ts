@@ -66,21 +66,21 @@ function retained(previous: readonly AccessGrant[], { grants, rejected }: Parsed
 }
 
 /**
- * Calls `changed` with the current state of the file, and again whenever the file changes.
+ * Calls `onChange` with the current state of the file, and again whenever the file changes.
  *
  * @param intervalMs - Time between two checks. A change is loaded once two checks have seen the same file.
  * @returns A function that stops following the file.
  */
 export function watchPolicyFile(
   file: string,
-  changed: (state: PolicyFileState) => void,
+  onChange: (state: PolicyFileState) => void,
   intervalMs = pollMs,
 ): () => void {
   let current: Load = { grants: [], problem: '', shouldRetry: false };
   let loaded = '';
   let seen = '';
   const poll = () => {
-    const state = stateOf(file);
+    const state = fileFingerprint(file);
     // A file that is still being written can look complete.
     const isSettled = state === seen || loaded === '';
     seen = state;
@@ -89,7 +89,7 @@ export function watchPolicyFile(
     const isRepeated = state === loaded && next.problem === current.problem;
     loaded = state;
     current = next;
-    if (!isRepeated) changed(next);
+    if (!isRepeated) onChange(next);
   };
   poll();
   const timer = setInterval(poll, intervalMs).unref();
@@ -97,7 +97,7 @@ export function watchPolicyFile(
 }
 
 /** Returns a value that changes when the file is written or replaced, also through a symbolic link. */
-function stateOf(file: string): string {
+function fileFingerprint(file: string): string {
   try {
     const { ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
     return [ino, size, mtimeNs, ctimeNs].join();

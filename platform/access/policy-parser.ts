@@ -24,7 +24,7 @@ export interface AccessGrant {
   limits: RateLimits | null;
 }
 
-export const documentBytesMax = 1024 * 1024;
+export const maxDocumentBytes = 1024 * 1024;
 const kind = 'KvorumAccess';
 const documentName = z.string().regex(/^[\w.-]{1,253}$/, 'expected letters, digits, _, . and -');
 
@@ -44,7 +44,7 @@ export interface ParsedDocuments {
 
 /** Parses the documents of an access file independently of each other. Only token subjects are allowed. */
 export function parseDocuments(text: string): ParsedDocuments {
-  if (text.length > documentBytesMax)
+  if (text.length > maxDocumentBytes)
     return { grants: [], rejected: [{ name: null, reason: 'it is larger than 1 MiB' }] };
   const parsed: ParsedDocuments = { grants: [], rejected: [] };
   const documents = parseAllDocuments(text);
@@ -52,12 +52,12 @@ export function parseDocuments(text: string): ParsedDocuments {
     const where = documents.length === 1 ? '' : `document ${index + 1}: `;
     let value: unknown;
     try {
-      value = valueOf(document, where);
+      value = documentValue(document, where);
       // A document that has only comments, or nothing after the last `---`, is null.
-      if (value !== null) parsed.grants.push(withTokensAlone(parseGrant(value, where), where));
+      if (value !== null) parsed.grants.push(requireTokenSubjects(parseGrant(value, where), where));
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
-      parsed.rejected.push({ name: nameOf(value), reason: error.message });
+      parsed.rejected.push({ name: parseDocumentName(value), reason: error.message });
     }
   }
   if (parsed.grants.length + parsed.rejected.length === 0)
@@ -76,7 +76,7 @@ export function parseAccessPolicy(text: string): AccessGrant[] {
   return grants;
 }
 
-function valueOf(document: Document, where: string): unknown {
+function documentValue(document: Document, where: string): unknown {
   try {
     if (document.errors[0] !== undefined) throw document.errors[0];
     // Throws for an unresolved alias, and for aliases that expand without bound.
@@ -87,12 +87,12 @@ function valueOf(document: Document, where: string): unknown {
   }
 }
 
-function nameOf(document: unknown): string | null {
+function parseDocumentName(document: unknown): string | null {
   const name = isFields(document) && isFields(document.metadata) ? document.metadata.name : null;
   return documentName.safeParse(name).data ?? null;
 }
 
-function withTokensAlone(grant: AccessGrant, where: string): AccessGrant {
+function requireTokenSubjects(grant: AccessGrant, where: string): AccessGrant {
   const other = grant.subjects.find((subject) => !('tokenSha256' in subject));
   if (other === undefined) return grant;
   throw new AccessDocumentError(

@@ -2,7 +2,7 @@
 import { isFields } from './field-validation.js';
 import type { PublicKey } from './jwt-verifier.js';
 
-const keysMax = 64;
+const maxKeys = 64;
 /** The members that are kept. Private key material is never passed on. */
 const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
 
@@ -13,7 +13,7 @@ const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
 export function parsePublicKeys(keys: unknown): PublicKey[] {
   if (!Array.isArray(keys)) return [];
   return keys
-    .slice(0, keysMax)
+    .slice(0, maxKeys)
     .filter(isFields)
     .filter((key) => key.kid !== undefined && key.kty !== 'oct')
     .map((key) => publicFields.filter((name) => name in key).map((name) => [name, key[name]] as const))

@@ -12,31 +12,34 @@ export type OidcClaim = Extract<Subject, { oidc: object }>['oidc'];
 export type Credential = { tokenSha256: string } | { signed: VerifiedClaims };
 
 /** Whether `subject` matches the authenticated identity. */
-export function matchesSubject(subject: Subject, proof: Credential): boolean {
-  if ('tokenSha256' in proof) return 'tokenSha256' in subject && subject.tokenSha256 === proof.tokenSha256;
-  const { serviceAccount, issuer, audiences, claims } = proof.signed;
+export function matchesSubject(subject: Subject, credential: Credential): boolean {
+  if ('tokenSha256' in credential)
+    return 'tokenSha256' in subject && subject.tokenSha256 === credential.tokenSha256;
+  const { serviceAccount, issuer, audiences, claims } = credential.signed;
   if ('serviceAccount' in subject) {
     const { namespace, name } = subject.serviceAccount;
     return (
-      serviceAccount !== null && fits(namespace, serviceAccount.namespace) && fits(name, serviceAccount.name)
+      serviceAccount !== null &&
+      matchesName(namespace, serviceAccount.namespace) &&
+      matchesName(name, serviceAccount.name)
     );
   }
   if (!('oidc' in subject) || serviceAccount !== null) return false;
   const { oidc } = subject;
   const found = Object.hasOwn(claims, oidc.claim) ? claims[oidc.claim] : undefined;
-  if (oidc.claim === 'email' && !isVerified(claims)) return false;
-  const isThere = Array.isArray(found) ? found.includes(oidc.value) : found === oidc.value;
-  return isThere && oidc.issuer === issuer && audiences.includes(oidc.audience);
+  if (oidc.claim === 'email' && !isEmailVerified(claims)) return false;
+  const hasValue = Array.isArray(found) ? found.includes(oidc.value) : found === oidc.value;
+  return hasValue && oidc.issuer === issuer && audiences.includes(oidc.audience);
 }
 
 /**
  * Whether the `email` claim can be trusted. Some issuers allow unverified addresses and flag them in
  * `email_verified`.
  */
-function isVerified({ email_verified: verified = true }: VerifiedClaims['claims']): boolean {
+function isEmailVerified({ email_verified: verified = true }: VerifiedClaims['claims']): boolean {
   return verified === true || verified === 'true';
 }
 
-function fits(pattern: string, text: string): boolean {
+function matchesName(pattern: string, text: string): boolean {
   return pattern === '*' || pattern === text;
 }

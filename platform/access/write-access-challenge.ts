@@ -17,15 +17,17 @@ export interface WriteAccessProof {
 }
 
 /** Creates a proof file. A missing directory is created with access for its owner only. */
-export async function createWriteAccessProof(folder: string): Promise<WriteAccessProof> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+export async function createWriteAccessProof(directory: string): Promise<WriteAccessProof> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
   const text = randomId();
-  const file = path.join(folder, prefix + text);
+  const file = path.join(directory, prefix + text);
   await writeFile(file, '', { flag: 'wx' });
   return { text, remove: () => rm(file, { force: true }) };
 }
 
 /** Whether the proof file that `text` identifies exists in the directory. */
-export function verifyWriteAccessProof(folder: string, text: unknown): boolean {
-  return typeof text === 'string' && proofPattern.test(text) && existsSync(path.join(folder, prefix + text));
+export function verifyWriteAccessProof(directory: string, text: unknown): boolean {
+  return (
+    typeof text === 'string' && proofPattern.test(text) && existsSync(path.join(directory, prefix + text))
+  );
 }

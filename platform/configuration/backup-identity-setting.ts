@@ -23,8 +23,8 @@ export const backupIdentitySetting = {
 const isKey = (value: string) => /^AGE-SECRET-KEY-/i.test(value);
 
 /** Returns an error message if a command-line argument contains a private key; otherwise ''. */
-export function checkNoInlinePrivateKey(words: readonly string[] = process.argv): string {
-  if (!words.some((word) => /AGE-SECRET-KEY-/i.test(word))) return '';
+export function checkNoInlinePrivateKey(commandArguments: readonly string[] = process.argv): string {
+  if (!commandArguments.some((argument) => /AGE-SECRET-KEY-/i.test(argument))) return '';
   return `a private key on the command line can be read by everybody on this machine: name its file, or set ${decryptionKeyVariable}`;
 }
 

@@ -30,7 +30,7 @@ export const backupSettings = {
     description:
       'comma-separated age public keys with which to encrypt backups; without any, backups are not encrypted',
     placeholder: 'KEYS',
-    parseItem: recipientOf,
+    parseItem: parseRecipient,
     group,
   }),
   logArchiveIntervalMs: durationSetting({
@@ -52,7 +52,7 @@ export const backupSettings = {
  */
 const recipient = /^age1[02-9ac-hj-np-z]{58,}$/;
 
-function recipientOf(key: string): string {
+function parseRecipient(key: string): string {
   if (recipient.test(key)) return key;
   throw new SettingError(`must be public keys of age, such as age1…, not '${key}'`);
 }

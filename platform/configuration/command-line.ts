@@ -9,9 +9,9 @@ export interface ProgramDescription {
   name: string;
   description: string;
   /** Text printed after the options in --help. */
-  closing?: string;
+  epilog?: string;
   /** Keys of the settings that --help lists; defaults to all. --help-all also lists the rest. */
-  usual?: readonly string[];
+  commonOptions?: readonly string[];
   /** Output of --version. If omitted, the option does not exist. */
   version?: string;
 }
@@ -27,8 +27,9 @@ export function parseCommandLine(
   settings: Settings,
   commandArguments: readonly string[],
 ): CommandLine {
-  const isAllAsked = commandArguments.includes('--help-all');
-  const usual = isAllAsked || program.usual === undefined ? Object.keys(settings) : program.usual;
+  const showsAll = commandArguments.includes('--help-all');
+  const commonOptions =
+    showsAll || program.commonOptions === undefined ? Object.keys(settings) : program.commonOptions;
   let printed = '';
   const command = new Command(program.name)
     .description(program.description)
@@ -42,17 +43,17 @@ export function parseCommandLine(
     new Option('--config <FILE>', 'read settings from a YAML or JSON file').helpGroup('Options:'),
   );
   for (const [key, setting] of Object.entries(settings)) {
-    addSetting(command, key, setting, !usual.includes(key));
+    addSetting(command, key, setting, !commonOptions.includes(key));
   }
-  const more = Object.keys(settings).length - usual.length;
+  const more = Object.keys(settings).length - commonOptions.length;
   if (more > 0) command.option('--help-all', `show all options, including ${more} advanced ones`);
-  command.addHelpText('after', closingOf(program));
+  command.addHelpText('after', formatEpilog(program));
   try {
-    command.parse(isAllAsked ? ['--help'] : [...commandArguments], { from: 'user' });
+    command.parse(showsAll ? ['--help'] : [...commandArguments], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    const isAnswered = ['commander.helpDisplayed', 'commander.version'].includes(error.code);
-    if (isAnswered) return { type: 'help', text: printed };
+    const isHelp = ['commander.helpDisplayed', 'commander.version'].includes(error.code);
+    if (isHelp) return { type: 'help', text: printed };
     return { type: 'wrong', problem: error.message.replace(/^error: /, '') };
   }
   return collect(command);
@@ -63,12 +64,12 @@ function addSetting(command: Command, key: string, setting: Setting<unknown>, is
   for (const [index, flag] of acceptedNames(key).map(flagName).entries()) {
     const isSwitch = setting.placeholder === '';
     const form = isSwitch && setting.defaultValue === true ? flag.replace('--', '--no-') : flag;
-    const value = setting.textAlone === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;
+    const value = setting.presetText === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;
     const option = new Option(
       isSwitch ? form : `${form} ${value}`,
       setting.description + (isSwitch ? '' : shown),
     );
-    if (setting.textAlone !== undefined) option.preset(setting.textAlone);
+    if (setting.presetText !== undefined) option.preset(setting.presetText);
     command.addOption(option.helpGroup(setting.group).hideHelp(isHidden || index > 0));
     if (isSwitch) command.addOption(new Option(opposite(form)).hideHelp());
   }
@@ -86,11 +87,11 @@ function collect(command: Command): CommandLine {
   return { type: 'values', texts, configFile: texts.get('config') ?? null };
 }
 
-function closingOf(program: ProgramDescription): string {
+function formatEpilog(program: ProgramDescription): string {
   return `
 TIME is a duration such as 500ms, 10s, 2m, 1h or 7d. A number without a unit means milliseconds.
 SIZE is a size such as 64KiB, 8MiB or 1GiB. A number without a unit means bytes.
 Every option is also an environment variable and a configuration file key: --data-dir is
 KVORUM_DATA_DIR and dataDir. Flags override variables, and variables override the file.
-${program.closing ?? ''}`;
+${program.epilog ?? ''}`;
 }

@@ -61,7 +61,7 @@ export function readConfiguration<S extends Settings>(
   if (configFile !== '') readFileInto(sources, settings, configFile, input.readFile);
   readEnvironmentInto(sources, settings, input.environment);
   merge(sources, settings, (name) => commandLine.texts.get(name), flagName);
-  return judge(settings, sources);
+  return parseValues(settings, sources);
 }
 
 /**
@@ -97,7 +97,7 @@ function merge(
   }
 }
 
-function judge<S extends Settings>(settings: S, sources: Sources): Configuration<S> {
+function parseValues<S extends Settings>(settings: S, sources: Sources): Configuration<S> {
   const { given, problems, warnings, deprecations } = sources;
   const values: Record<string, unknown> = {};
   for (const [key, setting] of Object.entries(settings)) {
@@ -136,7 +136,7 @@ function readFileInto(
   const originOf = (name: string) => `${path}: ${name}`;
   const texts = new Map<string, string>();
   for (const [name, value] of Object.entries(document)) {
-    const text = textOf(value);
+    const text = toSettingText(value);
     if (!known.has(name)) sources.problems.push(`${originOf(name)} is not a setting of this program`);
     else if (text === null)
       sources.problems.push(`${originOf(name)} must be a plain value or a list of them`);
@@ -151,11 +151,11 @@ function firstLine(error: unknown): string {
 }
 
 /** Converts a value from the configuration file to its command-line form. Returns null for nested values. */
-function textOf(value: unknown): string | null {
+function toSettingText(value: unknown): string | null {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
   if (!Array.isArray(value)) return null;
-  const items = value.map((item) => (Array.isArray(item) ? null : textOf(item)));
+  const items = value.map((item) => (Array.isArray(item) ? null : toSettingText(item)));
   return items.includes(null) ? null : items.join(',');
 }
 

@@ -56,7 +56,7 @@ const descriptions: Record<keyof Limits, string> = {
  * connections, probes and ring updates time out before a response can arrive, all writes are rejected, or the
  * disk fills up completely.
  */
-const least: Partial<Record<keyof Limits, number>> = {
+const minimums: Partial<Record<keyof Limits, number>> = {
   heartbeatIntervalMs: 50,
   probeTimeoutMs: 50,
   peerIdleTimeoutMs: 300,
@@ -73,7 +73,7 @@ const least: Partial<Record<keyof Limits, number>> = {
 const group = 'Timeouts and limits:';
 
 function limitSetting(key: keyof Limits): Setting<number> {
-  const range: Range = { min: least[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
+  const range: Range = { min: minimums[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
   const shared = { description: descriptions[key], group, range };
   if (key.endsWith('Ms')) return durationSetting({ ...shared, defaultMs: defaultLimits[key] });
   if (/Bytes|Size|Rate/.test(key)) return byteSizeSetting({ ...shared, default: defaultLimits[key] });
@@ -91,7 +91,7 @@ export const limitSettings = Object.fromEntries(
  * because such values may have been stored before the limits were lowered. Otherwise a peer connection would
  * close on every attempt to send one, and a replica that cannot accept it would never catch up.
  */
-const valuesBytesLeast = 2 * valueBytesUpperBound;
+const minBufferBytes = 2 * valueBytesUpperBound;
 
 /** Command-line options with which a cluster accepts every value that a backup can contain. */
 export const largestValueOptions: readonly string[] = [
@@ -102,11 +102,11 @@ export const largestValueOptions: readonly string[] = [
   ]),
 ];
 
-/** Extracts and validates the limits, and raises the two buffer limits to at least `valuesBytesLeast`. */
+/** Extracts and validates the limits, and raises the two buffer limits to at least `minBufferBytes`. */
 export function limitsFromSettings(values: Limits): { limits: Limits; problems: string[] } {
   const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
   const problems = validateLimits(limits);
   for (const key of ['maxPeerQueueBytes', 'maxApplyLagBytes'] as const)
-    limits[key] = Math.max(limits[key], valuesBytesLeast);
+    limits[key] = Math.max(limits[key], minBufferBytes);
   return { limits, problems };
 }

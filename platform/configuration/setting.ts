@@ -18,7 +18,7 @@ export interface Setting<T> {
   /** Heading under which --help lists the option. */
   group: string;
   /** The value used if the option is given without one. If omitted, the option requires a value. */
-  textAlone?: string;
+  presetText?: string;
   /** The default in its text form; null if there is no default. */
   defaultText: string | null;
   /** Parses a value. Throws SettingError if it is invalid. */
@@ -43,22 +43,22 @@ export interface Range {
 
 const unbounded: Range = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
-/** Checks that `value` is an integer within `range`. `textOf` formats the bounds in the error message. */
-function within(
+/** Checks that `value` is an integer within `range`. `format` formats the bounds in the error message. */
+function checkRange(
   value: number,
   range: Range,
   text: string,
-  textOf: (bound: number) => string = String,
+  format: (bound: number) => string = String,
 ): number {
   if (!Number.isSafeInteger(value)) throw new SettingError(`must be a whole number, not '${text}'`);
   if (value >= range.min && value <= range.max) return value;
-  const most = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${textOf(range.max)}`;
-  throw new SettingError(`must be at least ${textOf(range.min)}${most}, not '${text}'`);
+  const upperBound = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${format(range.max)}`;
+  throw new SettingError(`must be at least ${format(range.min)}${upperBound}, not '${text}'`);
 }
 
 export function parseInteger(text: string, range: Range = unbounded): number {
   if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be a whole number, not '${text}'`);
-  return within(Number(text), range, text);
+  return checkRange(Number(text), range, text);
 }
 
 const dayMs = 86_400_000;
@@ -70,7 +70,7 @@ export function parseDurationMs(text: string, range: Range = unbounded): number 
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
   if (parts === null)
     throw new SettingError(`must be a time such as 500ms, 10s, 2m or a number of ms, not '${text}'`);
-  return within(Math.round(Number(parts[1]) * durationUnits[unit]), range, text, formatDuration);
+  return checkRange(Math.round(Number(parts[1]) * durationUnits[unit]), range, text, formatDuration);
 }
 
 const byteUnits = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 } as const;
@@ -81,21 +81,21 @@ export function parseBytes(text: string, range: Range = unbounded): number {
   const unit = (parts?.[2] ?? 'B') as keyof typeof byteUnits;
   if (parts === null)
     throw new SettingError(`must be a size such as 64KiB, 8MiB or a number of bytes, not '${text}'`);
-  return within(Number(parts[1]) * byteUnits[unit], range, text, byteText);
+  return checkRange(Number(parts[1]) * byteUnits[unit], range, text, formatBytes);
 }
 
-interface Basics {
+interface CommonOptions {
   description: string;
   group?: string;
 }
 
-function basics({ description, group }: Basics) {
+function commonFields({ description, group }: CommonOptions) {
   return { description, group: group ?? 'Options:' };
 }
 
-export function integerSetting(options: Basics & { default: number; range?: Range }): Setting<number> {
+export function integerSetting(options: CommonOptions & { default: number; range?: Range }): Setting<number> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: 'N',
     defaultText: String(options.default),
     defaultValue: options.default,
@@ -104,9 +104,9 @@ export function integerSetting(options: Basics & { default: number; range?: Rang
 }
 
 /** Defines a setting for a number from 0 to 1. */
-export function ratioSetting(options: Basics & { default: number }): Setting<number> {
+export function ratioSetting(options: CommonOptions & { default: number }): Setting<number> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: 'RATIO',
     defaultText: String(options.default),
     defaultValue: options.default,
@@ -118,9 +118,11 @@ export function ratioSetting(options: Basics & { default: number }): Setting<num
 }
 
 /** Defines a duration setting, in milliseconds. Its key must end in `Ms`. */
-export function durationSetting(options: Basics & { defaultMs: number; range?: Range }): Setting<number> {
+export function durationSetting(
+  options: CommonOptions & { defaultMs: number; range?: Range },
+): Setting<number> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: 'TIME',
     defaultText: formatDuration(options.defaultMs),
     defaultValue: options.defaultMs,
@@ -133,18 +135,20 @@ export function formatDuration(valueMs: number): string {
   return valueMs >= 1_000 && valueMs % 1_000 === 0 ? `${valueMs / 1_000}s` : `${valueMs}ms`;
 }
 
-function byteText(value: number): string {
+function formatBytes(value: number): string {
   const unit = (['MiB', 'KiB'] as const).find((name) => value > 0 && value % byteUnits[name] === 0);
   return unit === undefined ? String(value) : `${value / byteUnits[unit]}${unit}`;
 }
 
 /** Defines a size setting, in bytes. */
-export function byteSizeSetting(options: Basics & { default: number; range?: Range }): Setting<number> {
+export function byteSizeSetting(
+  options: CommonOptions & { default: number; range?: Range },
+): Setting<number> {
   const { default: value } = options;
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: 'SIZE',
-    defaultText: byteText(value),
+    defaultText: formatBytes(value),
     defaultValue: value,
     parse: (text) => parseBytes(text, options.range),
   };
@@ -152,10 +156,10 @@ export function byteSizeSetting(options: Basics & { default: number; range?: Ran
 
 /** Defines a string setting. With `default: null`, its value is null unless it is given. */
 export function stringSetting<D extends string | null>(
-  options: Basics & { default: D; placeholder: string; pattern?: RegExp; expected?: string },
+  options: CommonOptions & { default: D; placeholder: string; pattern?: RegExp; expected?: string },
 ): Setting<D | string> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: options.placeholder,
     defaultText: options.default,
     defaultValue: options.default,
@@ -168,10 +172,10 @@ export function stringSetting<D extends string | null>(
 }
 
 export function enumSetting<const C extends string>(
-  options: Basics & { default: C; choices: readonly C[] },
+  options: CommonOptions & { default: C; choices: readonly C[] },
 ): Setting<C> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: options.choices.join('|'),
     defaultText: options.default,
     defaultValue: options.default,
@@ -186,9 +190,9 @@ export function enumSetting<const C extends string>(
 /**
  * Defines a boolean setting: `--name` or `--no-name` on the command line, and `true` or `false` elsewhere.
  */
-export function booleanSetting(options: Basics & { default: boolean }): Setting<boolean> {
+export function booleanSetting(options: CommonOptions & { default: boolean }): Setting<boolean> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: '',
     defaultText: String(options.default),
     defaultValue: options.default,
@@ -202,10 +206,10 @@ export function booleanSetting(options: Basics & { default: boolean }): Setting<
 
 /** Defines a list setting. Items are separated by commas; the configuration file also accepts a list. */
 export function listSetting<T>(
-  options: Basics & { placeholder: string; parseItem: (text: string) => T },
+  options: CommonOptions & { placeholder: string; parseItem: (text: string) => T },
 ): Setting<T[]> {
   return {
-    ...basics(options),
+    ...commonFields(options),
     placeholder: options.placeholder,
     defaultText: null,
     defaultValue: [],

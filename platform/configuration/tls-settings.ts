@@ -13,7 +13,7 @@ const mode: Setting<TlsMode | null> = {
     default: 'required',
     choices: tlsModes,
   }),
-  textAlone: 'required',
+  presetText: 'required',
   defaultText: null,
   defaultValue: null,
 };
@@ -42,10 +42,13 @@ export function effectiveTlsMode({ tls, tlsCert }: TlsValues): TlsMode {
 /**
  * Validates the TLS settings and returns one message per problem.
  *
- * @param hasOwn - Whether the caller generates a certificate if none is configured.
+ * @param generatesCertificate - Whether the caller generates a certificate if none is configured.
  */
-export function validateTlsSettings({ tls, tlsCert, tlsKey }: TlsValues, hasOwn = false): string[] {
+export function validateTlsSettings(
+  { tls, tlsCert, tlsKey }: TlsValues,
+  generatesCertificate = false,
+): string[] {
   if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key go together'];
-  const isMissing = tlsCert === '' && tls !== null && tls !== 'none' && !hasOwn;
+  const isMissing = tlsCert === '' && tls !== null && tls !== 'none' && !generatesCertificate;
   return isMissing ? [`--tls ${tls} needs --tls-cert and --tls-key`] : [];
 }

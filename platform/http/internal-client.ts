@@ -15,7 +15,7 @@ export interface InternalRequest {
   onBehalfOf?: string | null;
   timeoutMs: number;
   /** Maximum size of the response body. */
-  bytesMax: number;
+  maxBytes: number;
 }
 
 /** The process responded with a status other than 200. */
@@ -26,22 +26,22 @@ export class StatusError extends Error {
 }
 
 /** Sends a GET request and returns its JSON response. Rejects with {@link StatusError} unless it is a 200. */
-export async function fetchFromProcess(keys: ClusterKeys, question: InternalRequest): Promise<unknown> {
-  const signal = AbortSignal.timeout(question.timeoutMs);
-  const { onBehalfOf } = question;
+export async function fetchFromProcess(keys: ClusterKeys, options: InternalRequest): Promise<unknown> {
+  const signal = AbortSignal.timeout(options.timeoutMs);
+  const { onBehalfOf } = options;
   const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
   const credentials = onBehalfOf === undefined ? internalAuthorizationHeader(keys) : client;
-  const headers = { ...credentials, ...question.headers };
+  const headers = { ...credentials, ...options.headers };
   let cause: unknown;
   for (const key of keys.all) {
-    let answer: IncomingMessage;
+    let response: IncomingMessage;
     try {
-      answer = await send(new URL(question.url), key, headers, signal);
+      response = await send(new URL(options.url), key, headers, signal);
     } catch (error) {
       cause = error;
       continue;
     }
-    return read(answer, question.bytesMax);
+    return read(response, options.maxBytes);
   }
   throw new Error('the process does not answer', { cause });
 }
@@ -59,24 +59,24 @@ async function send(
     signal,
     createConnection: () => dial(address, key),
   });
-  const answered = once(sent, 'response') as Promise<[IncomingMessage]>;
+  const responded = once(sent, 'response') as Promise<[IncomingMessage]>;
   sent.end();
-  const [answer] = await answered;
+  const [response] = await responded;
   // Later errors are reported to the reader of the response stream.
   sent.on('error', () => undefined);
-  return answer;
+  return response;
 }
 
-async function read(answer: IncomingMessage, bytesMax: number): Promise<unknown> {
-  if (answer.statusCode !== 200) {
-    answer.destroy();
-    throw new StatusError(answer.statusCode ?? 0);
+async function read(response: IncomingMessage, maxBytes: number): Promise<unknown> {
+  if (response.statusCode !== 200) {
+    response.destroy();
+    throw new StatusError(response.statusCode ?? 0);
   }
   const chunks: Buffer[] = [];
   let length = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > bytesMax) throw new Error('the process answers too much');
+    if (length > maxBytes) throw new Error('the process answers too much');
     chunks.push(chunk);
   }
   return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;

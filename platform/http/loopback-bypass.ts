@@ -19,10 +19,10 @@ export interface LoopbackRequest {
 export class LoopbackBypass {
   constructor(
     /** Whether the bypass is enabled. It can be changed at runtime. */
-    public isOpen: boolean,
+    public isEnabled: boolean,
   ) {}
 
-  admits(isLoopback: boolean, visit: LoopbackRequest): boolean {
-    return this.isOpen && isLoopback && !visit.isForwarded && !isCrossOrigin(visit);
+  allows(isLoopback: boolean, requestOrigin: LoopbackRequest): boolean {
+    return this.isEnabled && isLoopback && !requestOrigin.isForwarded && !isCrossOrigin(requestOrigin);
   }
 }

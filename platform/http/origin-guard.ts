@@ -49,13 +49,13 @@ export function isCrossOrigin({ host, origin }: Pick<RequestOrigin, 'host' | 'or
   return origin !== null && origin.replace(/^https?:\/\//, '') !== host;
 }
 
-const foreign =
+const crossOriginMessage =
   'Pages of other sites may not use this interface. ' +
   'If they are meant to, the program has to be started with --allowed-origins.';
 const preflightSeconds = '7200';
 
 /**
- * Returns the headers of a CORS preflight response, in addition to `sharedFields`. `methods` has the format
+ * Returns the headers of a CORS preflight response, in addition to `corsHeaders`. `methods` has the format
  * of `Allow`.
  */
 export function preflightHeaders(methods: string): string[] {
@@ -70,7 +70,7 @@ export function preflightHeaders(methods: string): string[] {
 export class OriginGuard {
   private readonly allowed: ReadonlySet<string>;
   /** The last accepted `Host`. It is cached because most clients send the same value. */
-  private known = '';
+  private lastAcceptedHost = '';
   private readonly origins: ReadonlySet<string>;
 
   constructor({ allowedHosts = [], allowedOrigins = [] }: AllowedOrigins) {
@@ -82,7 +82,7 @@ export class OriginGuard {
    * Returns the CORS response headers for an origin, as alternating names and values, or none if it is not
    * allowed. Cookies are not used, so `*` exposes all headers, including those added in later releases.
    */
-  sharedFields(origin: string | null): readonly string[] {
+  corsHeaders(origin: string | null): readonly string[] {
     if (origin === null || !this.isAllowed(origin)) return [];
     return ['Access-Control-Allow-Origin', origin, 'Access-Control-Expose-Headers', '*', 'Vary', 'Origin'];
   }
@@ -100,32 +100,32 @@ export class OriginGuard {
    * Returns the reason for rejecting the request, or '' if it is allowed. `isLocal` indicates a loopback
    * connection.
    */
-  refusal(visit: RequestOrigin, isLocal: boolean): string {
-    const { host, origin, fetchSite } = visit;
-    if (isLocal && host !== null && host !== this.known) {
-      if (!this.isOurs(host)) {
+  rejectionReason(requestOrigin: RequestOrigin, isLocal: boolean): string {
+    const { host, origin, fetchSite } = requestOrigin;
+    if (isLocal && host !== null && host !== this.lastAcceptedHost) {
+      if (!this.isAllowedHost(host)) {
         return (
           `'${host.slice(0, 100)}' is no name of this machine. ` +
           `If it is meant to be, the program has to be started with --allowed-hosts.`
         );
       }
-      this.known = host;
+      this.lastAcceptedHost = host;
     }
     if (origin === null && fetchSite === null) return '';
     if (origin !== null && this.isAllowed(origin)) return '';
-    return this.isCrossSite(visit) ? foreign : '';
+    return this.isCrossSite(requestOrigin) ? crossOriginMessage : '';
   }
 
-  private isOurs(host: string): boolean {
+  private isAllowedHost(host: string): boolean {
     const name = withoutPort(host).toLowerCase();
     return localName.test(name) || this.allowed.has(name) || this.allowed.has('*');
   }
 
-  private isCrossSite(visit: RequestOrigin): boolean {
-    const { method, fetchSite, fetchMode } = visit;
+  private isCrossSite(requestOrigin: RequestOrigin): boolean {
+    const { method, fetchSite, fetchMode } = requestOrigin;
     // Allow navigation: following a link changes nothing and shows the response only to the user.
     if (fetchMode === 'navigate' && (method === 'GET' || method === 'HEAD')) return false;
     if (fetchSite === 'cross-site') return true;
-    return isCrossOrigin(visit);
+    return isCrossOrigin(requestOrigin);
   }
 }

@@ -34,12 +34,12 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
 /** Installs the host and origin checks and CORS handling. Call it before adding any route. */
 export function installOriginGuard(app: Express, guard: OriginGuard): void {
   app.use((request, response, next) => {
-    const visit = getRequestOrigin(request);
-    const refusal = guard.refusal(visit, isLoopback(request.socket));
-    if (refusal !== '') throw new KvorumError('origin-not-allowed', refusal);
-    setFields(response, guard.sharedFields(visit.origin));
-    if (guard.isPreflight(visit)) {
-      setFields(response, preflightHeaders('GET, HEAD'));
+    const requestOrigin = getRequestOrigin(request);
+    const rejection = guard.rejectionReason(requestOrigin, isLoopback(request.socket));
+    if (rejection !== '') throw new KvorumError('origin-not-allowed', rejection);
+    setHeaders(response, guard.corsHeaders(requestOrigin.origin));
+    if (guard.isPreflight(requestOrigin)) {
+      setHeaders(response, preflightHeaders('GET, HEAD'));
       response.status(204).end();
     } else next();
   });
@@ -50,7 +50,7 @@ export function installOriginGuard(app: Express, guard: OriginGuard): void {
  */
 export function installFallbackHandlers(
   app: Express,
-  faults: RequestErrorBoundary,
+  errorBoundary: RequestErrorBoundary,
   links: readonly string[] = [],
 ): void {
   app.use(({ path }, response) => {
@@ -60,7 +60,7 @@ export function installFallbackHandlers(
       problemResponse('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`),
     );
   });
-  app.use(failureHandler(faults));
+  app.use(failureHandler(errorBoundary));
 }
 
 /** Registers an uncached GET and HEAD route. Other methods receive a 405 with an `Allow` header. */
@@ -88,31 +88,31 @@ export function jsonResponse(response: Response, value: object): void {
   response.type('json').send(formatReadableJson(value));
 }
 
-function probe(response: Response, missing: string | null): void {
-  if (missing === null) jsonResponse(response, { status: 'ok' });
-  else sendResponse(response, problemResponse('unavailable', missing));
+function probe(response: Response, failure: string | null): void {
+  if (failure === null) jsonResponse(response, { status: 'ok' });
+  else sendResponse(response, problemResponse('unavailable', failure));
 }
 
-export function sendResponse(response: Response, reply: HttpResponse): void {
-  setFields(response.status(reply.status), reply.headers);
-  response.end(reply.body);
+export function sendResponse(response: Response, result: HttpResponse): void {
+  setHeaders(response.status(result.status), result.headers);
+  response.end(result.body);
 }
 
 /** Sets headers given as alternating names and values. */
-function setFields(response: Response, fields: readonly string[]): void {
+function setHeaders(response: Response, fields: readonly string[]): void {
   for (let at = 0; at + 1 < fields.length; at += 2)
     response.setHeader(fields[at] ?? '', fields[at + 1] ?? '');
 }
 
-function failureHandler(faults: RequestErrorBoundary): ErrorRequestHandler {
+function failureHandler(errorBoundary: RequestErrorBoundary): ErrorRequestHandler {
   // Express recognizes an error handler by its four parameters.
   return (error: unknown, request, response, _next) => {
-    if (isRefusal(error)) {
+    if (isClientError(error)) {
       sendResponse(response, problemResponse('malformed-request', 'The request cannot be understood.'));
       return;
     }
     const requestId = response.get(requestIdHeader) ?? randomId();
-    const failure = faults.contain(error, { requestId, method: request.method });
+    const failure = errorBoundary.contain(error, { requestId, method: request.method });
     if (response.headersSent) {
       response.destroy();
       return;
@@ -123,6 +123,6 @@ function failureHandler(faults: RequestErrorBoundary): ErrorRequestHandler {
 }
 
 /** Whether Express rejected the request as invalid, which it signals with a status below 500. */
-function isRefusal(error: unknown): boolean {
+function isClientError(error: unknown): boolean {
   return error instanceof Error && 'status' in error && Number(error.status) < 500;
 }

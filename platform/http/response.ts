@@ -48,13 +48,13 @@ export interface ResponseBodySink {
 const retryAfterSeconds = '1';
 /** Matches strings that need no escaping in JSON. */
 const plainText = /^[ !#-[\]-~]*$/;
-const surrogatesAndControls = /[\u007f-\uffff]/g;
+const nonAscii = /[\u007f-\uffff]/g;
 
 /** Serializes a value as JSON with all non-ASCII characters escaped. */
 export function toAsciiJson(value: unknown): string {
   if (typeof value === 'string' && plainText.test(value)) return `"${value}"`;
   return JSON.stringify(value).replace(
-    surrogatesAndControls,
+    nonAscii,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }

@@ -62,7 +62,7 @@ export class Metrics {
 
   /** Registers a counter that is incremented directly. Use it for infrequent events. */
   counter(declaration: CounterDeclaration): CounterMetric {
-    const metric = new Counter(this.naming(declaration));
+    const metric = new Counter(this.register(declaration));
     for (const series of labelCombinations(declaration.labels)) metric.inc(series, 0);
     return { add: (labels = {}, amount = 1) => metric.inc(labels, amount) };
   }
@@ -72,7 +72,7 @@ export class Metrics {
     if (declaration.perPartition && !this.perPartition) return;
     const known = labelCombinations(declaration.labels);
     const metric: Counter = new Counter({
-      ...this.naming(declaration),
+      ...this.register(declaration),
       collect: () => {
         metric.reset();
         for (const series of known) metric.inc(series, 0);
@@ -85,7 +85,7 @@ export class Metrics {
     if (declaration.perPartition && !this.perPartition) return;
     const known = labelCombinations(declaration.labels);
     const metric: Gauge = new Gauge({
-      ...this.naming(declaration),
+      ...this.register(declaration),
       collect: async () => {
         const values = samples(await read());
         metric.reset();
@@ -96,7 +96,7 @@ export class Metrics {
   }
 
   histogram(declaration: HistogramDeclaration, read: () => Sample<BucketHistogram>): void {
-    new ReadHistogram(declaration, this.naming(declaration), read);
+    new ExternalHistogram(declaration, this.register(declaration), read);
   }
 
   /** Returns all metrics in the Prometheus text format. */
@@ -104,7 +104,7 @@ export class Metrics {
     return this.registry.metrics();
   }
 
-  private naming(declaration: MetricDeclaration) {
+  private register(declaration: MetricDeclaration) {
     const { name, help, labels } = declaration;
     this.declared.set(name, declaration);
     return { name, help, labelNames: Object.keys(labels), registers: [this.registry] };
@@ -115,13 +115,13 @@ export class Metrics {
  * A histogram that reads its buckets from a `BucketHistogram`. prom-client's `observe` costs more than a small
  * request.
  */
-class ReadHistogram extends Histogram {
+class ExternalHistogram extends Histogram {
   constructor(
     private readonly declaration: HistogramDeclaration,
-    naming: { name: string; help: string; labelNames: string[]; registers: Registry[] },
+    register: { name: string; help: string; labelNames: string[]; registers: Registry[] },
     private readonly read: () => Sample<BucketHistogram>,
   ) {
-    super({ ...naming, buckets: [...declaration.buckets] });
+    super({ ...register, buckets: [...declaration.buckets] });
   }
 
   /** Called by the registry to render the metric. Returns the same structure as prom-client's histogram. */
@@ -133,7 +133,7 @@ class ReadHistogram extends Histogram {
         Object.entries(series).every(([label, value]) => present[label] === value);
       if (!found.some(same)) found.push([series, new BucketHistogram(buckets)]);
     }
-    const values = found.flatMap(([series, distribution]) => linesOf(name, series, distribution));
+    const values = found.flatMap(([series, distribution]) => toLines(name, series, distribution));
     return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values });
   }
 }
@@ -144,7 +144,7 @@ interface Line {
   value: number;
 }
 
-function linesOf(name: string, labels: Labels, distribution: BucketHistogram): Line[] {
+function toLines(name: string, labels: Labels, distribution: BucketHistogram): Line[] {
   const counts = distribution.cumulative();
   const lines = counts.map((value, index) => {
     const le = distribution.bounds[index];

@@ -4,7 +4,7 @@
  */
 
 /** No bulk frame is sent while this many bytes are queued. At 1 Gbit/s, they take about 4 ms to transmit. */
-const shareBytes = 512 * 1024;
+const highWaterBytes = 512 * 1024;
 
 export class BulkSendQueue {
   private readonly waiting: (Uint8Array | (() => void))[] = [];
@@ -14,7 +14,7 @@ export class BulkSendQueue {
    * Size of the latest bulk frame passed to the connection. Little of the earlier ones was still queued by
    * then.
    */
-  newestBytes = 0;
+  latestFrameBytes = 0;
 
   /**
    * @param send - Adds a frame to the connection's send queue.
@@ -36,7 +36,7 @@ export class BulkSendQueue {
   /**
    * Calls `run` when the caller may send a large frame. It is never called if the connection closes first.
    */
-  whenRoom(run: () => void): void {
+  whenWritable(run: () => void): void {
     this.waiting.push(run);
     this.pump();
   }
@@ -47,8 +47,8 @@ export class BulkSendQueue {
 
   /** Sends waiting frames while there is capacity. Call it whenever the connection has written data. */
   pump(): void {
-    if (this.queuedBytes() === 0) this.newestBytes = 0;
-    while (this.waiting.length > 0 && this.queuedBytes() < shareBytes) {
+    if (this.queuedBytes() === 0) this.latestFrameBytes = 0;
+    while (this.waiting.length > 0 && this.queuedBytes() < highWaterBytes) {
       const next = this.waiting.shift();
       if (next === undefined) return;
       const before = this.queuedBytes();
@@ -58,7 +58,7 @@ export class BulkSendQueue {
         this.bytes -= next.length;
         this.send(next);
       }
-      this.newestBytes = this.queuedBytes() - before;
+      this.latestFrameBytes = this.queuedBytes() - before;
     }
   }
 

@@ -17,7 +17,7 @@ export class ClusterKeyError extends Error {
 }
 
 const keyBytes = 32;
-const keysMax = 2;
+const maxKeys = 2;
 const keyPattern = /^[0-9a-f]{64}$/i;
 
 export class ClusterKeys {
@@ -55,11 +55,11 @@ export class ClusterKeys {
     if (text === this.text) return false;
     const lines = text.split('\n').filter((line) => line.trim() !== '');
     const secrets = lines.map((line) => line.trim());
-    if (secrets.length < 1 || secrets.length > keysMax || !secrets.every((line) => keyPattern.test(line))) {
+    if (secrets.length < 1 || secrets.length > maxKeys || !secrets.every((line) => keyPattern.test(line))) {
       throw new ClusterKeyError(`${source} must hold one or two lines of 64 hexadecimal digits`);
     }
     this.text = text;
-    this.keys = secrets.map((line) => keyOf(Buffer.from(line, 'hex')));
+    this.keys = secrets.map((line) => toClusterKey(Buffer.from(line, 'hex')));
     return true;
   }
 }
@@ -69,6 +69,6 @@ export function generateClusterKey(): string {
   return `${randomBytes(keyBytes).toString('hex')}\n`;
 }
 
-function keyOf(secret: Buffer): ClusterKey {
+function toClusterKey(secret: Buffer): ClusterKey {
   return { identity: createHash('sha256').update(secret).digest('hex').slice(0, 16), secret };
 }

@@ -34,8 +34,8 @@ export class FrameParser {
   private payloadBytes = -1;
   private readonly head = new Uint8Array(preambleBytes);
 
-  /** @param frameBytesMax - The maximum frame size. It starts small and is raised after the handshake. */
-  constructor(public frameBytesMax: number) {}
+  /** @param maxFrameBytes - The maximum frame size. It starts small and is raised after the handshake. */
+  constructor(public maxFrameBytes: number) {}
 
   /**
    * Parses a chunk and passes each complete frame to `onFrame`, until that returns false.
@@ -48,7 +48,7 @@ export class FrameParser {
     this.chunks.push(from === 0 ? chunk : chunk.subarray(from));
     this.buffered += chunk.length - from;
     this.takeFrames(onFrame);
-    this.keepRest();
+    this.copyRemainder();
   }
 
   private get isBetweenFrames(): boolean {
@@ -57,16 +57,16 @@ export class FrameParser {
 
   /** Fast path for the frames that are entirely within `chunk`. Returns the offset of the remaining bytes. */
   private takeFromChunk(chunk: Uint8Array, onFrame: (payload: Uint8Array) => boolean): number {
-    let at = 0;
-    while (chunk.length - at >= lengthBytes) {
-      const length = this.checked(getUint32(chunk, at));
-      const end = at + lengthBytes + length;
+    let offset = 0;
+    while (chunk.length - offset >= lengthBytes) {
+      const length = this.checkLength(getUint32(chunk, offset));
+      const end = offset + lengthBytes + length;
       if (end > chunk.length) break;
-      const isGoingOn = onFrame(allocateCopy(chunk.subarray(at + lengthBytes, end)));
-      at = end;
-      if (!isGoingOn) return chunk.length;
+      const shouldContinue = onFrame(allocateCopy(chunk.subarray(offset + lengthBytes, end)));
+      offset = end;
+      if (!shouldContinue) return chunk.length;
     }
-    return at;
+    return offset;
   }
 
   private takeFrames(onFrame: (payload: Uint8Array) => boolean): void {
@@ -88,7 +88,7 @@ export class FrameParser {
   }
 
   /** Copies the unconsumed part of the latest chunk, because the caller reuses its buffer. */
-  private keepRest(): void {
+  private copyRemainder(): void {
     const last = this.chunks.length - 1;
     const rest = this.chunks[last];
     if (rest === undefined) return;
@@ -111,12 +111,12 @@ export class FrameParser {
 
   private readLength(): number {
     this.consumeInto(this.head, lengthBytes);
-    return this.checked(getUint32(this.head, 0));
+    return this.checkLength(getUint32(this.head, 0));
   }
 
-  private checked(length: number): number {
-    if (length > this.frameBytesMax) {
-      throw new WireError(`a frame of ${length} bytes is over ${this.frameBytesMax}`);
+  private checkLength(length: number): number {
+    if (length > this.maxFrameBytes) {
+      throw new WireError(`a frame of ${length} bytes is over ${this.maxFrameBytes}`);
     }
     return length;
   }

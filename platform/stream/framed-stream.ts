@@ -34,26 +34,26 @@ export const closeReasons = [
 export type CloseReason = (typeof closeReasons)[number];
 
 /** Maximum frame size before the handshake. */
-const helloBytesMax = 4_096;
+const maxHelloBytes = 4_096;
 /**
  * Maximum frame size. A frame is closed once it reaches 256 KiB, and its last message may have the maximum
  * size.
  */
-const frameBytesMax = messageBytesMax + 1024 * 1024;
+const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
-const alive = new Uint8Array(0);
+const emptyFrame = new Uint8Array(0);
 
 export interface StreamSettings {
   /**
    * Maximum size of the send queue. Beyond it the connection is closed, and the peer catches up after
    * reconnecting.
    */
-  queueBytesMax: number;
-  silentMs: number;
+  maxQueueBytes: number;
+  idleTimeoutMs: number;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
   endOfTick: EndOfTick;
-  checks: KeepaliveTimer;
+  keepalive: KeepaliveTimer;
   /** Byte counters, shared by all connections with these settings. */
   traffic: TrafficCounters;
 }
@@ -70,9 +70,16 @@ export function streamSettings(
   endOfTick: EndOfTick,
   traffic: TrafficCounters = { sent: 0, received: 0 },
 ): StreamSettings {
-  const { maxPeerQueueBytes: queueBytesMax, peerIdleTimeoutMs: silentMs } = limits;
+  const { maxPeerQueueBytes: maxQueueBytes, peerIdleTimeoutMs: idleTimeoutMs } = limits;
   const now = () => clock.now();
-  return { queueBytesMax, silentMs, now, endOfTick, checks: new KeepaliveTimer(silentMs, now), traffic };
+  return {
+    maxQueueBytes,
+    idleTimeoutMs,
+    now,
+    endOfTick,
+    keepalive: new KeepaliveTimer(idleTimeoutMs, now),
+    traffic,
+  };
 }
 
 export interface StreamClosure {
@@ -92,16 +99,16 @@ export class FramedStream {
   /** The current handler. The handshake's handler is replaced by that of the connection's owner. */
   handler: StreamHandler;
   /** The keepalive frame, sent when the connection is otherwise idle. */
-  aliveFrame: Uint8Array = alive;
+  keepaliveFrame: Uint8Array = emptyFrame;
   /** Idle timeout: the connection is closed if nothing is received for this long. */
-  silentMsMax: number;
-  private readonly parser = new FrameParser(helloBytesMax);
+  idleTimeoutMs: number;
+  private readonly parser = new FrameParser(maxHelloBytes);
   private readonly outgoing = new OutgoingFrames();
   private readonly bulk = new BulkSendQueue(
     (frame) => this.sendFrame(frame),
     () => this.queuedBytes,
   );
-  private heardAt: number;
+  private receivedAt: number;
   private sentAt: number;
   private flushing = false;
   private closedReason: CloseReason | null = null;
@@ -113,11 +120,11 @@ export class FramedStream {
     handler: StreamHandler,
   ) {
     this.handler = handler;
-    this.silentMsMax = settings.silentMs;
+    this.idleTimeoutMs = settings.idleTimeoutMs;
     const now = settings.now();
-    this.heardAt = now;
+    this.receivedAt = now;
     this.sentAt = now;
-    settings.checks.add(this);
+    settings.keepalive.add(this);
     socket.setNoDelay(true);
     receiveBytes(socket, (chunk) => this.receive(chunk));
     socket.on('end', () => this.finish('ended', ''));
@@ -147,7 +154,7 @@ export class FramedStream {
    * bulk transfers.
    */
   get urgentBytes(): number {
-    return Math.max(0, this.queuedBytes - this.bulk.newestBytes);
+    return Math.max(0, this.queuedBytes - this.bulk.latestFrameBytes);
   }
 
   /** Number of bytes in the low-priority send queue. */
@@ -156,18 +163,18 @@ export class FramedStream {
   }
 
   /** Milliseconds since anything was received. */
-  get silentForMs(): number {
-    return this.settings.now() - this.heardAt;
+  get idleForMs(): number {
+    return this.settings.now() - this.receivedAt;
   }
 
   /** Raises the frame size limit to its maximum. Call it after the handshake. */
-  trust(): void {
-    this.parser.frameBytesMax = frameBytesMax;
+  raiseFrameLimit(): void {
+    this.parser.maxFrameBytes = maxFrameBytes;
   }
 
   /** Sends `payload` as a separate frame. It is dropped if the connection is closed. */
   sendFrame(payload: Uint8Array): void {
-    if (!this.hasRoom()) return;
+    if (!this.checkCapacity()) return;
     this.outgoing.frame(payload);
     this.scheduleFlush();
   }
@@ -184,8 +191,8 @@ export class FramedStream {
   /**
    * Calls `run` when there is capacity for a large frame. It is never called if the connection closes first.
    */
-  whenRoom(run: () => void): void {
-    if (this.isOpen) this.bulk.whenRoom(run);
+  whenWritable(run: () => void): void {
+    if (this.isOpen) this.bulk.whenWritable(run);
   }
 
   /**
@@ -194,7 +201,7 @@ export class FramedStream {
    * @throws WireError if the message cannot be encoded.
    */
   sendMessage<T>(codec: Codec<T>, message: T): void {
-    if (!this.hasRoom()) return;
+    if (!this.checkCapacity()) return;
     this.outgoing.message(codec, message, messageBytesMax);
     this.scheduleFlush();
   }
@@ -208,10 +215,10 @@ export class FramedStream {
   /**
    * Enforces the queue limit. It is checked before a message is added, so an empty queue accepts any message.
    */
-  private hasRoom(): boolean {
+  private checkCapacity(): boolean {
     if (this.closedReason !== null) return false;
     const queued = this.queuedBytes;
-    if (queued <= this.settings.queueBytesMax) return true;
+    if (queued <= this.settings.maxQueueBytes) return true;
     this.finish('queue_full', `${queued} bytes were waiting`);
     return false;
   }
@@ -238,7 +245,7 @@ export class FramedStream {
 
   private receive(chunk: Uint8Array): void {
     if (this.closedReason !== null) return;
-    this.heardAt = this.settings.now();
+    this.receivedAt = this.settings.now();
     this.settings.traffic.received += chunk.length;
     try {
       this.parser.push(chunk, this.onFrame);
@@ -256,20 +263,20 @@ export class FramedStream {
   /**
    * Enforces the idle timeout and sends a keepalive if needed.
    *
-   * @param late - Whether this process was paused, so that received data may still be unread.
+   * @param wasPaused - Whether this process was paused, so that received data may still be unread.
    */
-  check(now: number, sinceCheckMs: number, late: boolean): void {
-    if (!late && now - this.heardAt > this.silentMsMax) {
-      this.finish('idle_timeout', `nothing came for ${Math.round(now - this.heardAt)} ms`);
+  check(now: number, sinceCheckMs: number, wasPaused: boolean): void {
+    if (!wasPaused && now - this.receivedAt > this.idleTimeoutMs) {
+      this.finish('idle_timeout', `nothing came for ${Math.round(now - this.receivedAt)} ms`);
     } else if (now - this.sentAt >= sinceCheckMs) {
-      this.sendFrame(this.aliveFrame);
+      this.sendFrame(this.keepaliveFrame);
     }
   }
 
   private finish(reason: CloseReason, detail: string): void {
     if (this.closedReason !== null) return;
     this.closedReason = reason;
-    this.settings.checks.delete(this);
+    this.settings.keepalive.delete(this);
     this.bulk.clear();
     if (reason === 'refused' || reason === 'stopped') {
       // Try to deliver the final frames, but wait at most `lingerMs`.

@@ -4,20 +4,20 @@
  */
 export class HandshakeTimer {
   private timer: NodeJS.Timeout | undefined;
-  private lastLook: NodeJS.Immediate | undefined;
+  private finalPoll: NodeJS.Immediate | undefined;
 
-  constructor(private readonly expired: (detail: string) => void) {}
+  constructor(private readonly onTimeout: (detail: string) => void) {}
 
   /** Starts the timeout for the next step, and cancels that of the previous one. */
-  allow(withinMs: number, detail: string): void {
-    this.end();
+  start(timeoutMs: number, detail: string): void {
+    this.cancel();
     this.timer = setTimeout(() => {
-      this.lastLook = setImmediate(() => this.expired(detail));
-    }, withinMs);
+      this.finalPoll = setImmediate(() => this.onTimeout(detail));
+    }, timeoutMs);
   }
 
-  end(): void {
+  cancel(): void {
     clearTimeout(this.timer);
-    clearImmediate(this.lastLook);
+    clearImmediate(this.finalPoll);
   }
 }

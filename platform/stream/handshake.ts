@@ -42,8 +42,8 @@ export function encodeHello(self: HandshakeIdentity, seen: Hello['seen']): Uint8
 
 /** Encodes a `Hello` for a non-member. It discloses only the protocol version and the role. */
 export function encodeBlankHello({ role }: HandshakeIdentity): Uint8Array {
-  const nobody = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
-  return encode(helloCodec, { protocolVersion, role, ...nobody, seen: null });
+  const anonymous = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
+  return encode(helloCodec, { protocolVersion, role, ...anonymous, seen: null });
 }
 
 /**
@@ -77,8 +77,8 @@ export function validateHelloResponse(
   hello: Hello,
   expectedId: string,
 ): HandshakeRejection | null {
-  const refusal = validateHello(self, hello);
-  if (refusal !== null) return refusal;
+  const rejection = validateHello(self, hello);
+  if (rejection !== null) return rejection;
   if (hello.role !== 'worker') return 'unexpected_role';
   return hello.id === expectedId ? null : 'unexpected_id';
 }

@@ -6,19 +6,19 @@ import { defaultLimits } from '../../core/limits.js';
 import { startAlignedTimer } from '../time/aligned-timer.js';
 
 export interface KeepaliveTarget {
-  check(now: number, sinceCheckMs: number, late: boolean): void;
+  check(now: number, sinceCheckMs: number, wasPaused: boolean): void;
 }
 
 /**
  * Checks per idle timeout. A keepalive is sent on every second check, so it can be late without causing a
  * timeout.
  */
-const checksPerSilence = 3;
+const checksPerTimeout = 3;
 /**
  * Caps the timeout from which the check interval is derived: peers may still run with the default after it is
  * raised here.
  */
-const silentMsMost = defaultLimits.peerIdleTimeoutMs;
+const maxTimeoutMs = defaultLimits.peerIdleTimeoutMs;
 
 export class KeepaliveTimer {
   private readonly streams = new Set<KeepaliveTarget>();
@@ -27,10 +27,10 @@ export class KeepaliveTimer {
   private checkedAt = 0;
 
   constructor(
-    silentMs: number,
+    idleTimeoutMs: number,
     private readonly now: () => number,
   ) {
-    this.checkMs = Math.min(silentMs, silentMsMost) / checksPerSilence;
+    this.checkMs = Math.min(idleTimeoutMs, maxTimeoutMs) / checksPerTimeout;
   }
 
   add(stream: KeepaliveTarget): void {

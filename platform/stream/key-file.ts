@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Logger } from '../logger.js';
 import { ClusterKeyError, ClusterKeys } from './cluster-keys.js';
 
-const rereadMs = 10_000;
+const reloadIntervalMs = 10_000;
 
 export class KeyFile extends ClusterKeys {
   /** @throws ClusterKeyError if the file is unreadable or malformed. */
@@ -13,21 +13,21 @@ export class KeyFile extends ClusterKeys {
   }
 
   /**
-   * Starts polling the file. An invalid file is reported once to `refused`, and the previous keys stay in
+   * Starts polling the file. An invalid file is reported once to `onError`, and the previous keys stay in
    * use.
    */
-  follow(changed: (identities: string[]) => void, refused: (reason: string) => void): void {
-    let told = '';
+  watch(onChange: (identities: string[]) => void, onError: (reason: string) => void): void {
+    let lastError = '';
     setInterval(() => {
       try {
-        if (this.read()) changed(this.all.map(({ identity }) => identity));
-        told = '';
+        if (this.read()) onChange(this.all.map(({ identity }) => identity));
+        lastError = '';
       } catch (error) {
         if (!(error instanceof ClusterKeyError)) throw error;
-        if (error.message !== told) refused(error.message);
-        told = error.message;
+        if (error.message !== lastError) onError(error.message);
+        lastError = error.message;
       }
-    }, rereadMs).unref();
+    }, reloadIntervalMs).unref();
   }
 
   private read(): boolean {
@@ -51,7 +51,7 @@ export class KeyFile extends ClusterKeys {
  */
 export function watchKeyFile(file: string, logger: Logger): ClusterKeys {
   const keys = new KeyFile(file);
-  keys.follow(
+  keys.watch(
     (identities) => logger.info('cluster key changed', { keys: identities.join() }),
     (reason) => logger.warn('cluster key not changed', { reason }),
   );

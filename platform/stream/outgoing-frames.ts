@@ -9,11 +9,11 @@ import { WireError, Writer, type Codec } from '../../core/protocol/wire/wire.js'
  * A frame is closed at this size, so that the receiver can start processing before the whole batch has
  * arrived.
  */
-const frameBytesEnough = 256 * 1024;
-const messagesPerFrameMax = 65_536;
-const frameHeadBytes = 8;
+const targetFrameBytes = 256 * 1024;
+const maxMessagesPerFrame = 65_536;
+const frameHeaderBytes = 8;
 /** A buffer that has grown beyond this size during a burst is not reused. */
-const keptBytesMax = 1024 * 1024;
+const maxReusedBytes = 1024 * 1024;
 
 export class OutgoingFrames {
   private writer = new Writer();
@@ -42,19 +42,19 @@ export class OutgoingFrames {
   /**
    * Appends a message to the current frame.
    *
-   * @throws WireError if it cannot be encoded or exceeds `bytesMax`, in which case nothing is appended.
+   * @throws WireError if it cannot be encoded or exceeds `maxBytes`, in which case nothing is appended.
    */
-  message<T>(codec: Codec<T>, message: T, bytesMax: number): void {
+  message<T>(codec: Codec<T>, message: T, maxBytes: number): void {
     if (this.openAt < 0) {
       this.openAt = this.writer.at;
-      this.writer.reserve(frameHeadBytes);
-      this.writer.at += frameHeadBytes;
+      this.writer.reserve(frameHeaderBytes);
+      this.writer.at += frameHeaderBytes;
     }
     const start = this.writer.at;
     try {
       codec.write(this.writer, message);
-      if (this.writer.at - start > bytesMax) {
-        throw new WireError(`a message of ${this.writer.at - start} bytes is over ${bytesMax}`);
+      if (this.writer.at - start > maxBytes) {
+        throw new WireError(`a message of ${this.writer.at - start} bytes is over ${maxBytes}`);
       }
     } catch (error) {
       this.writer.at = this.messageCount === 0 ? this.openAt : start;
@@ -63,7 +63,7 @@ export class OutgoingFrames {
     }
     this.messageCount += 1;
     const size = this.writer.at - this.openAt;
-    if (size >= frameBytesEnough || this.messageCount === messagesPerFrameMax) this.closeFrame();
+    if (size >= targetFrameBytes || this.messageCount === maxMessagesPerFrame) this.closeFrame();
   }
 
   /**
@@ -73,7 +73,7 @@ export class OutgoingFrames {
   take(write: (bytes: Uint8Array) => boolean): void {
     this.closeFrame();
     const bytes = this.writer.written;
-    if (write(bytes) && bytes.length <= keptBytesMax) this.writer.at = 0;
+    if (write(bytes) && bytes.length <= maxReusedBytes) this.writer.at = 0;
     else this.writer = new Writer();
   }
 

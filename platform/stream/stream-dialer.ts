@@ -49,14 +49,14 @@ export interface DialerHandler {
 }
 
 const retryMs = 50;
-const retryMsMax = 200;
+const maxRetryMs = 200;
 const retryGrowth = 1.5;
 const retrySpread = 0.25;
 /**
  * Retry delay after a rejected handshake. It is longer because the next attempt will probably be rejected
  * too.
  */
-const retryRefusedMs = 1_000;
+const retryRejectedMs = 1_000;
 
 export class StreamDialer {
   private timer: NodeJS.Timeout | undefined;
@@ -69,7 +69,7 @@ export class StreamDialer {
    * The last logged failure. Identical failures are not logged again, so a long outage does not flood the
    * log.
    */
-  private loggedTrouble = '';
+  private loggedFailure = '';
 
   constructor(
     readonly address: Address,
@@ -89,7 +89,7 @@ export class StreamDialer {
   }
 
   /** Schedules a reconnect. The owner of the connection must call this when the connection closes. */
-  lost({ reason, detail }: StreamClosure): void {
+  onClosed({ reason, detail }: StreamClosure): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);
     this.options.logger.info('stream closed', { peer: this.expectedId, reason, detail });
@@ -101,41 +101,41 @@ export class StreamDialer {
     const { self, keys, settings, connectTimeoutMs, helloTimeoutMs } = this.options;
     const socket = dial(this.address, keys.forAttempt(this.failedHandshakes));
     const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
-    timer.allow(connectTimeoutMs, 'no answer while connecting');
+    timer.start(connectTimeoutMs, 'no answer while connecting');
     // The peer is listening. Give it the longer handshake timeout: if it is slow, reconnecting would not
     // help.
     socket.once('connect', () => {
       this.failedHandshakes += 1;
-      timer.allow(helloTimeoutMs, 'no hello');
+      timer.start(helloTimeoutMs, 'no hello');
     });
     const stream = new FramedStream(socket, settings, 'stream', {
-      frame: (payload) => this.greeted(stream, payload, timer),
+      frame: (payload) => this.onHello(stream, payload, timer),
       closed: (end) => {
-        timer.end();
-        this.failed(end);
+        timer.cancel();
+        this.onHandshakeFailed(end);
       },
     });
     this.stream = stream;
     stream.sendFrame(encodeHello(self, this.handler.seen()));
   }
 
-  private greeted(stream: FramedStream, payload: Uint8Array, timer: HandshakeTimer): void {
+  private onHello(stream: FramedStream, payload: Uint8Array, timer: HandshakeTimer): void {
     let hello: Hello;
     try {
       hello = parseHello(payload);
     } catch (error) {
       if (!(error instanceof ProtocolVersionError)) throw error;
-      this.refuse(stream, 'version_mismatch', error.message);
+      this.reject(stream, 'version_mismatch', error.message);
       return;
     }
-    const refusal = validateHelloResponse(this.options.self, hello, this.expectedId);
-    if (refusal !== null) {
-      this.refuse(stream, refusal, `it says that it is ${hello.role} ${hello.id} of ${hello.clusterId}`);
+    const rejection = validateHelloResponse(this.options.self, hello, this.expectedId);
+    if (rejection !== null) {
+      this.reject(stream, rejection, `it says that it is ${hello.role} ${hello.id} of ${hello.clusterId}`);
       return;
     }
-    timer.end();
-    stream.trust();
-    this.loggedTrouble = '';
+    timer.cancel();
+    stream.raiseFrameLimit();
+    this.loggedFailure = '';
     this.failedHandshakes = 0;
     this.retryDelayMs = retryMs;
     this.options.metrics.countOpened();
@@ -143,23 +143,23 @@ export class StreamDialer {
     this.handler.opened(stream, hello);
   }
 
-  private refuse(stream: FramedStream, refusal: HandshakeRejection, detail: string): void {
-    this.options.metrics.countRefused(refusal);
-    this.retryDelayMs = retryRefusedMs;
-    stream.close('refused', `${refusal}: ${detail}`);
+  private reject(stream: FramedStream, rejection: HandshakeRejection, detail: string): void {
+    this.options.metrics.countRejected(rejection);
+    this.retryDelayMs = retryRejectedMs;
+    stream.close('refused', `${rejection}: ${detail}`);
   }
 
-  private failed({ reason, detail }: StreamClosure): void {
+  private onHandshakeFailed({ reason, detail }: StreamClosure): void {
     this.stream = null;
     if (reason === 'malformed' || reason === 'refused') this.options.metrics.countClosed(reason);
-    const trouble = `${reason} ${detail}`;
-    if (trouble !== this.loggedTrouble && !this.stopped) {
+    const failure = `${reason} ${detail}`;
+    if (failure !== this.loggedFailure && !this.stopped) {
       const fields = { peer: this.expectedId, ...this.address, reason, detail };
       this.options.logger.warn('cannot open a stream', fields);
-      this.loggedTrouble = trouble;
+      this.loggedFailure = failure;
     }
     this.retry(this.retryDelayMs);
-    this.retryDelayMs = Math.min(this.retryDelayMs * retryGrowth, retryMsMax);
+    this.retryDelayMs = Math.min(this.retryDelayMs * retryGrowth, maxRetryMs);
   }
 
   private retry(delayMs: number): void {

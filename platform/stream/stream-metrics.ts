@@ -50,7 +50,7 @@ export class StreamMetrics {
     this.closed.add({ reason });
   }
 
-  countRefused(reason: HandshakeRejection): void {
+  countRejected(reason: HandshakeRejection): void {
     this.refused.add({ reason });
   }
 }

@@ -39,7 +39,7 @@ export function probeStream(
     done(found);
   };
   const timer = setTimeout(() => finish('silent'), timeoutMs);
-  const ask = (attempt: number) => {
+  const connect = (attempt: number) => {
     const socket = dial(address, keys.forAttempt(attempt));
     // Only a refused connection is conclusive. After any other error, the probe waits for its timeout.
     socket.on('error', (error: NodeJS.ErrnoException) => {
@@ -49,12 +49,12 @@ export function probeStream(
       frame: (payload) => finish(isExpected(payload, self, expectedId) ? 'answered' : 'silent'),
       // During a key rotation, the peer may have only the other key.
       closed: () => {
-        if (outcome === null && attempt + 1 < keys.all.length) ask(attempt + 1);
+        if (outcome === null && attempt + 1 < keys.all.length) connect(attempt + 1);
       },
     });
     stream.sendFrame(encodeHello(self, null));
   };
-  ask(0);
+  connect(0);
 }
 
 function isExpected(payload: Uint8Array, self: HandshakeIdentity, expectedId: string): boolean {

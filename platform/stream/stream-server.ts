@@ -37,26 +37,26 @@ export interface ServerHandler {
   /** Returns the latest boot of the peer that this process has recorded. */
   seen(hello: Hello): Hello['seen'];
   /** Runs checks in addition to `validateHello`. Returns the reason for rejecting the peer, or null. */
-  judge(hello: Hello): HandshakeRejection | null;
+  validate(hello: Hello): HandshakeRejection | null;
   /**
    * Called after a successful handshake. The callee must set the connection's handler and count its close.
    */
   opened(stream: FramedStream, hello: Hello): void;
 }
 
-const connectionsMax = 2_048;
+const maxConnections = 2_048;
 
 export class StreamServer {
   private readonly server: Server;
-  private readonly greeting = new Set<FramedStream>();
+  private readonly handshaking = new Set<FramedStream>();
 
   constructor(
     private readonly options: ServerOptions,
     private readonly handler: ServerHandler,
   ) {
     this.server = createServer({ noDelay: true }, (socket) => this.connected(socket));
-    this.server.maxConnections = connectionsMax;
-    this.server.on('drop', () => options.metrics.countRefused('too_many_connections'));
+    this.server.maxConnections = maxConnections;
+    this.server.on('drop', () => options.metrics.countRejected('too_many_connections'));
   }
 
   /** Starts listening and resolves with the bound port. Rejects if the address cannot be bound. */
@@ -71,32 +71,32 @@ export class StreamServer {
   /** Stops accepting connections and aborts handshakes in progress. Established connections stay open. */
   close(): void {
     this.server.close();
-    for (const stream of this.greeting) stream.close('stopped');
+    for (const stream of this.handshaking) stream.close('stopped');
   }
 
   private connected(socket: Socket): void {
     const { keys, helloTimeoutMs, logger, metrics } = this.options;
-    const refused = () => {
-      metrics.countRefused('no_cluster_key');
+    const onPlaintext = () => {
+      metrics.countRejected('no_cluster_key');
       logger.warn('stream refused', {
         from: socket.remoteAddress,
         reason: 'it speaks without a cluster key',
       });
       socket.destroy();
     };
-    accept(socket, keys, helloTimeoutMs, (carrier) => this.accepted(carrier), refused);
+    accept(socket, keys, helloTimeoutMs, (transport) => this.accepted(transport), onPlaintext);
   }
 
   private accepted(socket: Socket): void {
     const { settings, helloTimeoutMs, metrics } = this.options;
     const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
-    timer.allow(helloTimeoutMs, 'no hello');
+    timer.start(helloTimeoutMs, 'no hello');
     const done = () => {
-      timer.end();
-      this.greeting.delete(stream);
+      timer.cancel();
+      this.handshaking.delete(stream);
     };
     const stream = new FramedStream(socket, settings, 'stream', {
-      frame: (payload) => this.greet(stream, payload, done),
+      frame: (payload) => this.onHello(stream, payload, done),
       closed: ({ reason, detail }) => {
         done();
         metrics.countClosed(reason);
@@ -105,10 +105,10 @@ export class StreamServer {
         this.options.logger.warn('stream closed in handshake', fields);
       },
     });
-    this.greeting.add(stream);
+    this.handshaking.add(stream);
   }
 
-  private greet(stream: FramedStream, payload: Uint8Array, done: () => void): void {
+  private onHello(stream: FramedStream, payload: Uint8Array, done: () => void): void {
     const { self } = this.options;
     let hello: Hello;
     try {
@@ -116,30 +116,30 @@ export class StreamServer {
     } catch (error) {
       if (!(error instanceof ProtocolVersionError)) throw error;
       stream.sendFrame(encodeBlankHello(self));
-      this.refuse(stream, 'version_mismatch', error.message);
+      this.reject(stream, 'version_mismatch', error.message);
       return;
     }
-    const stranger = validateHello(self, hello);
-    const isOurs = stranger === null || stranger === 'duplicate_id';
-    stream.sendFrame(isOurs ? encodeHello(self, this.handler.seen(hello)) : encodeBlankHello(self));
+    const mismatch = validateHello(self, hello);
+    const isMember = mismatch === null || mismatch === 'duplicate_id';
+    stream.sendFrame(isMember ? encodeHello(self, this.handler.seen(hello)) : encodeBlankHello(self));
     if (stream.purpose === 'probe') {
       stream.close('stopped');
       return;
     }
-    const refusal = stranger ?? this.handler.judge(hello);
-    if (refusal !== null) {
-      this.refuse(stream, refusal, `${hello.role} ${hello.id} of ${hello.clusterId}`);
+    const rejection = mismatch ?? this.handler.validate(hello);
+    if (rejection !== null) {
+      this.reject(stream, rejection, `${hello.role} ${hello.id} of ${hello.clusterId}`);
       return;
     }
     done();
-    stream.trust();
+    stream.raiseFrameLimit();
     this.options.metrics.countOpened();
     this.options.logger.info('stream accepted', { peer: hello.id, role: hello.role });
     this.handler.opened(stream, hello);
   }
 
-  private refuse(stream: FramedStream, refusal: HandshakeRejection, detail: string): void {
-    this.options.metrics.countRefused(refusal);
-    stream.close('refused', `${refusal}: ${detail}`);
+  private reject(stream: FramedStream, rejection: HandshakeRejection, detail: string): void {
+    this.options.metrics.countRejected(rejection);
+    stream.close('refused', `${rejection}: ${detail}`);
   }
 }

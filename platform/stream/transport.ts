@@ -30,36 +30,36 @@ export function dial(address: { host: string; port: number }, { identity, secret
 /**
  * Starts the server side of the TLS handshake. Call it in the event loop iteration that accepted `socket`.
  *
- * @param withinMs - How long to wait for the first byte before closing the socket.
- * @param refused - Called instead of `accepted` if the peer sends plaintext.
+ * @param timeoutMs - How long to wait for the first byte before closing the socket.
+ * @param onPlaintext - Called instead of `onAccepted` if the peer sends plaintext.
  */
 export function accept(
   socket: Socket,
   keys: ClusterKeys,
-  withinMs: number,
-  accepted: (carrier: Socket) => void,
-  refused: () => void,
+  timeoutMs: number,
+  onAccepted: (transport: Socket) => void,
+  onPlaintext: () => void,
 ): void {
   socket.on('error', () => undefined);
-  socket.setTimeout(withinMs, () => socket.destroy());
+  socket.setTimeout(timeoutMs, () => socket.destroy());
   socket.once('readable', () => {
     const first = socket.read(1) as Buffer | null;
     if (first === null) return;
     socket.setTimeout(0);
     socket.unshift(first);
-    if (first[0] === tlsRecord) accepted(secured(socket, keys));
-    else refused();
+    if (first[0] === tlsRecord) onAccepted(wrapInTls(socket, keys));
+    else onPlaintext();
   });
 }
 
-function secured(socket: Socket, keys: ClusterKeys): Socket {
-  const carrier = new TLSSocket(socket, {
+function wrapInTls(socket: Socket, keys: ClusterKeys): Socket {
+  const transport = new TLSSocket(socket, {
     isServer: true,
     secureContext: serverContext,
     pskCallback: (_socket: unknown, identity: string) => keys.secretOf(identity),
   } as ConstructorParameters<typeof TLSSocket>[1]);
-  explainErrors(carrier, 'it does not have this cluster’s key');
-  return carrier;
+  explainErrors(transport, 'it does not have this cluster’s key');
+  return transport;
 }
 
 /** Replaces OpenSSL's handshake errors with `reason`. */

@@ -9,16 +9,16 @@
  * Returns the milliseconds until the next aligned time. The result is between 0.25 and 1.25 periods, so that
  * a timer that fires slightly early does not fire twice for the same period.
  */
-export function msToAlignedTime(everyMs: number, wall = Date.now()): number {
-  const left = everyMs - (wall % everyMs);
-  return left < everyMs / 4 ? left + everyMs : left;
+export function msToAlignedTime(intervalMs: number, wall = Date.now()): number {
+  const remaining = intervalMs - (wall % intervalMs);
+  return remaining < intervalMs / 4 ? remaining + intervalMs : remaining;
 }
 
 /** Calls `run` at each aligned time, skipping missed ones. Returns a function that stops the timer. */
-export function startAlignedTimer(run: () => void, everyMs: number): () => void {
-  let timer = setTimeout(fire, msToAlignedTime(everyMs));
+export function startAlignedTimer(run: () => void, intervalMs: number): () => void {
+  let timer = setTimeout(fire, msToAlignedTime(intervalMs));
   function fire(): void {
-    timer = setTimeout(fire, msToAlignedTime(everyMs));
+    timer = setTimeout(fire, msToAlignedTime(intervalMs));
     run();
   }
   return () => clearTimeout(timer);

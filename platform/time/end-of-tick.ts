@@ -5,14 +5,14 @@
  *
  * The batch is extended while sockets keep delivering data. Under load, every poll finds more input, and the
  * results of several polls then share one socket write and one message to the log. The batch ends as soon as
- * a poll finds nothing, or after `looksMax` polls.
+ * a poll finds nothing, or after `maxPolls` polls.
  */
 import { socketReadCount } from '../shared-read-buffer.js';
 
 /**
  * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.
  */
-const looksMax = 4;
+const maxPolls = 4;
 
 /** Number of batches that this process has run. The work in one batch shares its fixed cost. */
 export const flushCount = { count: 0 };
@@ -20,10 +20,10 @@ export const flushCount = { count: 0 };
 export class EndOfTick {
   private work: (() => void)[] = [];
   private flushes: (() => void)[] = [];
-  private lasts: (() => void)[] = [];
+  private finalTasks: (() => void)[] = [];
   private scheduled = false;
-  private looksLeft = 0;
-  private arrivedBefore = 0;
+  private pollsLeft = 0;
+  private previousReadCount = 0;
 
   /** Runs `run` once at the end of this iteration. Work that it defers in turn runs in the same batch. */
   readonly defer = (run: () => void): void => {
@@ -39,28 +39,28 @@ export class EndOfTick {
 
   /** Runs `run` once at the end of this iteration, after all flushes. */
   readonly last = (run: () => void): void => {
-    this.lasts.push(run);
+    this.finalTasks.push(run);
     this.schedule();
   };
 
   private schedule(): void {
     if (this.scheduled) return;
     this.scheduled = true;
-    this.looksLeft = looksMax;
-    this.arrivedBefore = socketReadCount.count;
-    setImmediate(this.lookAgain);
+    this.pollsLeft = maxPolls;
+    this.previousReadCount = socketReadCount.count;
+    setImmediate(this.pollAgain);
   }
 
   /**
    * Polls again or runs the batch. It always polls once more, since it is unknown whether input was pending
    * at first.
    */
-  private readonly lookAgain = (): void => {
-    this.looksLeft -= 1;
-    const isFirst = this.looksLeft === looksMax - 1;
-    if (this.looksLeft > 0 && (isFirst || socketReadCount.count !== this.arrivedBefore)) {
-      this.arrivedBefore = socketReadCount.count;
-      setImmediate(this.lookAgain);
+  private readonly pollAgain = (): void => {
+    this.pollsLeft -= 1;
+    const isFirst = this.pollsLeft === maxPolls - 1;
+    if (this.pollsLeft > 0 && (isFirst || socketReadCount.count !== this.previousReadCount)) {
+      this.previousReadCount = socketReadCount.count;
+      setImmediate(this.pollAgain);
     } else {
       this.run();
     }
@@ -69,14 +69,14 @@ export class EndOfTick {
   private readonly run = (): void => {
     flushCount.count += 1;
     this.settle();
-    if (this.lasts.length > 0) {
-      const { lasts } = this;
-      this.lasts = [];
-      for (const run of lasts) run();
+    if (this.finalTasks.length > 0) {
+      const { finalTasks } = this;
+      this.finalTasks = [];
+      for (const run of finalTasks) run();
       this.settle();
     }
     this.scheduled = false;
-    if (this.work.length + this.flushes.length + this.lasts.length > 0) this.schedule();
+    if (this.work.length + this.flushes.length + this.finalTasks.length > 0) this.schedule();
   };
 
   private settle(): void {

@@ -10,19 +10,19 @@ import { performance } from 'node:perf_hooks';
  * Scheduler statistics of the thread that opens the file: nanoseconds running, nanoseconds waiting on a run
  * queue, and the number of timeslices. See Documentation/scheduler/sched-stats.rst in the Linux sources.
  */
-const ownBooks = '/proc/thread-self/schedstat';
-const lineBytesMax = 64;
+const schedstatPath = '/proc/thread-self/schedstat';
+const maxLineBytes = 64;
 const nanosPerMilli = 1_000_000;
 const space = 0x20;
 const zero = 0x30;
 
 export class ThreadClock {
-  private readonly books: number | null;
-  private readonly line = Buffer.alloc(lineBytesMax);
+  private readonly descriptor: number | null;
+  private readonly line = Buffer.alloc(maxLineBytes);
 
   /** Must be called on the thread that will read the clock. The file is never closed. */
-  constructor(file = ownBooks) {
-    this.books = openedOrNull(file);
+  constructor(file = schedstatPath) {
+    this.descriptor = tryOpen(file);
   }
 
   /** Returns the milliseconds since the process started, minus this thread's wait for a CPU. */
@@ -41,8 +41,8 @@ export class ThreadClock {
 
   /** Returns the total time that this thread has waited for a CPU, in milliseconds. */
   waitedMs(): number {
-    if (this.books === null) return 0;
-    const length = readSync(this.books, this.line, 0, lineBytesMax, 0);
+    if (this.descriptor === null) return 0;
+    const length = readSync(this.descriptor, this.line, 0, maxLineBytes, 0);
     let nanos = 0;
     for (let at = this.line.indexOf(space) + 1; at < length && this.line[at] !== space; at += 1)
       nanos = nanos * 10 + (this.line[at] ?? zero) - zero;
@@ -50,7 +50,7 @@ export class ThreadClock {
   }
 }
 
-function openedOrNull(file: string): number | null {
+function tryOpen(file: string): number | null {
   try {
     return openSync(file, 'r');
   } catch {

@@ -17,11 +17,11 @@ export class Ticker {
   /** @param tick - Returns `busy` if the state machine has pending time-dependent work. */
   constructor(
     private readonly tick: () => 'busy' | 'idle',
-    private readonly pace: TickRate,
+    private readonly rate: TickRate,
   ) {}
 
   start(): void {
-    this.wait(this.pace.everyMs);
+    this.wait(this.rate.everyMs);
   }
 
   /** Returns to the regular interval. Call it when an event gives the state machine time-dependent work. */
@@ -42,7 +42,7 @@ export class Ticker {
   }
 
   private readonly run = (): void => {
-    const { everyMs, idleMs } = this.pace;
+    const { everyMs, idleMs } = this.rate;
     // Clear the flag first, so that a tick that calls `wake` does not schedule a second timer.
     this.isIdle = false;
     this.isIdle = this.tick() === 'idle';

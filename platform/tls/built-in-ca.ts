@@ -13,66 +13,69 @@ export interface CertificateWithKey {
 }
 
 const dayMs = 86_400_000;
-const authorityDays = 3_650;
-const serverDays = 365;
+const caValidityDays = 3_650;
+const serverValidityDays = 365;
 /**
  * A serving certificate is renewed this long before it expires, which leaves months to notice a failed
  * renewal.
  */
 const renewBeforeDays = 122;
 /** Certificates are backdated by this much, because clients' clocks may be behind. */
-const earlierMs = 3_600_000;
-const nameMax = 64;
+const backdateMs = 3_600_000;
+const maxNameLength = 64;
 
 /** Creates a self-signed CA. `now` is in milliseconds since the Unix epoch. */
 export function createCa(name: string, now: number): CertificateWithKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const subject = name.slice(0, nameMax);
-  const times = { from: now - earlierMs, to: now + authorityDays * dayMs };
+  const subject = name.slice(0, maxNameLength);
+  const times = { from: now - backdateMs, to: now + caValidityDays * dayMs };
   const contents = { subject, issuer: subject, publicKey, issuerKey: publicKey, ...times, names: null };
-  return { cert: writeCertificate(contents, privateKey), key: pemOf(privateKey) };
+  return { cert: writeCertificate(contents, privateKey), key: toPem(privateKey) };
 }
 
 /** Issues a serving certificate for `names`. The first name becomes its common name. */
 export function issueCertificate(
-  authority: CertificateWithKey,
+  ca: CertificateWithKey,
   names: readonly string[],
   now: number,
 ): CertificateWithKey {
-  const issuer = new X509Certificate(authority.cert);
+  const issuer = new X509Certificate(ca.cert);
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const contents = {
-    subject: (names[0] ?? '').slice(0, nameMax),
+    subject: (names[0] ?? '').slice(0, maxNameLength),
     issuer: commonNameOf(issuer),
     publicKey,
     issuerKey: issuer.publicKey,
-    from: now - earlierMs,
-    to: Math.min(now + serverDays * dayMs, Date.parse(issuer.validTo)),
+    from: now - backdateMs,
+    to: Math.min(now + serverValidityDays * dayMs, Date.parse(issuer.validTo)),
     names,
   };
-  return { cert: writeCertificate(contents, createPrivateKey(authority.key)), key: pemOf(privateKey) };
+  return { cert: writeCertificate(contents, createPrivateKey(ca.key)), key: toPem(privateKey) };
 }
 
 /**
- * Whether the certificate is signed by `authority`, matches its key, covers `names` and is not due for
+ * Whether the certificate is signed by `ca`, matches its key, covers `names` and is not due for
  * renewal.
  */
 export function isValidCertificate(
   { cert, key }: CertificateWithKey,
-  authority: CertificateWithKey,
+  ca: CertificateWithKey,
   names: readonly string[],
   now: number,
 ): boolean {
   try {
-    const known = new X509Certificate(cert);
-    const issuer = new X509Certificate(authority.cert);
-    const told = known.subjectAltName?.split(', ').map((name) => name.replace(/^DNS:/, '')) ?? [];
+    const certificate = new X509Certificate(cert);
+    const issuer = new X509Certificate(ca.cert);
+    const altNames = certificate.subjectAltName?.split(', ').map((name) => name.replace(/^DNS:/, '')) ?? [];
     return (
       // A certificate cannot outlive its CA, so renewal would not extend one that expires with the CA.
-      Date.parse(known.validTo) >= Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo)) &&
-      known.verify(issuer.publicKey) &&
-      known.checkPrivateKey(createPrivateKey(key)) &&
-      names.every((name) => told.includes(name) || (isIP(name) !== 0 && known.checkIP(name) !== undefined))
+      Date.parse(certificate.validTo) >=
+        Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo)) &&
+      certificate.verify(issuer.publicKey) &&
+      certificate.checkPrivateKey(createPrivateKey(key)) &&
+      names.every(
+        (name) => altNames.includes(name) || (isIP(name) !== 0 && certificate.checkIP(name) !== undefined),
+      )
     );
   } catch {
     return false;
@@ -82,8 +85,12 @@ export function isValidCertificate(
 /** Whether the certificate is an unexpired CA certificate that matches its private key. */
 export function isValidCa({ cert, key }: CertificateWithKey, now: number): boolean {
   try {
-    const known = new X509Certificate(cert);
-    return known.ca && Date.parse(known.validTo) > now && known.checkPrivateKey(createPrivateKey(key));
+    const certificate = new X509Certificate(cert);
+    return (
+      certificate.ca &&
+      Date.parse(certificate.validTo) > now &&
+      certificate.checkPrivateKey(createPrivateKey(key))
+    );
   } catch {
     return false;
   }
@@ -93,6 +100,6 @@ function commonNameOf({ subject }: X509Certificate): string {
   return /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
 }
 
-function pemOf(key: KeyObject): string {
+function toPem(key: KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }).toString();
 }

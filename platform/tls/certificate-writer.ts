@@ -39,20 +39,20 @@ export function writeCertificate(contents: CertificateContents, issuerPrivateKey
   const extensions = [
     extension('551d0e', octets(keyIdOf(publicKey))),
     extension('551d23', sequence(der(0x80, keyIdOf(issuerKey)))),
-    ...(names === null ? ofAuthority() : ofServer(names)),
+    ...(names === null ? caExtensions() : serverExtensions(names)),
   ];
   const signed = sequence(
     version,
     der(0x02, serial),
     algorithm,
-    nameOf(issuer),
-    sequence(timeOf(from), timeOf(to)),
-    nameOf(subject),
+    encodeName(issuer),
+    sequence(encodeTime(from), encodeTime(to)),
+    encodeName(subject),
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, sequence(...extensions)),
   );
-  const whole = sequence(signed, algorithm, bits(0, sign('sha256', signed, issuerPrivateKey)));
-  const lines = whole.toString('base64').match(/.{1,64}/g) ?? [];
+  const certificate = sequence(signed, algorithm, bits(0, sign('sha256', signed, issuerPrivateKey)));
+  const lines = certificate.toString('base64').match(/.{1,64}/g) ?? [];
   return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
 }
 
@@ -60,12 +60,12 @@ export function writeCertificate(contents: CertificateContents, issuerPrivateKey
  * Returns the extensions of a CA certificate: basic constraints, and the key usages `keyCertSign` and
  * `cRLSign`.
  */
-function ofAuthority(): Buffer[] {
+function caExtensions(): Buffer[] {
   return [extension('551d13', sequence(isTrue), true), extension('551d0f', bits(1, Buffer.of(0x06)), true)];
 }
 
 /** Returns the extensions of a TLS server certificate for `names`. */
-function ofServer(names: readonly string[]): Buffer[] {
+function serverExtensions(names: readonly string[]): Buffer[] {
   const entries = names.map((name) => {
     return isIP(name) === 0 ? der(0x82, Buffer.from(name, 'latin1')) : der(0x87, addressBytes(name));
   });
@@ -81,12 +81,12 @@ function extension(hex: string, value: Uint8Array, isCritical = false): Buffer {
   return sequence(identifier(hex), ...(isCritical ? [isTrue] : []), octets(value));
 }
 
-function nameOf(text: string): Buffer {
+function encodeName(text: string): Buffer {
   return sequence(der(0x31, sequence(commonName, der(0x0c, Buffer.from(text, 'utf8')))));
 }
 
 /** Encodes a time as UTCTime through 2049 and as GeneralizedTime afterwards (RFC 5280, section 4.1.2.5). */
-function timeOf(ms: number): Buffer {
+function encodeTime(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '');
   return digits < '2050' ? der(0x17, Buffer.from(digits.slice(2))) : der(0x18, Buffer.from(digits));
 }

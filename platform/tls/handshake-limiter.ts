@@ -4,50 +4,50 @@
  * few at a time does not increase the total duration.
  */
 
-const perTurn = 4;
-const turnMs = 10;
+const maxPerInterval = 4;
+const intervalMs = 10;
 
 export class HandshakeLimiter {
   /** Waiting handshakes in arrival order. A cancelled one is removed and does not delay the others. */
   private readonly waiting = new Set<() => void>();
   /** Number of handshakes started in the current interval. */
-  private begun = 0;
-  private isTurning = false;
+  private started = 0;
+  private isTimerRunning = false;
 
   constructor(
     private readonly after: (run: () => void, delayMs: number) => unknown = (run, delayMs) =>
       setTimeout(run, delayMs),
   ) {}
 
-  /** Calls `begin` immediately or when the rate limit allows. Returns a function that cancels the wait. */
-  take(begin: () => void): () => void {
-    const leave = () => void this.waiting.delete(begin);
-    if (this.begun >= perTurn || this.waiting.size > 0) {
-      this.waiting.add(begin);
-      return leave;
+  /** Calls `start` immediately or when the rate limit allows. Returns a function that cancels the wait. */
+  acquire(start: () => void): () => void {
+    const cancel = () => void this.waiting.delete(start);
+    if (this.started >= maxPerInterval || this.waiting.size > 0) {
+      this.waiting.add(start);
+      return cancel;
     }
-    this.begun += 1;
-    this.turn();
-    begin();
-    return leave;
+    this.started += 1;
+    this.startInterval();
+    start();
+    return cancel;
   }
 
-  private turn(): void {
-    if (this.isTurning) return;
-    this.isTurning = true;
+  private startInterval(): void {
+    if (this.isTimerRunning) return;
+    this.isTimerRunning = true;
     this.after(() => {
-      this.isTurning = false;
+      this.isTimerRunning = false;
       const due: (() => void)[] = [];
-      for (const begin of this.waiting) {
-        if (due.length === perTurn) break;
-        due.push(begin);
+      for (const start of this.waiting) {
+        if (due.length === maxPerInterval) break;
+        due.push(start);
       }
-      this.begun = due.length;
-      if (due.length > 0) this.turn();
-      for (const begin of due) {
-        this.waiting.delete(begin);
-        begin();
+      this.started = due.length;
+      if (due.length > 0) this.startInterval();
+      for (const start of due) {
+        this.waiting.delete(start);
+        start();
       }
-    }, turnMs);
+    }, intervalMs);
   }
 }

@@ -19,10 +19,10 @@ export class CertificateError extends Error {
 
 export interface CertificateListener {
   /**
-   * Called when a new certificate takes effect. `endsAt` is its expiry time in milliseconds since the Unix
+   * Called when a new certificate takes effect. `expiresAt` is its expiry time in milliseconds since the Unix
    * epoch.
    */
-  changed(endsAt: number): void;
+  changed(expiresAt: number): void;
   refused(reason: string): void;
 }
 
@@ -31,9 +31,9 @@ export interface CertificateListener {
  * ms.
  */
 const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256' } as const;
-const rereadMs = 10_000;
+const reloadIntervalMs = 10_000;
 /** Polling interval while there is no certificate. It is shorter because clients are waiting for one. */
-const awaitMs = 1_000;
+const initialPollMs = 1_000;
 const ticketKeyBytes = 48;
 /** The extended key usages `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
 const serverUsages = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
@@ -42,7 +42,7 @@ export class ServerCertificate {
   /** Null until a usable certificate has been loaded. */
   context: SecureContext | null = null;
   /** Expiry time in milliseconds since the Unix epoch; 0 without a certificate. */
-  endsAt = 0;
+  expiresAt = 0;
   private startsAt = 0;
   private contents = '';
   private rejection = '';
@@ -60,7 +60,7 @@ export class ServerCertificate {
   /** Why the files were rejected, or why the certificate in use is invalid now; '' if neither is the case. */
   get problem(): string {
     if (this.rejection !== '' || this.context === null) return this.rejection;
-    const reason = validityProblem(this.startsAt, this.endsAt, this.wall());
+    const reason = validityProblem(this.startsAt, this.expiresAt, this.wall());
     return reason === '' ? '' : `${this.files.tlsCert} is in use, but ${reason}`;
   }
 
@@ -82,18 +82,18 @@ export class ServerCertificate {
   }
 
   private load(): boolean {
-    const [cert, key] = [textOf(this.files.tlsCert), textOf(this.files.tlsKey)];
+    const [cert, key] = [readPemFile(this.files.tlsCert), readPemFile(this.files.tlsKey)];
     const [shared] = this.keys?.all ?? [];
     const contents = [cert, key, shared?.identity].join('\0');
     if (contents === this.contents) return false;
-    const ticketKeys = shared === undefined ? {} : { ticketKeys: ticketKeysOf(shared.secret) };
+    const ticketKeys = shared === undefined ? {} : { ticketKeys: deriveTicketKeys(shared.secret) };
     try {
-      const { startsAt, endsAt } = validate(cert, key);
-      const reason = validityProblem(startsAt, endsAt, this.wall());
+      const { startsAt, expiresAt } = validate(cert, key);
+      const reason = validityProblem(startsAt, expiresAt, this.wall());
       if (this.context !== null && reason !== '') throw new Error(reason);
       this.context = createSecureContext({ cert, key, ...settings, ...ticketKeys });
       this.startsAt = startsAt;
-      this.endsAt = endsAt;
+      this.expiresAt = expiresAt;
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       const { tlsCert, tlsKey } = this.files;
@@ -104,23 +104,23 @@ export class ServerCertificate {
   }
 
   /**
-   * Loads the files, then keeps polling them. Reports every change to `follower`, and each distinct error
+   * Loads the files, then keeps polling them. Reports every change to `listener`, and each distinct error
    * once.
    */
-  follow(follower: CertificateListener): void {
-    let told = '';
-    const look = () => {
+  watch(listener: CertificateListener): void {
+    let lastError = '';
+    const poll = () => {
       try {
-        if (this.read()) follower.changed(this.endsAt);
-        told = '';
+        if (this.read()) listener.changed(this.expiresAt);
+        lastError = '';
       } catch (error) {
         if (!(error instanceof CertificateError)) throw error;
-        if (error.message !== told) follower.refused(error.message);
-        told = error.message;
+        if (error.message !== lastError) listener.refused(error.message);
+        lastError = error.message;
       }
-      setTimeout(look, this.context === null ? awaitMs : rereadMs).unref();
+      setTimeout(poll, this.context === null ? initialPollMs : reloadIntervalMs).unref();
     };
-    look();
+    poll();
   }
 }
 
@@ -135,7 +135,7 @@ export function validateCertificateFiles(files: CertificateFiles): string {
 }
 
 /** Checks that a server can complete a handshake with the pair, and returns its validity period. */
-function validate(cert: string, key: string): { startsAt: number; endsAt: number } {
+function validate(cert: string, key: string): { startsAt: number; expiresAt: number } {
   const certificate = new X509Certificate(cert);
   // createSecureContext compares the two only if their key types are equal.
   if (!certificate.checkPrivateKey(createPrivateKey(key)))
@@ -143,11 +143,11 @@ function validate(cert: string, key: string): { startsAt: number; endsAt: number
   const usages = certificate.keyUsage as string[] | undefined;
   if (usages?.some((usage) => serverUsages.includes(usage)) === false)
     throw new Error('its extended key usage does not include serverAuth');
-  return { startsAt: Date.parse(certificate.validFrom), endsAt: Date.parse(certificate.validTo) };
+  return { startsAt: Date.parse(certificate.validFrom), expiresAt: Date.parse(certificate.validTo) };
 }
 
-function validityProblem(startsAt: number, endsAt: number, now: number): string {
-  if (endsAt < now) return 'it has expired';
+function validityProblem(startsAt: number, expiresAt: number, now: number): string {
+  if (expiresAt < now) return 'it has expired';
   return startsAt > now ? `it is not valid before ${new Date(startsAt).toISOString()}` : '';
 }
 
@@ -155,11 +155,11 @@ function validityProblem(startsAt: number, endsAt: number, now: number): string 
  * Derives the session ticket keys from the cluster key, so that a client can resume its session on any
  * worker.
  */
-function ticketKeysOf(secret: Buffer): Buffer {
+function deriveTicketKeys(secret: Buffer): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, '', 'session tickets of clients', ticketKeyBytes));
 }
 
-function textOf(file: string): string {
+function readPemFile(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {

@@ -13,18 +13,18 @@ export interface HandshakeOptions {
    */
   secretOf: (identity: string) => Buffer | null;
   /** Handshake timeout, after which the socket emits `timeout`. */
-  withinMs: number;
+  timeoutMs: number;
 }
 
 export class ServerTlsSocket extends TLSSocket {
   constructor(
-    private readonly carrier: Socket,
-    { context, secretOf, withinMs }: HandshakeOptions,
+    private readonly transport: Socket,
+    { context, secretOf, timeoutMs }: HandshakeOptions,
   ) {
-    super(carrier, {
+    super(transport, {
       isServer: true,
       secureContext: context,
-      handshakeTimeout: withinMs,
+      handshakeTimeout: timeoutMs,
       pskCallback: (_socket: unknown, identity: string) => secretOf(identity),
     } as ConstructorParameters<typeof TLSSocket>[1]);
     // Node reports later TLS errors only through this internal event, which only its own servers handle.
@@ -33,7 +33,7 @@ export class ServerTlsSocket extends TLSSocket {
 
   /** Resets the underlying socket, because Node can reset only plain TCP sockets. */
   override resetAndDestroy(): this {
-    this.carrier.resetAndDestroy();
+    this.transport.resetAndDestroy();
     return this;
   }
 }

@@ -28,8 +28,8 @@ import {
   type TracerOptions,
 } from './tracer.js';
 
-const queueSpansMax = 4_096;
-const sendEveryMs = 1_000;
+const maxQueuedSpans = 4_096;
+const exportIntervalMs = 1_000;
 const sendTimeoutMs = 5_000;
 const kinds = { server: SpanKind.SERVER, client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
 
@@ -43,15 +43,18 @@ export class OpenTelemetryTracer implements Tracer {
       resource: resourceFromAttributes({ 'service.name': service, 'service.instance.id': instance }),
       sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(ratio) }),
       spanProcessors: [
-        new BatchSpanProcessor(exporter, { maxQueueSize: queueSpansMax, scheduledDelayMillis: sendEveryMs }),
+        new BatchSpanProcessor(exporter, {
+          maxQueueSize: maxQueuedSpans,
+          scheduledDelayMillis: exportIntervalMs,
+        }),
       ],
     });
     this.tracer = this.provider.getTracer('kvorum');
   }
 
   start(name: string, kind: keyof typeof kinds, parent: string, startedAtMs: number): ActiveSpan {
-    const options = { kind: kinds[kind], startTime: wallOf(startedAtMs) };
-    return new LibrarySpan(this.tracer.startSpan(name, options, contextOf(parent)));
+    const options = { kind: kinds[kind], startTime: toWallMs(startedAtMs) };
+    return new LibrarySpan(this.tracer.startSpan(name, options, parseParent(parent)));
   }
 
   async close(): Promise<void> {
@@ -70,17 +73,17 @@ class LibrarySpan implements ActiveSpan {
   end(endedAtMs: number, attributes: Attributes, failure = ''): void {
     this.span.setAttributes(attributes);
     if (failure !== '') this.span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
-    this.span.end(wallOf(endedAtMs));
+    this.span.end(toWallMs(endedAtMs));
   }
 }
 
-function contextOf(parent: string): Context {
+function parseParent(parent: string): Context {
   if (!isTraceparent(parent)) return ROOT_CONTEXT;
   const [, traceId = '', spanId = '', flags = ''] = parent.split('-');
   const traceFlags = Number.parseInt(flags, 16) & TraceFlags.SAMPLED;
   return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags, isRemote: true });
 }
 
-function wallOf(monotonicMs: number): number {
+function toWallMs(monotonicMs: number): number {
   return performance.timeOrigin + monotonicMs;
 }

@@ -51,7 +51,7 @@ export class ArchivedLog {
     });
     return {
       handleCommand: () => undefined,
-      handleLogCommand: (controller, order) => host.order(controller, order),
+      handleLogCommand: (controller, order) => host.command(controller, order),
       controllerDisconnected: (controller) => host.controllerGone(controller),
     };
   }
@@ -130,7 +130,7 @@ class SimulatedChild {
     const { run } = this;
     switch (message.type) {
       case 'begin':
-        this.run = message.place.run;
+        this.run = message.location.run;
         return;
       case 'entries':
         for (const { partition, entries } of unpackGroups(new Uint8Array(message.packed).buffer))
@@ -142,7 +142,7 @@ class SimulatedChild {
         this.endFile();
         return this.report({ type: 'gathered', run });
       case 'mark': {
-        const { number, content } = message.order;
+        const { number, content } = message.command;
         this.log.write(parseRestorePoint(Buffer.from(content).toString()));
         return this.report({ type: 'marked', run, number, reason: '' });
       }

@@ -23,130 +23,140 @@ export interface LogArchiveSupervisorOptions {
   /** Starts the archiver. Defaults to spawning a child process. */
   startChild?: StartChild;
   /** Calls `run` periodically, and returns a function that stops it. Defaults to `setInterval`. */
-  repeat?: (everyMs: number, run: () => void) => () => void;
+  repeat?: (intervalMs: number, run: () => void) => () => void;
 }
 
 type StartChild = (
-  told: (message: LogArchiverReport) => void,
-  ended: (reason: string) => void,
+  onMessage: (message: LogArchiverReport) => void,
+  onExit: (reason: string) => void,
 ) => Child<LogArchiverCommand>;
 
-interface Hosted {
+interface SessionEntry {
   /** The session's controller, or null if it has disconnected. */
   controller: string | null;
-  run: LogArchiveSession;
-  place: LogArchiveLocation;
+  session: LogArchiveSession;
+  location: LogArchiveLocation;
   /** Remaining polls before a session without a controller ends. */
-  turnsLeft: number;
+  pollsLeft: number;
 }
 
-const feedMs = 1_000;
-const turnsAlone = 600;
+const pollIntervalMs = 1_000;
+const maxOrphanedPolls = 600;
 /** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
-const runsMax = 2;
-const startArchiver: StartChild = (told, ended) =>
-  startChild('log-archive', (message) => told(message as LogArchiverReport), ended);
+const maxSessions = 2;
+const startArchiver: StartChild = (onMessage, onExit) =>
+  startChild('log-archive', (message) => onMessage(message as LogArchiverReport), onExit);
 
-function repeatByTimer(everyMs: number, run: () => void): () => void {
-  const timer = setInterval(run, everyMs);
+function repeatByTimer(intervalMs: number, run: () => void): () => void {
+  const timer = setInterval(run, intervalMs);
   return () => clearInterval(timer);
 }
 
 export class LogArchiveSupervisor {
-  private runs: Hosted[] = [];
-  private stopFeeding: (() => void) | null = null;
+  private sessions: SessionEntry[] = [];
+  private stopPolling: (() => void) | null = null;
 
   constructor(private readonly options: LogArchiveSupervisorOptions) {}
 
-  order(controller: string, order: LogArchiveCommand): void {
-    const hosted = this.runs.find(({ place }) => place.run === order.run);
-    if (order.type === 'end') return this.end(hosted);
-    if (order.type === 'gather') return this.gather(controller, order, hosted);
-    if (hosted !== undefined) {
+  command(controller: string, command: LogArchiveCommand): void {
+    const entry = this.sessions.find(({ location }) => location.run === command.run);
+    if (command.type === 'end') return this.end(entry);
+    if (command.type === 'gather') return this.gather(controller, command, entry);
+    if (entry !== undefined) {
       // The controller has reconnected.
-      if (isLeft(hosted)) hosted.run.tellStored();
-      hosted.controller = controller;
-      return hosted.run.order(order);
+      if (isOrphaned(entry)) entry.session.resendStoredReports();
+      entry.controller = controller;
+      return entry.session.command(command);
     }
     // The session's child has exited, which was already reported to the controller.
-    if (order.type === 'seal') return;
-    if (order.type === 'follow') for (const left of this.runs.filter(isLeft)) this.end(left);
+    if (command.type === 'seal') return;
+    if (command.type === 'follow')
+      for (const orphaned of this.sessions.filter(isOrphaned)) this.end(orphaned);
     // The oldest session belongs to a controller that has been replaced.
-    if (this.runs.length >= runsMax) this.end(this.runs[0], 'another controller archives the log');
-    this.begin(controller, order).order(order);
+    if (this.sessions.length >= maxSessions)
+      this.end(this.sessions[0], 'another controller archives the log');
+    this.startSession(controller, command).command(command);
   }
 
-  private gather(controller: string, order: LogArchiveCommandOf<'gather'>, own: Hosted | undefined): void {
-    const { target, directory, branch, run } = order;
-    const isSame = ({ place }: Hosted) =>
-      place.target === target && place.directory === directory && place.branch === branch;
-    const left = this.runs.find((hosted) => isLeft(hosted) && isSame(hosted));
-    const report = (told: LogArchiveReport) => this.options.report(controller, told);
-    if (left === undefined) return report({ type: 'gathered', run });
-    // The new controller's own session has only looked up the latest restore point, so it can be discarded.
-    if (own !== left) this.end(own);
-    Object.assign(left, { controller, place: { run, target, directory, branch } });
-    left.run.gather(run, report);
-  }
-
-  private begin(
+  private gather(
     controller: string,
-    order: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>,
+    command: LogArchiveCommandOf<'gather'>,
+    own: SessionEntry | undefined,
+  ): void {
+    const { target, directory, branch, run } = command;
+    const isSame = ({ location }: SessionEntry) =>
+      location.target === target && location.directory === directory && location.branch === branch;
+    const orphaned = this.sessions.find((entry) => isOrphaned(entry) && isSame(entry));
+    const report = (sessionReport: LogArchiveReport) => this.options.report(controller, sessionReport);
+    if (orphaned === undefined) return report({ type: 'gathered', run });
+    // The new controller's own session has only looked up the latest restore point, so it can be discarded.
+    if (own !== orphaned) this.end(own);
+    Object.assign(orphaned, { controller, location: { run, target, directory, branch } });
+    orphaned.session.gather(run, report);
+  }
+
+  private startSession(
+    controller: string,
+    command: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>,
   ): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
-    const link: { hosted: Hosted | undefined } = { hosted: undefined };
+    const link: { entry: SessionEntry | undefined } = { entry: undefined };
     const child = start(
       (message) => {
-        link.hosted?.run.told(message);
+        link.entry?.session.onMessage(message);
         // Later commands need a new child process.
-        if (message.type === 'failed') this.end(link.hosted);
+        if (message.type === 'failed') this.end(link.entry);
       },
       (reason) => {
         logger.warn('the process that archives the log has ended', { reason });
-        this.end(link.hosted, reason);
+        this.end(link.entry, reason);
       },
     );
-    const { run: id, target, directory, branch } = order;
-    const place = { run: id, target, directory, branch };
-    const run = new LogArchiveSession(id, replicas(), child, (told) => report(controller, told));
-    link.hosted = { controller, run, place, turnsLeft: turnsAlone };
-    this.runs.push(link.hosted);
-    child.send({ type: 'begin', place, worker });
+    const { run: id, target, directory, branch } = command;
+    const location = { run: id, target, directory, branch };
+    const run = new LogArchiveSession(id, replicas(), child, (sessionReport) =>
+      report(controller, sessionReport),
+    );
+    link.entry = { controller, session: run, location, pollsLeft: maxOrphanedPolls };
+    this.sessions.push(link.entry);
+    child.send({ type: 'begin', location, worker });
     const { repeat = repeatByTimer } = this.options;
-    this.stopFeeding ??= repeat(feedMs, () => this.feed());
+    this.stopPolling ??= repeat(pollIntervalMs, () => this.feed());
     return run;
   }
 
   private feed(): void {
-    for (const hosted of [...this.runs]) {
-      hosted.turnsLeft = isLeft(hosted) ? hosted.turnsLeft - 1 : turnsAlone;
-      if (hosted.turnsLeft <= 0) this.end(hosted);
-      else hosted.run.feed();
+    for (const entry of [...this.sessions]) {
+      entry.pollsLeft = isOrphaned(entry) ? entry.pollsLeft - 1 : maxOrphanedPolls;
+      if (entry.pollsLeft <= 0) this.end(entry);
+      else entry.session.feed();
     }
   }
 
   /** Ends a session. `reason` is the failure to report to its controller, or '' to report nothing. */
-  private end(hosted: Hosted | undefined, reason = ''): void {
-    if (hosted === undefined) return;
-    if (reason !== '') hosted.run.childEnded(reason);
-    hosted.run.end();
-    this.runs = this.runs.filter((other) => other !== hosted);
-    if (this.runs.length > 0) return;
-    this.stopFeeding?.();
-    this.stopFeeding = null;
+  private end(entry: SessionEntry | undefined, reason = ''): void {
+    if (entry === undefined) return;
+    if (reason !== '') entry.session.onChildExit(reason);
+    entry.session.end();
+    this.sessions = this.sessions.filter((other) => other !== entry);
+    if (this.sessions.length > 0) return;
+    this.stopPolling?.();
+    this.stopPolling = null;
   }
 
   controllerGone(controller: string): void {
-    const others = this.runs.filter((one) => one.controller !== controller && one.run.isFollowing);
-    for (const hosted of this.runs.filter((one) => one.controller === controller)) {
+    const others = this.sessions.filter(
+      (other) => other.controller !== controller && other.session.isFollowing,
+    );
+    for (const entry of this.sessions.filter((other) => other.controller === controller)) {
       // If another controller has already taken over, it will never collect this session's files.
-      if (hosted.run.isFollowing && others.length === 0) hosted.controller = null;
-      else this.end(hosted);
+      if (entry.session.isFollowing && others.length === 0) entry.controller = null;
+      else this.end(entry);
     }
   }
 }
 
 /** Returns whether the session's controller has disconnected. */
-function isLeft({ controller }: Hosted): boolean {
+function isOrphaned({ controller }: SessionEntry): boolean {
   return controller === null;
 }

@@ -5,12 +5,12 @@ import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup
 export type LogArchiveLocation = Pick<LogArchiveCommandOf<'look'>, 'run' | 'target' | 'directory' | 'branch'>;
 
 export type LogArchiverCommand =
-  | { type: 'begin'; place: LogArchiveLocation; worker: string }
+  | { type: 'begin'; location: LogArchiveLocation; worker: string }
   /** Committed entries, encoded by `packGroups`. */
   | { type: 'entries'; packed: Uint8Array }
   /** The child must close the current file and upload it. */
   | { type: 'seal' }
-  | { type: 'mark'; order: LogArchiveCommandOf<'mark' | 'checkedMark'> }
+  | { type: 'mark'; command: LogArchiveCommandOf<'mark' | 'checkedMark'> }
   | { type: 'look' }
   /** The child must store all entries that it has received, then report `gathered`. */
   | { type: 'gather' };

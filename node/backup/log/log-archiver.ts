@@ -32,7 +32,7 @@ import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
 export interface LogArchiverOptions {
-  place: LogArchiveLocation;
+  location: LogArchiveLocation;
   worker: string;
   target: BackupTarget;
   /** Unique attempt ID, included in all file names. */
@@ -40,14 +40,14 @@ export interface LogArchiverOptions {
   /** Size at which a file is closed and the next one is started. Defaults to 16 MiB. */
   fileBytes?: number;
   /** Delay between upload attempts. Defaults to 5 seconds. */
-  restMs?: number;
+  retryDelayMs?: number;
   /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   wall: () => number;
   send: (message: LogArchiverReport) => void;
 }
 
-const usualFileBytes = 16 * 1024 * 1024;
-const usualRestMs = 5_000;
+const defaultFileBytes = 16 * 1024 * 1024;
+const defaultRetryDelayMs = 5_000;
 
 const attemptLength = 6;
 
@@ -55,11 +55,11 @@ const attemptLength = 6;
 export function createHandler(send: (message: LogArchiverReport) => void) {
   let archiver: Promise<LogArchiver> | null = null;
   return async (message: LogArchiverCommand): Promise<void> => {
-    if (message.type !== 'begin') return (await archiver)?.take(message);
-    const { place, worker } = message;
+    if (message.type !== 'begin') return (await archiver)?.enqueue(message);
+    const { location, worker } = message;
     const attempt = randomId().slice(0, attemptLength);
-    archiver = openSerializedTarget(place.target).then(
-      (target) => new LogArchiver({ place, worker, target, attempt, wall: () => Date.now(), send }),
+    archiver = openSerializedTarget(location.target).then(
+      (target) => new LogArchiver({ location, worker, target, attempt, wall: () => Date.now(), send }),
     );
     await archiver;
   };
@@ -68,37 +68,37 @@ export function createHandler(send: (message: LogArchiverReport) => void) {
 export class LogArchiver {
   private readonly fileBytes: number;
   private tail: TailFile;
-  private files = 0;
+  private fileCount = 0;
   /** Name of the last restore point that this process wrote. */
-  private lastMark = '';
+  private lastRestorePoint = '';
   /** Promise chain that processes messages sequentially, in order of arrival. */
-  private order: Promise<void> = Promise.resolve();
+  private queue: Promise<void> = Promise.resolve();
   /** Upload of the previous file. */
   private upload: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LogArchiverOptions) {
-    this.fileBytes = options.fileBytes ?? usualFileBytes;
+    this.fileBytes = options.fileBytes ?? defaultFileBytes;
     this.tail = new TailFile(this.fileBytes);
   }
 
-  take(message: Exclude<LogArchiverCommand, { type: 'begin' }>): void {
-    this.order = this.order.then(() => this.act(message)).catch((error: unknown) => this.fail(error));
+  enqueue(message: Exclude<LogArchiverCommand, { type: 'begin' }>): void {
+    this.queue = this.queue.then(() => this.handle(message)).catch((error: unknown) => this.fail(error));
   }
 
   private fail(error: unknown): void {
     this.options.send({ type: 'failed', reason: (error as Error).message });
   }
 
-  private act(message: Exclude<LogArchiverCommand, { type: 'begin' }>): Promise<void> {
+  private handle(message: Exclude<LogArchiverCommand, { type: 'begin' }>): Promise<void> {
     switch (message.type) {
       case 'entries':
         return this.add(message.packed);
       case 'seal':
-        return this.endFile();
+        return this.flushFile();
       case 'mark':
-        return this.writeMark(message.order);
+        return this.writeRestorePoint(message.command);
       case 'look':
-        return this.look();
+        return this.reportLatestRestorePoint();
       case 'gather':
         return this.gather();
     }
@@ -112,11 +112,11 @@ export class LogArchiver {
     // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
     for (const { partition, entries } of unpackGroups(new Uint8Array(packed).buffer))
       this.tail.add(partition, entries);
-    if (this.tail.isFull) await this.endFile();
+    if (this.tail.isFull) await this.flushFile();
     this.options.send({ type: 'taken', bytes: packed.length });
   }
 
-  private async endFile(): Promise<void> {
+  private async flushFile(): Promise<void> {
     const { tail } = this;
     if (tail.isEmpty) return;
     // Allow only one upload at a time, to limit memory use.
@@ -126,41 +126,41 @@ export class LogArchiver {
   }
 
   private async storeFile(tail: TailFile): Promise<void> {
-    const ranges = tail.followed;
+    const ranges = tail.coveredRanges;
     const { content, rows } = await tail.seal();
-    const { place, worker, attempt, wall } = this.options;
-    this.files += 1;
-    const name = logFileName(new Date(wall()).toISOString(), worker, attempt, this.files);
-    this.report({ type: 'stored', run: place.run, ...(await this.store(name, content)), rows, ranges });
+    const { location, worker, attempt, wall } = this.options;
+    this.fileCount += 1;
+    const name = logFileName(new Date(wall()).toISOString(), worker, attempt, this.fileCount);
+    this.report({ type: 'stored', run: location.run, ...(await this.store(name, content)), rows, ranges });
   }
 
   /** Uploads a file, retrying until it succeeds. The returned name is relative to the log directory. */
   private async store(name: string, content: Uint8Array): Promise<StoredFileInfo> {
-    const { target, place, restMs = usualRestMs } = this.options;
+    const { target, location, retryDelayMs = defaultRetryDelayMs } = this.options;
     for (;;) {
       try {
-        const folder = `${logArchiveDirectory(place.directory)}/`;
-        const stored = await writeDataFile(target, folder + name, content);
-        return { ...stored, name: stored.name.slice(folder.length) };
+        const directory = `${logArchiveDirectory(location.directory)}/`;
+        const stored = await writeDataFile(target, directory + name, content);
+        return { ...stored, name: stored.name.slice(directory.length) };
       } catch (error) {
         if (!(error instanceof TargetError)) throw error;
-        this.report({ type: 'delayed', run: place.run, reason: sanitizeReason(error.message) });
-        await pause(restMs);
+        this.report({ type: 'delayed', run: location.run, reason: sanitizeReason(error.message) });
+        await pause(retryDelayMs);
       }
     }
   }
 
-  private async writeMark(order: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
-    const { target, place, attempt } = this.options;
-    const { run, directory: folder } = place;
-    const { number, wallMs, content } = order;
+  private async writeRestorePoint(command: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
+    const { target, location, attempt } = this.options;
+    const { run, directory: folder } = location;
+    const { number, wallMs, content } = command;
     const name = `${logArchiveDirectory(folder)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
-    const reason = await failureOf(async () => {
-      if (order.type === 'checkedMark') log.isIntact = await this.checkDependencies(order);
+    const reason = await captureTargetError(async () => {
+      if (command.type === 'checkedMark') log.isIntact = await this.checkDependencies(command);
       if (!log.isIntact) return;
       await putAndVerify(target, name, content);
-      this.lastMark = name;
+      this.lastRestorePoint = name;
       await writePointer(target, folder, 'mark', path.posix.basename(name));
     });
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
@@ -172,39 +172,39 @@ export class LogArchiver {
     continues,
     base,
   }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
-    const { target, place } = this.options;
-    const problem = base === '' ? null : await checkBaseBackup(target, place.directory, base);
-    if (problem !== null) this.report({ type: 'unusableBase', run: place.run, id: base, problem });
-    return !continues || hasRestorePoint(target, place.directory, number - 1, this.lastMark);
+    const { target, location } = this.options;
+    const problem = base === '' ? null : await checkBaseBackup(target, location.directory, base);
+    if (problem !== null) this.report({ type: 'unusableBase', run: location.run, id: base, problem });
+    return !continues || hasRestorePoint(target, location.directory, number - 1, this.lastRestorePoint);
   }
 
   private async gather(): Promise<void> {
-    await this.endFile();
+    await this.flushFile();
     await this.upload;
-    this.report({ type: 'gathered', run: this.options.place.run });
+    this.report({ type: 'gathered', run: this.options.location.run });
   }
 
-  private async look(): Promise<void> {
-    const { target, place } = this.options;
-    const found: { mark: RestorePointFile | undefined; newest: LatestRestorePoint | null } = {
-      mark: undefined,
+  private async reportLatestRestorePoint(): Promise<void> {
+    const { target, location } = this.options;
+    const found: { restorePoint: RestorePointFile | undefined; newest: LatestRestorePoint | null } = {
+      restorePoint: undefined,
       newest: null,
     };
-    const reason = await failureOf(async () => {
-      found.mark = (await listRestorePoints(target, place.directory)).at(-1);
-      if (found.mark !== undefined) found.newest = await this.newest(found.mark);
+    const reason = await captureTargetError(async () => {
+      found.restorePoint = (await listRestorePoints(target, location.directory)).at(-1);
+      if (found.restorePoint !== undefined) found.newest = await this.newest(found.restorePoint);
     });
-    const number = found.mark?.number ?? 0;
-    this.report({ type: 'looked', run: place.run, reason, number, newest: found.newest });
+    const number = found.restorePoint?.number ?? 0;
+    this.report({ type: 'looked', run: location.run, reason, number, newest: found.newest });
   }
 
   /**
    * Reads the latest restore point. Returns null if it is corrupt or unsupported, which starts a new range.
    */
-  private async newest(named: RestorePointFile): Promise<LatestRestorePoint | null> {
+  private async newest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
     try {
-      const { partitions, ...mark } = await readRestorePoint(this.options.target, named);
-      return { ...mark, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
+      const { partitions, ...restorePoint } = await readRestorePoint(this.options.target, file);
+      return { ...restorePoint, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
     } catch (error) {
       if (error instanceof InvalidMetadataError) return null;
       throw error;
@@ -212,10 +212,10 @@ export class LogArchiver {
   }
 }
 
-/** Runs `act`, and returns the message of its `TargetError`, or '' on success. */
-async function failureOf(act: () => Promise<unknown>): Promise<string> {
+/** Runs `action`, and returns the message of its `TargetError`, or '' on success. */
+async function captureTargetError(action: () => Promise<unknown>): Promise<string> {
   try {
-    await act();
+    await action();
     return '';
   } catch (error) {
     if (!(error instanceof TargetError)) throw error;

@@ -28,17 +28,17 @@ export interface RestoredPartition {
   readonly seq: number;
   readonly logTime: number;
   rows(): Iterable<StoredRow>;
-  replies(): Iterable<StoredIdempotencyRecord>;
+  idempotencyRecords(): Iterable<StoredIdempotencyRecord>;
   close(): void;
 }
 
 export interface LocalStorePlan {
-  folder: string;
+  directory: string;
   clusterId: string;
   /** A random local store ID, used if the files do not exist yet. */
   newStoreId: string;
   limits: IdempotencyLimits;
-  order: Pick<RestoreCommand, 'epoch' | 'partitions'>;
+  restoreCommand: Pick<RestoreCommand, 'epoch' | 'partitions'>;
 }
 
 /** Amount of data that is buffered and written in one transaction. */
@@ -49,29 +49,29 @@ const recordBytes = 200;
 const snapshotNumber = 1;
 
 /**
- * Creates the local store in `folder`, or resumes creating it, and returns its ID.
+ * Creates the local store in `directory`, or resumes creating it, and returns its ID.
  *
  * @throws `StorageError` if the data cannot be stored.
  */
 export async function buildLocalStore(
-  { folder, clusterId, newStoreId, limits, order }: LocalStorePlan,
+  { directory, clusterId, newStoreId, limits, restoreCommand }: LocalStorePlan,
   read: (partition: number) => Promise<RestoredPartition>,
-  loaded: (count: number) => void,
+  onProgress: (count: number) => void,
 ): Promise<string> {
-  const log = new LogFile(path.join(folder, 'log.db'), { clusterId, newStoreId });
+  const log = new LogFile(path.join(directory, 'log.db'), { clusterId, newStoreId });
   const { storeId } = log.store;
-  const table = new TableFile(path.join(folder, 'table.db'), { newStoreId: storeId, limits });
+  const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: storeId, limits });
   try {
-    for (const [index, partition] of order.partitions.entries()) {
-      if (!isLoaded(log, table, partition, order.epoch)) {
+    for (const [index, partition] of restoreCommand.partitions.entries()) {
+      if (!isLoaded(log, table, partition, restoreCommand.epoch)) {
         const source = await read(partition);
         try {
-          load(log, table, source, order.epoch);
+          load(log, table, source, restoreCommand.epoch);
         } finally {
           source.close();
         }
       }
-      loaded(index + 1);
+      onProgress(index + 1);
     }
     table.makeDurable();
     log.makeDurable();
@@ -79,7 +79,7 @@ export async function buildLocalStore(
     table.close();
     log.close();
   }
-  refuseHalfFiles(folder);
+  assertWalsEmpty(directory);
   return storeId;
 }
 
@@ -87,12 +87,13 @@ export async function buildLocalStore(
  * Throws if a WAL file is not empty, which happens if the disk is full or a reader is active. Data left in it
  * would be lost, because only the main files are used.
  */
-function refuseHalfFiles(folder: string): void {
+function assertWalsEmpty(directory: string): void {
   const names = ['table.db-wal', 'log.db-wal'];
-  const left = names.find(
-    (name) => (statSync(path.join(folder, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
+  const nonEmpty = names.find(
+    (name) => (statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
   );
-  if (left !== undefined) throw new StorageError(`${left} could not be emptied: the disk is full, or in use`);
+  if (nonEmpty !== undefined)
+    throw new StorageError(`${nonEmpty} could not be emptied: the disk is full, or in use`);
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -107,15 +108,15 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   let records: SnapshotRecord[] = [];
   let bytes = 0;
   const stage = (last: boolean) => {
-    const place = { number: snapshotNumber, atSeq: seq, chunk, last };
-    const outcome = table.stageRecords(partition, place, records);
+    const chunkId = { number: snapshotNumber, atSeq: seq, chunk, last };
+    const outcome = table.stageRecords(partition, chunkId, records);
     if (outcome === 'full') throw new StorageError('there is no room on the disk for the backup');
     assert(outcome === 'staged', 'the parts of a copy come in their order');
     chunk += 1;
     records = [];
     bytes = 0;
   };
-  for (const record of recordsOf(source, epoch)) {
+  for (const record of toSnapshotRecords(source, epoch)) {
     records.push(record);
     bytes += recordBytes + contentBytes(record);
     if (bytes >= chunkBytes) stage(false);
@@ -144,28 +145,28 @@ function contentBytes(record: SnapshotRecord): number {
   return record.type === 'transactionReply' ? record.result.length : 0;
 }
 
-function* recordsOf(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
+function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
   for (const { key, seq: at, contentType, value: old } of source.rows()) {
     const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
     yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
   }
-  for (const { result, ...reply } of source.replies())
-    yield replyRecord(partition, { ...reply, epoch }, result);
+  for (const { result, ...record } of source.idempotencyRecords())
+    yield toSnapshotRecord(partition, { ...record, epoch }, result);
   // This placeholder record carries only the log time.
   const none = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
-  yield replyRecord(partition, { ...none, epoch: 0, seq, logTime, checksum: 0 }, undefined);
+  yield toSnapshotRecord(partition, { ...none, epoch: 0, seq, logTime, checksum: 0 }, undefined);
 }
 
-function replyRecord(
+function toSnapshotRecord(
   partition: number,
-  reply: Omit<StoredIdempotencyRecord, 'result'>,
+  record: Omit<StoredIdempotencyRecord, 'result'>,
   result: string | undefined,
 ): SnapshotRecord {
   if (result === undefined)
-    return { type: 'reply', ...reply, checksum: idempotencyRecordChecksum(partition, reply) };
-  const renewed = rewriteResultEpoch(Buffer.from(result, 'latin1'), reply.epoch);
-  const text = Buffer.from(renewed).toString('latin1');
-  const checksum = idempotencyRecordChecksum(partition, { ...reply, result: text });
-  return { type: 'transactionReply', ...reply, checksum, result: renewed };
+    return { type: 'reply', ...record, checksum: idempotencyRecordChecksum(partition, record) };
+  const rewritten = rewriteResultEpoch(Buffer.from(result, 'latin1'), record.epoch);
+  const text = Buffer.from(rewritten).toString('latin1');
+  const checksum = idempotencyRecordChecksum(partition, { ...record, result: text });
+  return { type: 'transactionReply', ...record, checksum, result: rewritten };
 }

@@ -3,52 +3,52 @@
  * per request, so it is never more than one batch ahead of the consumer.
  */
 import type { SelectedSource, KeyReaderTask } from '../../../backup/read/key-source.js';
-import { KeyReaderFailure, type KeyPart } from '../../../backup/restore-keys.js';
+import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
 import { startChild } from '../supervisor.js';
 
-export type ToKeyReader = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
+export type KeyReaderRequest = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
 
-export type FromKeyReader =
+export type KeyReaderResponse =
   | { type: 'found'; found: SelectedSource }
-  | { type: 'part'; part: KeyPart }
+  | { type: 'part'; batch: KeyBatch }
   | { type: 'over' }
-  /** `mayPass` indicates a transient failure that can be retried. */
-  | { type: 'failed'; reason: string; mayPass?: boolean };
+  /** `isTransient` indicates a transient failure that can be retried. */
+  | { type: 'failed'; reason: string; isTransient?: boolean };
 
 export class KeyReader {
   private readonly child = startChild(
     'key-reader',
-    (message) => this.onResponse(message as FromKeyReader),
+    (message) => this.onResponse(message as KeyReaderResponse),
     (reason) => this.onExit(reason),
   );
-  private onResponse: (response: FromKeyReader) => void = () => undefined;
+  private onResponse: (response: KeyReaderResponse) => void = () => undefined;
   /** The response to every request after the child has exited. */
-  private exitResponse: FromKeyReader | null = null;
-  private prefetched: Promise<FromKeyReader> | null = null;
+  private exitResponse: KeyReaderResponse | null = null;
+  private prefetched: Promise<KeyReaderResponse> | null = null;
 
   /**
-   * Selects and opens the backup. The child creates a temporary directory in `task.workFolder`.
+   * Selects and opens the backup. The child creates a temporary directory in `task.workDirectory`.
    *
-   * @throws KeyReaderFailure if the backup cannot be read.
+   * @throws KeyReaderError if the backup cannot be read.
    */
   async begin(task: KeyReaderTask): Promise<SelectedSource> {
     const response = await this.request({ type: 'begin', task });
-    if (response.type !== 'found') throw toFailure(response);
+    if (response.type !== 'found') throw toReaderError(response);
     return response.found;
   }
 
   /**
    * Returns the next batch, or null after the last one.
    *
-   * @throws KeyReaderFailure if the backup cannot be read.
+   * @throws KeyReaderError if the backup cannot be read.
    */
-  async next(): Promise<KeyPart | null> {
+  async next(): Promise<KeyBatch | null> {
     const response = await (this.prefetched ?? this.request({ type: 'next' }));
     if (response.type === 'over') return null;
-    if (response.type !== 'part') throw toFailure(response);
+    if (response.type !== 'part') throw toReaderError(response);
     // Read the next batch while the caller writes this one.
     this.prefetched = this.request({ type: 'next' });
-    return response.part;
+    return response.batch;
   }
 
   /** Stops the child, which deletes its temporary files. A pending request fails. */
@@ -57,7 +57,7 @@ export class KeyReader {
     this.onExit('stopped by the worker');
   }
 
-  private request(message: ToKeyReader): Promise<FromKeyReader> {
+  private request(message: KeyReaderRequest): Promise<KeyReaderResponse> {
     if (this.exitResponse !== null) return Promise.resolve(this.exitResponse);
     return new Promise((resolve) => {
       this.onResponse = resolve;
@@ -69,14 +69,14 @@ export class KeyReader {
     this.exitResponse = {
       type: 'failed',
       reason: `The backup reader process exited: ${reason}.`,
-      mayPass: true,
+      isTransient: true,
     };
     this.onResponse(this.exitResponse);
   }
 }
 
-function toFailure(response: FromKeyReader): KeyReaderFailure {
+function toReaderError(response: KeyReaderResponse): KeyReaderError {
   return response.type === 'failed'
-    ? new KeyReaderFailure(response.reason, response.mayPass === true)
-    : new KeyReaderFailure(`Unexpected response from the backup reader process: ${response.type}.`, false);
+    ? new KeyReaderError(response.reason, response.isTransient === true)
+    : new KeyReaderError(`Unexpected response from the backup reader process: ${response.type}.`, false);
 }

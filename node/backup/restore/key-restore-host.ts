@@ -16,9 +16,9 @@ import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { KeyReader } from './key-reader.js';
 import {
-  KeyReaderFailure,
+  KeyReaderError,
   restoreKeys,
-  type KeyPart,
+  type KeyBatch,
   type RestoredRow,
 } from '../../../backup/restore-keys.js';
 import { SystemClock } from '../../../platform/time/clock.js';
@@ -26,62 +26,68 @@ import { parseImportRow, describeRowError, type ImportRow } from '../../service/
 import { RowWriter } from '../../service/import/row-writer.js';
 import type { KeyRestoreHandler, KvBackend } from '../../ports.js';
 
-export type KeyRows = Pick<KeyReader, 'begin' | 'next' | 'end'>;
+export type KeyBatchReader = Pick<KeyReader, 'begin' | 'next' | 'end'>;
 
 export interface KeyRestoreSupervisorOptions {
   store: () => KvBackend;
   limits: Limits;
   /** Directory for backup files while they are being read. */
-  workFolder: string;
+  workDirectory: string;
   report: (controller: string, report: KeyRestoreReport) => void;
   /** Creates the reader. Defaults to a child process. */
-  startReader?: () => KeyRows;
+  startReader?: () => KeyBatchReader;
 }
 
-interface Hosted {
+interface SessionEntry {
   controller: string;
-  reader: KeyRows;
+  reader: KeyBatchReader;
   report: KeyRestoreReport;
-  isWanted: boolean;
+  isActive: boolean;
 }
 
-const reportMs = 1_000;
-const runsMax = 2;
+const reportIntervalMs = 1_000;
+const maxSessions = 2;
 
 export class KeyRestoreSupervisor implements KeyRestoreHandler {
-  private readonly runs = new Map<string, Hosted>();
+  private readonly sessions = new Map<string, SessionEntry>();
   private timer: NodeJS.Timeout | null = null;
 
   constructor(private readonly options: KeyRestoreSupervisorOptions) {}
 
-  handleCommand(controller: string, order: KeyRestoreCommand): void {
-    if (order.type === 'end') return this.end(order.run);
-    if (this.runs.has(order.run)) return;
-    const report = begunReport(order);
-    if (this.runs.size >= runsMax) {
+  handleCommand(controller: string, command: KeyRestoreCommand): void {
+    if (command.type === 'end') return this.end(command.run);
+    if (this.sessions.has(command.run)) return;
+    const report = initialReport(command);
+    if (this.sessions.size >= maxSessions) {
       const reason = 'This worker brings keys back for others already.';
       return this.options.report(controller, { ...report, state: 'waiting', reason });
     }
     const reader = this.options.startReader?.() ?? new KeyReader();
-    const hosted: Hosted = { controller, reader, report, isWanted: true };
-    this.runs.set(order.run, hosted);
-    this.timer ??= setInterval(() => this.reportAll(), reportMs);
-    void this.work(hosted, order).then(
-      () => this.over(hosted, { state: 'done', reason: '' }),
-      (error: unknown) => this.over(hosted, failureOf(error)),
+    const entry: SessionEntry = { controller, reader, report, isActive: true };
+    this.sessions.set(command.run, entry);
+    this.timer ??= setInterval(() => this.reportAll(), reportIntervalMs);
+    void this.restore(entry, command).then(
+      () => this.finish(entry, { state: 'done', reason: '' }),
+      (error: unknown) => this.finish(entry, toFailureReport(error)),
     );
   }
 
-  private async work(hosted: Hosted, order: KeyRestoreTask): Promise<void> {
-    const { store, limits, workFolder } = this.options;
-    const { existing, isDryRun, atMs, from } = order;
-    const wanted = parseRestoreSpec(order.wanted);
-    if (wanted === null) throw new KeyReaderFailure('The backup is not described.', false);
-    const prefix = Buffer.from(order.prefix).toString('utf8');
-    const { reader } = hosted;
-    const { id, instantMs, partitions } = await reader.begin({ ...wanted, atMs, prefix, from, workFolder });
-    hosted.report = { ...hosted.report, id, instantMs, partitions };
-    await restoreKeys(partsOf(hosted), {
+  private async restore(entry: SessionEntry, command: KeyRestoreTask): Promise<void> {
+    const { store, limits, workDirectory } = this.options;
+    const { existing, isDryRun, atMs, from } = command;
+    const spec = parseRestoreSpec(command.wanted);
+    if (spec === null) throw new KeyReaderError('The backup is not described.', false);
+    const prefix = Buffer.from(command.prefix).toString('utf8');
+    const { reader } = entry;
+    const { id, instantMs, partitions } = await reader.begin({
+      ...spec,
+      atMs,
+      prefix,
+      skipPartitions: from,
+      workDirectory,
+    });
+    entry.report = { ...entry.report, id, instantMs, partitions };
+    await restoreKeys(readBatches(entry), {
       async write(rows) {
         const writer = new RowWriter({
           store: store(),
@@ -90,53 +96,53 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
           onConflict: existing,
           isDryRun,
         });
-        const ownerless = await writer.write(rows.map((row) => importRowOf(row, limits)));
+        const ownerless = await writer.write(rows.map((row) => toImportRow(row, limits)));
         return { counts: { ...writer.counts, ownerless: ownerless.length }, samples: writer.samples };
       },
       onProgress({ counts, samples }, done) {
         const encode = (keys: readonly string[]) =>
           keys.slice(0, maxSampleKeys).map((key) => Buffer.from(key));
         const changed = encode([...samples.created, ...samples.replaced]);
-        hosted.report = { ...hosted.report, done, counts, changed, kept: encode(samples.kept) };
+        entry.report = { ...entry.report, done, counts, changed, kept: encode(samples.kept) };
       },
     });
   }
 
-  private over(hosted: Hosted, end: Pick<KeyRestoreReport, 'state' | 'reason'>): void {
-    hosted.reader.end();
-    if (!hosted.isWanted) return;
-    hosted.report = { ...hosted.report, ...end };
-    this.options.report(hosted.controller, hosted.report);
-    this.end(hosted.report.run);
+  private finish(entry: SessionEntry, end: Pick<KeyRestoreReport, 'state' | 'reason'>): void {
+    entry.reader.end();
+    if (!entry.isActive) return;
+    entry.report = { ...entry.report, ...end };
+    this.options.report(entry.controller, entry.report);
+    this.end(entry.report.run);
   }
 
   private reportAll(): void {
-    for (const { controller, report } of this.runs.values()) this.options.report(controller, report);
+    for (const { controller, report } of this.sessions.values()) this.options.report(controller, report);
   }
 
   private end(run: string): void {
-    const hosted = this.runs.get(run);
-    if (hosted !== undefined) {
-      hosted.isWanted = false;
-      hosted.reader.end();
+    const entry = this.sessions.get(run);
+    if (entry !== undefined) {
+      entry.isActive = false;
+      entry.reader.end();
     }
-    this.runs.delete(run);
-    if (this.runs.size > 0 || this.timer === null) return;
+    this.sessions.delete(run);
+    if (this.sessions.size > 0 || this.timer === null) return;
     clearInterval(this.timer);
     this.timer = null;
   }
 
   controllerDisconnected(controller: string): void {
-    for (const [run, hosted] of this.runs) if (hosted.controller === controller) this.end(run);
+    for (const [run, entry] of this.sessions) if (entry.controller === controller) this.end(run);
   }
 }
 
 /** Yields the batches of a restore until the backup is exhausted or the restore is stopped. */
-async function* partsOf(hosted: Hosted): AsyncGenerator<KeyPart> {
-  while (hosted.isWanted) {
-    const part = await hosted.reader.next();
-    if (part === null) return;
-    yield part;
+async function* readBatches(entry: SessionEntry): AsyncGenerator<KeyBatch> {
+  while (entry.isActive) {
+    const batch = await entry.reader.next();
+    if (batch === null) return;
+    yield batch;
   }
 }
 
@@ -145,7 +151,7 @@ async function* partsOf(hosted: Hosted): AsyncGenerator<KeyPart> {
  *
  * @throws Error if the cluster does not accept the row, for example because it exceeds a limit.
  */
-function importRowOf(row: RestoredRow, limits: Limits): ImportRow {
+function toImportRow(row: RestoredRow, limits: Limits): ImportRow {
   try {
     return parseImportRow(
       { ...row },
@@ -161,15 +167,15 @@ function importRowOf(row: RestoredRow, limits: Limits): ImportRow {
   }
 }
 
-function begunReport({ run, from }: KeyRestoreTask): KeyRestoreReport {
+function initialReport({ run, from }: KeyRestoreTask): KeyRestoreReport {
   const progress = { id: '', instantMs: null, partitions: 0, done: from, counts: emptyKeyRestoreCounts };
   return { run, state: 'working', reason: '', ...progress, changed: [], kept: [] };
 }
 
-function failureOf(error: unknown): Pick<KeyRestoreReport, 'state' | 'reason'> {
-  const mayPass =
-    (error instanceof KeyReaderFailure && error.mayPass) ||
+function toFailureReport(error: unknown): Pick<KeyRestoreReport, 'state' | 'reason'> {
+  const isTransient =
+    (error instanceof KeyReaderError && error.isTransient) ||
     (error instanceof KvorumError && error.code === 'import-interrupted');
   const text = error instanceof KvorumError ? error.detail : (error as Error).message;
-  return { state: mayPass ? 'waiting' : 'failed', reason: sanitizeReason(text) };
+  return { state: isTransient ? 'waiting' : 'failed', reason: sanitizeReason(text) };
 }

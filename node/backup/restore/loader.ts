@@ -21,9 +21,9 @@ import { RestoreStagingDirectory } from './staging-directory.js';
 
 export interface LoaderTask {
   /** A `RestoreSpec` as JSON. */
-  wanted: string;
+  specJson: string;
   /** The partitions to load, or null to only select the backup. */
-  order: RestoreCommand | null;
+  command: RestoreCommand | null;
   dataDir: string;
   clusterId: string;
   limits: IdempotencyLimits;
@@ -37,7 +37,7 @@ export type LoaderReport =
   /** `isPermanent`: retrying the same request cannot succeed. */
   | { type: 'failed'; reason: string; isPermanent: boolean };
 
-type Send = (word: LoaderReport) => void;
+type Send = (report: LoaderReport) => void;
 
 /** Returns the message handler of the `loader` child process. The worker terminates it after the result. */
 export function createHandler(send: Send) {
@@ -52,49 +52,49 @@ export function createHandler(send: Send) {
 
 /** Runs a task and returns its result. `send` receives the progress messages. */
 async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
-  const wanted = parseRestoreSpec(task.wanted);
-  if (wanted === null) throw new BackupSelectionError('The restore request is malformed.', false);
-  const target = await openTarget(wanted.target);
-  const { order } = task;
-  if (order === null) return { type: 'found', found: await choose(target, wanted) };
+  const spec = parseRestoreSpec(task.specJson);
+  if (spec === null) throw new BackupSelectionError('The restore request is malformed.', false);
+  const target = await openTarget(spec.target);
+  const { command: order } = task;
+  if (order === null) return { type: 'found', found: await selectRecoveryPoint(target, spec) };
   try {
     return { type: 'whole', storeId: await load(target, order, task, send) };
   } catch (error) {
     if (!(error instanceof CorruptBackupError)) throw error;
-    throw await (await BackupCatalog.open(target)).explain(error, wanted, order.folder);
+    throw await (await BackupCatalog.open(target)).explainError(error, spec, order.folder);
   }
 }
 
 /** Builds the local store and returns its ID. */
 async function load(
   target: BackupTarget,
-  order: RestoreCommand,
+  command: RestoreCommand,
   task: LoaderTask,
   send: Send,
 ): Promise<string> {
-  const { wanted: text, dataDir, clusterId, limits } = task;
-  const store = new RestoreStagingDirectory(dataDir);
-  const files = path.join(store.folder, 'files');
+  const { specJson: text, dataDir, clusterId, limits } = task;
+  const staging = new RestoreStagingDirectory(dataDir);
+  const files = path.join(staging.directory, 'files');
   // Remove temporary files left by a loader that was killed.
   rmSync(files, { recursive: true, force: true });
-  const { partitions } = order;
-  const options = { partitions, rememberMs: limits.idempotencyTtlMs };
-  const source = await PointInTimeReader.open(target, order.folder, files, options);
+  const { partitions } = command;
+  const options = { partitions, idempotencyTtlMs: limits.idempotencyTtlMs };
+  const source = await PointInTimeReader.open(target, command.folder, files, options);
   try {
     const { manifest, instantMs, highestEpoch } = source;
-    const found = foundBackup(order.folder, manifest, { instantMs, highestEpoch });
+    const found = toFoundBackup(command.folder, manifest, { instantMs, highestEpoch });
     send({ type: 'found', found });
-    store.begin({ wanted: text, order, found });
+    staging.begin({ wanted: text, order: command, found });
     const warning = missingPartitionsWarning(manifest);
     if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
-    const { folder } = store;
-    const making = { folder, clusterId, newStoreId: randomId(), limits, order };
+    const { directory } = staging;
+    const plan = { directory, clusterId, newStoreId: randomId(), limits, restoreCommand: command };
     const storeId = await buildLocalStore(
-      making,
+      plan,
       (partition) => readPartition(source, partition),
       (count) => send({ type: 'loaded', count }),
     );
-    store.complete(storeId);
+    staging.complete(storeId);
     return storeId;
   } finally {
     await source.close();
@@ -106,19 +106,27 @@ async function readPartition(source: PointInTimeReader, partition: number): Prom
   const { manifest } = source;
   if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
     return source.partition(partition);
-  return { partition, seq: 0, logTime: 0, rows: () => [], replies: () => [], close: () => undefined };
+  return {
+    partition,
+    seq: 0,
+    logTime: 0,
+    rows: () => [],
+    idempotencyRecords: () => [],
+    close: () => undefined,
+  };
 }
 
 /** Selects the recovery point. Its data files are checked while they are loaded. */
-async function choose(target: BackupTarget, wanted: RestoreSpec): Promise<FoundBackup> {
+async function selectRecoveryPoint(target: BackupTarget, spec: RestoreSpec): Promise<FoundBackup> {
   const catalog = await BackupCatalog.open(target);
-  const instant = await catalog.selectIntact(wanted, (point) => catalog.checkKeys(point));
-  const warning = catalog.newerPartialWarning(wanted, instant);
+  const point = await catalog.selectIntact(spec, (point) => catalog.checkKeys(point));
+  const warning = catalog.newerPartialWarning(spec, point);
   if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
-  const { manifest } = instant.backup;
-  const mark = instant.restorePoint === null ? null : await catalog.readMark(instant.restorePoint);
-  const highestEpoch = Math.max(manifest.highestEpoch, mark?.highestEpoch ?? 0);
-  return foundBackup(formatRecoveryPoint(instant), manifest, { instantMs: instant.wallMs, highestEpoch });
+  const { manifest } = point.backup;
+  const restorePoint =
+    point.restorePoint === null ? null : await catalog.readRestorePoint(point.restorePoint);
+  const highestEpoch = Math.max(manifest.highestEpoch, restorePoint?.highestEpoch ?? 0);
+  return toFoundBackup(formatRecoveryPoint(point), manifest, { instantMs: point.wallMs, highestEpoch });
 }
 
 /** Errors of the target or the local disk, a missing key and an empty target can be fixed while retrying. */
@@ -126,11 +134,11 @@ function isPermanent(error: unknown): boolean {
   return error instanceof CorruptBackupError || (error instanceof BackupSelectionError && !error.isEmpty);
 }
 
-function foundBackup(
-  folder: string,
+function toFoundBackup(
+  directory: string,
   { partitionCount, endedAtMs }: Manifest,
   { instantMs, highestEpoch }: { instantMs: number; highestEpoch: number },
 ): FoundBackup {
   const writtenMs = Math.max(endedAtMs, instantMs);
-  return { folder, partitionCount, highestEpoch, endedAtMs: writtenMs, instantMs };
+  return { folder: directory, partitionCount, highestEpoch, endedAtMs: writtenMs, instantMs };
 }

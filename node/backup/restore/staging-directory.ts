@@ -44,26 +44,26 @@ const databases = ['table.db', 'log.db'] as const;
 const name = 'restored';
 
 export class RestoreStagingDirectory {
-  readonly folder: string;
+  readonly directory: string;
 
   constructor(private readonly dataDir: string) {
-    this.folder = path.join(dataDir, name);
+    this.directory = path.join(dataDir, name);
   }
 
   /** Returns the restore that was started, or null if there is none that can be resumed. */
-  begun(): StartedRestore | null {
-    return readIn(this.folder, 'order.json') as StartedRestore | null;
+  readStarted(): StartedRestore | null {
+    return readJson(this.directory, 'order.json') as StartedRestore | null;
   }
 
   /** The ID of the restored local store, or '' until it is complete. */
   get storeId(): string {
-    return idIn(this.folder);
+    return readStoreId(this.directory);
   }
 
   /** The IDs of all complete local stores. */
-  get wholeIds(): string[] {
-    return this.folders()
-      .map(idIn)
+  get completeStoreIds(): string[] {
+    return this.listDirectories()
+      .map(readStoreId)
       .filter((id) => id !== '');
   }
 
@@ -71,33 +71,33 @@ export class RestoreStagingDirectory {
    * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
    * retained otherwise.
    */
-  begin(begun: StartedRestore): void {
-    const before = this.begun();
-    if (before !== null && isSame(before, begun)) return;
+  begin(readStarted: StartedRestore): void {
+    const before = this.readStarted();
+    if (before !== null && isSame(before, readStarted)) return;
     const { storeId } = this;
-    if (storeId === '') rmSync(this.folder, { recursive: true, force: true });
-    else renameSync(this.folder, `${this.folder}-${storeId}`);
-    mkdirSync(this.folder, { recursive: true });
-    this.write('order.json', JSON.stringify(begun));
+    if (storeId === '') rmSync(this.directory, { recursive: true, force: true });
+    else renameSync(this.directory, `${this.directory}-${storeId}`);
+    mkdirSync(this.directory, { recursive: true });
+    this.write('order.json', JSON.stringify(readStarted));
   }
 
   complete(storeId: string): void {
     this.write('whole.json', JSON.stringify({ storeId }));
   }
 
-  /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `wholeIds`. */
-  wantTaken(storeId: string): void {
-    const folder = this.folders().find((one) => idIn(one) === storeId);
-    if (folder !== undefined) writeWhole(folder, 'take', '');
+  /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `completeStoreIds`. */
+  markForInstall(storeId: string): void {
+    const directory = this.listDirectories().find((one) => readStoreId(one) === storeId);
+    if (directory !== undefined) writeAtomically(directory, 'take', '');
   }
 
   get exists(): boolean {
-    return this.folders().length > 0;
+    return this.listDirectories().length > 0;
   }
 
   /** Deletes all restored local stores. */
-  forget(): void {
-    for (const folder of this.folders()) rmSync(folder, { recursive: true, force: true });
+  deleteAll(): void {
+    for (const directory of this.listDirectories()) rmSync(directory, { recursive: true, force: true });
   }
 
   /**
@@ -107,69 +107,69 @@ export class RestoreStagingDirectory {
    * @returns Whether a local store was marked.
    * @throws `DataDirectoryLockedError` or `ForeignStoreError` if the data directory is in use or belongs to another worker.
    */
-  takeIfWanted(clusterId: string, worker: string): boolean {
-    const folder = this.folders().find((one) => existsSync(path.join(one, 'take')));
-    if (folder === undefined) return false;
-    const held = new LocalStoreDirectory(this.dataDir);
+  installMarked(clusterId: string, worker: string): boolean {
+    const directory = this.listDirectories().find((one) => existsSync(path.join(one, 'take')));
+    if (directory === undefined) return false;
+    const dataDirectory = new LocalStoreDirectory(this.dataDir);
     try {
       for (const database of databases) {
-        const file = path.join(folder, database);
+        const file = path.join(directory, database);
         if (!existsSync(file)) continue;
         // The table is moved first. While it is still here, the files in the data directory belong to the
         // empty local store.
         if (database === 'table.db') {
-          held.refuseOthers(clusterId, worker);
-          held.putAside('disowned');
+          dataDirectory.assertOwner(clusterId, worker);
+          dataDirectory.quarantine('disowned');
         }
         renameSync(file, path.join(this.dataDir, database));
         syncDirectory(this.dataDir);
       }
     } finally {
-      held.release();
+      dataDirectory.release();
     }
-    this.forget();
+    this.deleteAll();
     return true;
   }
 
-  private folders(): string[] {
+  private listDirectories(): string[] {
     if (!existsSync(this.dataDir)) return [];
     const found = readdirSync(this.dataDir).filter((entry) => entry === name || entry.startsWith(`${name}-`));
     return found.map((entry) => path.join(this.dataDir, entry));
   }
 
   private write(file: string, text: string): void {
-    writeWhole(this.folder, file, text);
+    writeAtomically(this.directory, file, text);
   }
 }
 
-function idIn(folder: string): string {
-  const whole = readIn(folder, 'whole.json') as { storeId?: unknown } | null;
-  return typeof whole?.storeId === 'string' ? whole.storeId : '';
+function readStoreId(directory: string): string {
+  const marker = readJson(directory, 'whole.json') as { storeId?: unknown } | null;
+  return typeof marker?.storeId === 'string' ? marker.storeId : '';
 }
 
 /** Reads a JSON file. Returns null if it is missing or malformed. */
-function readIn(folder: string, file: string): unknown {
+function readJson(directory: string, file: string): unknown {
   try {
-    return JSON.parse(readFileSync(path.join(folder, file), 'utf8'));
+    return JSON.parse(readFileSync(path.join(directory, file), 'utf8'));
   } catch {
     return null;
   }
 }
 
-function writeWhole(folder: string, file: string, text: string): void {
-  const place = path.join(folder, file);
-  const descriptor = openSync(`${place}.new`, 'w');
+function writeAtomically(directory: string, file: string, text: string): void {
+  const target = path.join(directory, file);
+  const descriptor = openSync(`${target}.new`, 'w');
   try {
     writeSync(descriptor, text);
     fsyncSync(descriptor);
   } finally {
     closeSync(descriptor);
   }
-  renameSync(`${place}.new`, place);
-  syncDirectory(folder);
+  renameSync(`${target}.new`, target);
+  syncDirectory(directory);
 }
 
 function isSame(one: StartedRestore, other: StartedRestore): boolean {
-  const areAlike = one.wanted === other.wanted && one.order.folder === other.order.folder;
-  return areAlike && isSameRestoreCommand(one.order, other.order);
+  const hasSameSource = one.wanted === other.wanted && one.order.folder === other.order.folder;
+  return hasSameSource && isSameRestoreCommand(one.order, other.order);
 }

@@ -26,107 +26,109 @@ export interface RestorerOptions {
   restart: (reason: string) => void;
 }
 
-const nothing: RestoreState = { failed: '', found: null, made: null };
+const initialState: RestoreState = { failed: '', found: null, made: null };
 /** Delay before a failed restore is retried, in milliseconds. */
-const restMs = 3_000;
-const reasonLengthMax = 512;
+const retryDelayMs = 3_000;
+const maxReasonLength = 512;
 
 export class LocalStoreRestorer implements Restorer {
-  private readonly store: RestoreStagingDirectory;
-  private state: RestoreState = nothing;
+  private readonly staging: RestoreStagingDirectory;
+  private state: RestoreState = initialState;
   private child: Child<LoaderTask> | null = null;
   /** The task that the loader was last started with, as JSON. */
   private task = '';
-  private wanted = '';
-  private restUntil = -Infinity;
-  private mayBeNamed = true;
+  private specJson = '';
+  private retryAt = -Infinity;
+  private mayBeListed = true;
 
   constructor(private readonly options: RestorerOptions) {
-    this.store = new RestoreStagingDirectory(options.dataDir);
-    const begun = this.store.begun();
-    if (begun === null) return;
-    const { found, order, wanted } = begun;
-    this.wanted = wanted;
-    const { storeId } = this.store;
+    this.staging = new RestoreStagingDirectory(options.dataDir);
+    const started = this.staging.readStarted();
+    if (started === null) return;
+    const { found, order, wanted } = started;
+    this.specJson = wanted;
+    const { storeId } = this.staging;
     const loaded = storeId === '' ? 0 : order.partitions.length;
     this.state = { failed: '', found, made: { ...order, loaded, storeId } };
   }
 
-  advance(wanted: string, order: RestoreCommand | null): RestoreState {
+  advance(specJson: string, command: RestoreCommand | null): RestoreState {
     // Discard the progress of a different restore request.
-    if (this.wanted !== wanted) this.state = nothing;
-    this.wanted = wanted;
+    if (this.specJson !== specJson) this.state = initialState;
+    this.specJson = specJson;
     // Final until the request changes or the worker restarts.
     if (isPermanentFailure(this.state.failed)) return this.state;
     // An older command comes from a controller that has not seen the newer one. This response informs it.
-    const isOlder = order !== null && order.epoch < (this.state.made?.epoch ?? 0);
-    if (!isOlder && !this.isDone(order)) this.start(wanted, order);
+    const isOlder = command !== null && command.epoch < (this.state.made?.epoch ?? 0);
+    if (!isOlder && !this.isDone(command)) this.start(specJson, command);
     return this.state;
   }
 
-  private isDone(order: RestoreCommand | null): boolean {
+  private isDone(command: RestoreCommand | null): boolean {
     const { found, made } = this.state;
-    if (order === null) return found !== null;
-    const isSame = found?.folder === order.folder && made !== null && isSameRestoreCommand(order, made);
+    if (command === null) return found !== null;
+    const isSame = found?.folder === command.folder && made !== null && isSameRestoreCommand(command, made);
     return isSame && made.storeId !== '';
   }
 
-  private start(wanted: string, order: RestoreCommand | null): void {
+  private start(specJson: string, command: RestoreCommand | null): void {
     const { dataDir, clusterId, limits, clock } = this.options;
     const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
-    const remembered = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
-    const whole: LoaderTask = { wanted, order, dataDir, clusterId, limits: remembered };
-    const task = JSON.stringify(whole);
-    if (this.task === task && (this.child !== null || clock.now() < this.restUntil)) return;
+    const idempotencyLimits = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
+    const loaderTask: LoaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
+    const task = JSON.stringify(loaderTask);
+    if (this.task === task && (this.child !== null || clock.now() < this.retryAt)) return;
     this.child?.end();
     this.task = task;
-    const made = order === null ? null : { ...order, loaded: 0, storeId: '' };
+    const made = command === null ? null : { ...command, loaded: 0, storeId: '' };
     this.state = { ...this.state, failed: '', made };
     this.child = startChild(
       'loader',
       (message) => {
-        const word = message as LoaderReport;
-        this.heard(word);
-        if (word.type === 'failed' || word.type === (order === null ? 'found' : 'whole')) this.close();
+        const report = message as LoaderReport;
+        this.onReport(report);
+        if (report.type === 'failed' || report.type === (command === null ? 'found' : 'whole')) this.close();
       },
       (reason) => {
         this.child = null;
         this.fail(`The backup loader process exited: ${reason}.`);
       },
     );
-    this.child.send(whole);
+    this.child.send(loaderTask);
   }
 
-  private heard(word: LoaderReport): void {
+  private onReport(report: LoaderReport): void {
     const { made } = this.state;
-    if (word.type === 'found') this.state = { ...this.state, found: word.found };
-    else if (word.type === 'failed')
-      this.fail(word.isPermanent ? formatPermanentFailure(word.reason) : word.reason);
-    else if (made !== null && word.type === 'loaded')
-      this.state = { ...this.state, made: { ...made, loaded: word.count } };
-    else if (made !== null && word.type === 'whole')
-      this.state = { ...this.state, made: { ...made, storeId: word.storeId } };
+    if (report.type === 'found') this.state = { ...this.state, found: report.found };
+    else if (report.type === 'failed')
+      this.fail(report.isPermanent ? formatPermanentFailure(report.reason) : report.reason);
+    else if (made !== null && report.type === 'loaded')
+      this.state = { ...this.state, made: { ...made, loaded: report.count } };
+    else if (made !== null && report.type === 'whole')
+      this.state = { ...this.state, made: { ...made, storeId: report.storeId } };
   }
 
   private fail(reason: string): void {
-    const failed = reason.replace(/[^ -~]/g, '?').slice(0, reasonLengthMax);
+    const failed = reason.replace(/[^ -~]/g, '?').slice(0, maxReasonLength);
     this.state = { ...this.state, failed };
-    this.restUntil = this.options.clock.now() + restMs;
+    this.retryAt = this.options.clock.now() + retryDelayMs;
   }
 
   /** Restarts the worker if the ring lists a restored local store. `storeId` identifies the one in use. */
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
-    if (!this.mayBeNamed) return;
-    const named = this.store.wholeIds.find((id) => hostsAnyReplica(ring, { id: worker, storeId: id }));
-    if (named !== undefined && !hostsAnyReplica(ring, { id: worker, storeId })) {
-      this.store.wantTaken(named);
+    if (!this.mayBeListed) return;
+    const listed = this.staging.completeStoreIds.find((id) =>
+      hostsAnyReplica(ring, { id: worker, storeId: id }),
+    );
+    if (listed !== undefined && !hostsAnyReplica(ring, { id: worker, storeId })) {
+      this.staging.markForInstall(listed);
       return restart('the ring names the store that was made from a backup');
     }
     // The ring needs no restored local store, so none will be requested again.
-    this.mayBeNamed = false;
+    this.mayBeListed = false;
     this.close();
-    if (this.store.exists) this.store.forget();
+    if (this.staging.exists) this.staging.deleteAll();
   }
 
   /** Kills the loader, which must not outlive its worker. */

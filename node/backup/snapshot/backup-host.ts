@@ -16,89 +16,93 @@ export interface BackupSupervisorOptions {
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
   startChild?: (
-    told: (message: BackupWriterReport) => void,
-    ended: (reason: string) => void,
+    onMessage: (message: BackupWriterReport) => void,
+    onExit: (reason: string) => void,
   ) => BackupWriterProcess;
 }
 
-interface Hosted {
+interface SessionEntry {
   controller: string;
-  run: BackupSession;
+  session: BackupSession;
 }
 
-const feedMs = 1_000;
+const pollIntervalMs = 1_000;
 /** Maximum number of concurrent sessions per worker, counting both backups and backup listings. */
-const runsMax = 4;
+const maxSessions = 4;
 
-const startArchiver: NonNullable<BackupSupervisorOptions['startChild']> = (told, ended) =>
-  startProgram('backup', (message) => told(message as BackupWriterReport), ended);
+const startArchiver: NonNullable<BackupSupervisorOptions['startChild']> = (onMessage, onExit) =>
+  startProgram('backup', (message) => onMessage(message as BackupWriterReport), onExit);
 
 export class BackupSupervisor {
-  private readonly runs = new Map<string, Hosted>();
+  private readonly sessions = new Map<string, SessionEntry>();
   private timer: NodeJS.Timeout | null = null;
 
   constructor(private readonly options: BackupSupervisorOptions) {}
 
-  order(controller: string, order: BackupCommand): void {
-    const hosted = this.runs.get(order.run);
-    if (order.type === 'end') return this.end(order.run);
-    if (hosted !== undefined) return hosted.run.order(order);
-    if (order.type === 'finish') {
-      const partitions = order.items.map(({ partition }) => partition);
+  command(controller: string, command: BackupCommand): void {
+    const entry = this.sessions.get(command.run);
+    if (command.type === 'end') return this.end(command.run);
+    if (entry !== undefined) return entry.session.command(command);
+    if (command.type === 'finish') {
+      const partitions = command.items.map(({ partition }) => partition);
       const reason = 'this worker knows nothing of the backup';
-      return this.options.report(controller, { type: 'lost', run: order.run, partitions, reason });
+      return this.options.report(controller, { type: 'lost', run: command.run, partitions, reason });
     }
-    const id = 'busy' in order ? order.busy : order.id;
-    const { run, target, directory: folder } = order;
-    if (this.runs.size >= runsMax) return this.refuse(controller, order);
-    this.begin(controller, { run, target, directory: folder, id }).order(order);
+    const id = 'busy' in command ? command.busy : command.id;
+    const { run, target, directory: folder } = command;
+    if (this.sessions.size >= maxSessions) return this.reject(controller, command);
+    this.startSession(controller, { run, target, directory: folder, id }).command(command);
   }
 
   /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
-  private refuse(controller: string, order: Exclude<BackupCommand, { type: 'end' }>): void {
+  private reject(controller: string, command: Exclude<BackupCommand, { type: 'end' }>): void {
     const { replicas, report } = this.options;
-    const nobody = { send: () => undefined, end: () => undefined };
-    const refused = new BackupSession(order.run, replicas(), nobody, (told) => report(controller, told));
-    refused.order(order);
-    refused.childEnded('too many backups are being made at once');
+    const noChild = { send: () => undefined, end: () => undefined };
+    const rejected = new BackupSession(command.run, replicas(), noChild, (sessionReport) =>
+      report(controller, sessionReport),
+    );
+    rejected.command(command);
+    rejected.onChildExit('too many backups are being made at once');
   }
 
-  private begin(controller: string, place: BackupLocation): BackupSession {
+  private startSession(controller: string, location: BackupLocation): BackupSession {
     const { worker, tablePath, replicas, report, logger, startChild = startArchiver } = this.options;
     const link: { run: BackupSession | null } = { run: null };
     const child = startChild(
       (message) => {
-        link.run?.told(message);
+        link.run?.onMessage(message);
         // Later commands need a new child process.
-        if (message.type === 'failed') this.end(place.run);
+        if (message.type === 'failed') this.end(location.run);
       },
       (reason) => {
         logger.warn('the process that archives has ended', { reason });
-        link.run?.childEnded(reason);
-        this.end(place.run);
+        link.run?.onChildExit(reason);
+        this.end(location.run);
       },
     );
-    const run = new BackupSession(place.run, replicas(), child, (told) => report(controller, told));
+    const run = new BackupSession(location.run, replicas(), child, (sessionReport) =>
+      report(controller, sessionReport),
+    );
     link.run = run;
-    this.runs.set(place.run, { controller, run });
-    child.send({ type: 'begin', place, worker, tablePath });
-    this.timer ??= setInterval(() => this.feed(), feedMs);
+    this.sessions.set(location.run, { controller, session: run });
+    child.send({ type: 'begin', location, worker, tablePath });
+    this.timer ??= setInterval(() => this.feed(), pollIntervalMs);
     return run;
   }
 
   private feed(): void {
-    for (const { run } of this.runs.values()) run.feed();
+    for (const { session: run } of this.sessions.values()) run.feed();
   }
 
   private end(id: string): void {
-    this.runs.get(id)?.run.end();
-    this.runs.delete(id);
-    if (this.runs.size > 0 || this.timer === null) return;
+    this.sessions.get(id)?.session.end();
+    this.sessions.delete(id);
+    if (this.sessions.size > 0 || this.timer === null) return;
     clearInterval(this.timer);
     this.timer = null;
   }
 
   controllerGone(controller: string): void {
-    for (const [id, hosted] of this.runs) if (hosted.controller === controller) this.end(id);
+    for (const [id, entry] of this.sessions) if (entry.controller === controller) this.end(id);
   }
 }

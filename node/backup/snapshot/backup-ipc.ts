@@ -5,10 +5,10 @@ import type { BackupCommandOf, BackupReport } from '../../../core/backup/backup-
 export type BackupLocation = Pick<BackupCommandOf<'archive'>, 'run' | 'target' | 'directory' | 'id'>;
 
 export type BackupWriterCommand =
-  | { type: 'begin'; place: BackupLocation; worker: string; tablePath: string }
+  | { type: 'begin'; location: BackupLocation; worker: string; tablePath: string }
   | { type: 'archive'; partitions: number[] }
-  /** Entries committed after `afterSeq` will be sent from now on. `turn` identifies this read attempt. */
-  | { type: 'following'; partition: number; turn: number; epoch: number; afterSeq: number }
+  /** Entries committed after `afterSeq` will be sent from now on. `readId` identifies this read attempt. */
+  | { type: 'following'; partition: number; readId: number; epoch: number; afterSeq: number }
   /** Committed entries, encoded by `packGroups`. */
   | { type: 'entries'; packed: Uint8Array }
   /** The child must discard its state for the partition. */
@@ -16,15 +16,15 @@ export type BackupWriterCommand =
   /** All entries up to these positions have been sent. */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
-  | { type: 'survey'; order: BackupCommandOf<'survey' | 'prune'> };
+  | { type: 'survey'; command: BackupCommandOf<'survey' | 'prune'> };
 
 export type BackupWriterReport =
   /** The child is about to read the partition and requests its committed entries. */
   | { type: 'follow'; partition: number }
   /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }
-  /** A report for the controller. `turn` is the read attempt that it refers to, or 0 for none. */
-  | { type: 'report'; turn: number; report: BackupReport }
+  /** A report for the controller. `readId` is the read attempt that it refers to, or 0 for none. */
+  | { type: 'report'; readId: number; report: BackupReport }
   /** A row does not match its checksum. */
   | { type: 'damaged'; partition: number; reason: string }
   /** The child has failed permanently. */

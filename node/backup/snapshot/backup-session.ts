@@ -26,15 +26,15 @@ export interface BackupWriterProcess {
 
 export class BackupSession {
   /** Partitions assigned to the child, including those that are still queued. */
-  private readonly ordered = new Set<number>();
+  private readonly assigned = new Set<number>();
   /** ID of the current read attempt of each partition that the child is reading or has read. */
-  private readonly turns = new Map<number, number>();
-  private turn = 0;
-  private readonly committed: CommittedFeed;
-  private finishing: BackupCommandOf<'finish'> | null = null;
+  private readonly readIds = new Map<number, number>();
+  private readId = 0;
+  private readonly committedFeed: CommittedFeed;
+  private pendingFinish: BackupCommandOf<'finish'> | null = null;
   /** The report that the child still has to send for a `publish`, `survey` or `prune` command. */
   private awaited: 'published' | 'surveyed' | null = null;
-  private isOver = false;
+  private isEnded = false;
 
   constructor(
     private readonly run: string,
@@ -42,34 +42,34 @@ export class BackupSession {
     private readonly child: BackupWriterProcess,
     private readonly report: (report: BackupReport) => void,
   ) {
-    this.committed = new CommittedFeed({
+    this.committedFeed = new CommittedFeed({
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
-      missed: (partition) => {
-        this.lost([partition], `the log of partition ${partition} has gone on without the backup`);
+      onGap: (partition) => {
+        this.reportLost([partition], `the log of partition ${partition} has gone on without the backup`);
         return false;
       },
     });
   }
 
-  order(order: Exclude<BackupCommand, { type: 'end' }>): void {
-    switch (order.type) {
+  command(command: Exclude<BackupCommand, { type: 'end' }>): void {
+    switch (command.type) {
       case 'archive':
-        for (const partition of order.partitions) {
+        for (const partition of command.partitions) {
           this.drop(partition);
-          this.ordered.add(partition);
+          this.assigned.add(partition);
         }
-        return this.child.send({ type: 'archive', partitions: order.partitions });
+        return this.child.send({ type: 'archive', partitions: command.partitions });
       case 'finish':
-        this.finishing = { ...order, items: order.items.map((item) => this.withEnd(item)) };
+        this.pendingFinish = { ...command, items: command.items.map((item) => this.resolveEndSeq(item)) };
         return this.feed();
       case 'publish':
         this.awaited = 'published';
-        return this.child.send({ type: 'publish', manifest: order.manifest });
+        return this.child.send({ type: 'publish', manifest: command.manifest });
       case 'survey':
       case 'prune':
         this.awaited = 'surveyed';
-        return this.child.send({ type: 'survey', order });
+        return this.child.send({ type: 'survey', command });
     }
   }
 
@@ -77,38 +77,38 @@ export class BackupSession {
    * Replaces a `seq` of 0 with the replica's current commit position. The end must be fixed, because the feed
    * never runs empty while clients keep writing.
    */
-  private withEnd({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
+  private resolveEndSeq({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
   }
 
   private drop(partition: number): void {
-    this.committed.forget(partition);
-    if (this.turns.delete(partition)) this.child.send({ type: 'drop', partition });
+    this.committedFeed.unfollow(partition);
+    if (this.readIds.delete(partition)) this.child.send({ type: 'drop', partition });
   }
 
-  told(message: BackupWriterReport): void {
-    if (this.isOver) return;
+  onMessage(message: BackupWriterReport): void {
+    if (this.isEnded) return;
     switch (message.type) {
       case 'follow':
         return this.follow(message.partition);
       case 'taken':
-        if (this.committed.taken(message.bytes) || this.finishing !== null) this.feed();
+        if (this.committedFeed.acknowledge(message.bytes) || this.pendingFinish !== null) this.feed();
         return;
       case 'damaged':
         return this.replicas.foundCorruption(message.partition);
       case 'report':
-        return this.pass(message.turn, message.report);
+        return this.forwardReport(message.readId, message.report);
       case 'failed':
-        return this.childEnded(message.reason);
+        return this.onChildExit(message.reason);
     }
   }
 
-  private pass(turn: number, report: BackupReport): void {
-    if (report.type === 'archived' && this.turns.get(report.partition) !== turn) return;
+  private forwardReport(readId: number, report: BackupReport): void {
+    if (report.type === 'archived' && this.readIds.get(report.partition) !== readId) return;
     if (report.type === 'lost') {
-      const isCurrent = (partition: number) => turn === 0 || this.turns.get(partition) === turn;
+      const isCurrent = (partition: number) => readId === 0 || this.readIds.get(partition) === readId;
       const partitions = report.partitions.filter(isCurrent);
-      for (const partition of partitions) this.forget(partition);
+      for (const partition of partitions) this.unassign(partition);
       if (partitions.length > 0) this.report({ ...report, partitions });
       return;
     }
@@ -124,23 +124,23 @@ export class BackupSession {
    */
   private follow(partition: number): void {
     const log = this.replica(partition)?.log;
-    if (log === undefined) return this.lost([partition], 'this worker has no replica of the partition');
-    this.turn += 1;
+    if (log === undefined) return this.reportLost([partition], 'this worker has no replica of the partition');
+    this.readId += 1;
     const afterSeq = log.appliedSeq;
-    this.turns.set(partition, this.turn);
-    this.committed.follow(partition, afterSeq);
-    this.child.send({ type: 'following', partition, turn: this.turn, epoch: log.syncedEpoch, afterSeq });
+    this.readIds.set(partition, this.readId);
+    this.committedFeed.follow(partition, afterSeq);
+    this.child.send({ type: 'following', partition, readId: this.readId, epoch: log.syncedEpoch, afterSeq });
   }
 
-  private forget(partition: number): void {
-    this.committed.forget(partition);
-    this.turns.delete(partition);
-    this.ordered.delete(partition);
+  private unassign(partition: number): void {
+    this.committedFeed.unfollow(partition);
+    this.readIds.delete(partition);
+    this.assigned.delete(partition);
   }
 
-  private lost(partitions: number[], reason: string): void {
+  private reportLost(partitions: number[], reason: string): void {
     for (const partition of partitions) {
-      this.forget(partition);
+      this.unassign(partition);
       this.child.send({ type: 'drop', partition });
     }
     this.report({ type: 'lost', run: this.run, partitions, reason: sanitizeReason(reason) });
@@ -148,40 +148,40 @@ export class BackupSession {
 
   /** Sends newly committed entries to the child. Call it periodically. */
   feed(): void {
-    const held = new Set(this.replicas.inspect().map(({ partition }) => partition));
-    const gone = [...this.turns.keys()].filter((partition) => !held.has(partition));
-    if (gone.length > 0) this.lost(gone, 'the replica was moved to another worker');
-    if (!this.isOver) this.committed.turn();
-    if (!this.isOver) this.finish();
+    const hosted = new Set(this.replicas.inspect().map(({ partition }) => partition));
+    const removed = [...this.readIds.keys()].filter((partition) => !hosted.has(partition));
+    if (removed.length > 0) this.reportLost(removed, 'the replica was moved to another worker');
+    if (!this.isEnded) this.committedFeed.poll();
+    if (!this.isEnded) this.finish();
   }
 
   /** Forwards a pending `finish` command once the child has been sent all entries up to its positions. */
   private finish(): void {
-    const { finishing } = this;
-    if (finishing === null) return;
-    const gone = finishing.items.filter(({ partition }) => !this.turns.has(partition));
-    if (gone.length > 0) {
-      this.finishing = null;
-      const partitions = gone.map(({ partition }) => partition);
-      return this.lost(partitions, 'this worker has forgotten what it archived');
+    const { pendingFinish } = this;
+    if (pendingFinish === null) return;
+    const removed = pendingFinish.items.filter(({ partition }) => !this.readIds.has(partition));
+    if (removed.length > 0) {
+      this.pendingFinish = null;
+      const partitions = removed.map(({ partition }) => partition);
+      return this.reportLost(partitions, 'this worker has forgotten what it archived');
     }
     const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
     const items = [];
-    for (const { partition, seq } of finishing.items) {
-      const sentSeq = this.committed.readSeq(partition) ?? 0;
+    for (const { partition, seq } of pendingFinish.items) {
+      const sentSeq = this.committedFeed.readSeq(partition) ?? 0;
       const log = logs.get(partition);
       if (sentSeq < seq || log === undefined) return;
       items.push({ partition, epoch: seq === 0 ? 0 : epochAt(log.epochStarts, seq), seq });
     }
-    this.finishing = null;
-    this.committed.send();
-    this.child.send({ type: 'finish', round: finishing.round, items });
+    this.pendingFinish = null;
+    this.committedFeed.send();
+    this.child.send({ type: 'finish', round: pendingFinish.round, items });
   }
 
   /** Ends the session after the child has failed, and reports all outstanding work as failed. */
-  childEnded(reason: string): void {
-    if (this.isOver) return;
-    const partitions = [...this.ordered];
+  onChildExit(reason: string): void {
+    if (this.isEnded) return;
+    const partitions = [...this.assigned];
     this.end();
     const text = sanitizeReason(`the process that archives has ended: ${reason}`);
     const { run, awaited } = this;
@@ -192,10 +192,10 @@ export class BackupSession {
   }
 
   end(): void {
-    if (this.isOver) return;
-    this.isOver = true;
-    this.committed.forgetAll();
-    this.turns.clear();
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.committedFeed.unfollowAll();
+    this.readIds.clear();
     this.child.end();
   }
 }

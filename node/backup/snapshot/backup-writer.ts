@@ -17,12 +17,12 @@ import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { TailFile } from '../log-tail-file.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
-import { survey } from '../../../backup/retention/prune-backups.js';
+import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
 export interface BackupWriterOptions {
-  place: BackupLocation;
+  location: BackupLocation;
   worker: string;
   tablePath: string;
   target: BackupTarget;
@@ -34,14 +34,14 @@ export interface BackupWriterOptions {
 }
 
 /** State of a partition whose rows are being read or have been read. */
-interface Reading {
-  turn: number;
+interface PartitionRead {
+  readId: number;
   epoch: number;
   /** The worker sends the entries after this position. */
   afterSeq: number;
   /** Position up to which committed entries have been added to the tail. */
   through: number;
-  begin: () => void;
+  onFollowing: () => void;
 }
 
 const attemptLength = 6;
@@ -51,28 +51,28 @@ export function createHandler(send: (message: BackupWriterReport) => void) {
   let archiver: Promise<BackupWriter> | null = null;
   return async (message: BackupWriterCommand): Promise<void> => {
     if (message.type === 'begin') {
-      const { place, worker, tablePath } = message;
+      const { location, worker, tablePath } = message;
       const attempt = randomId().slice(0, attemptLength);
-      archiver = openSerializedTarget(place.target).then(
-        (target) => new BackupWriter({ place, worker, tablePath, target, attempt, send }),
+      archiver = openSerializedTarget(location.target).then(
+        (target) => new BackupWriter({ location, worker, tablePath, target, attempt, send }),
       );
       await archiver;
     } else if (message.type === 'survey') {
-      const { order } = message;
+      const { command } = message;
       send({
         type: 'report',
-        turn: 0,
-        report: await survey(await openSerializedTarget(order.target), order),
+        readId: 0,
+        report: await pruneBackups(await openSerializedTarget(command.target), command),
       });
     } else {
-      (await archiver)?.take(message);
+      (await archiver)?.handle(message);
     }
   };
 }
 
 export class BackupWriter {
   private readonly queue: number[] = [];
-  private readonly readings = new Map<number, Reading>();
+  private readonly reads = new Map<number, PartitionRead>();
   private isWorking = false;
   private readonly fileBytes: number;
   private tail: TailFile;
@@ -83,42 +83,44 @@ export class BackupWriter {
    */
   private upload: Promise<void> = Promise.resolve();
   /** Promise chain that processes messages sequentially, in order of arrival. */
-  private order: Promise<void> = Promise.resolve();
-  private readonly table: PartitionDumper;
+  private messageQueue: Promise<void> = Promise.resolve();
+  private readonly dumper: PartitionDumper;
 
   constructor(private readonly options: BackupWriterOptions) {
     this.fileBytes = options.fileBytes ?? targetFileBytes;
-    this.table = new PartitionDumper(options.tablePath, this.fileBytes);
+    this.dumper = new PartitionDumper(options.tablePath, this.fileBytes);
     this.tail = new TailFile(this.fileBytes);
   }
 
-  take(message: Exclude<BackupWriterCommand, { type: 'begin' | 'survey' }>): void {
+  handle(message: Exclude<BackupWriterCommand, { type: 'begin' | 'survey' }>): void {
     switch (message.type) {
       case 'archive':
         this.queue.push(...message.partitions);
-        return void this.work();
+        return void this.processQueue();
       case 'following':
-        return this.begin(message);
+        return this.onFollowing(message);
       case 'drop':
         return this.drop(message.partition);
       case 'entries':
-        return this.inOrder(() => this.addEntries(message.packed));
+        return this.enqueue(() => this.addEntries(message.packed));
       case 'finish':
-        return this.inOrder(() => this.finish(message));
+        return this.enqueue(() => this.finish(message));
       case 'publish':
-        return this.inOrder(() => this.publish(message.manifest));
+        return this.enqueue(() => this.publish(message.manifest));
     }
   }
 
-  private inOrder(run: () => Promise<void>): void {
-    this.order = this.order.then(run).catch((error: unknown) => this.lostAll((error as Error).message));
+  private enqueue(run: () => Promise<void>): void {
+    this.messageQueue = this.messageQueue
+      .then(run)
+      .catch((error: unknown) => this.failAll((error as Error).message));
   }
 
-  private report(report: BackupReport, turn = 0): void {
-    this.options.send({ type: 'report', turn, report });
+  private report(report: BackupReport, readId = 0): void {
+    this.options.send({ type: 'report', readId, report });
   }
 
-  private async work(): Promise<void> {
+  private async processQueue(): Promise<void> {
     if (this.isWorking) return;
     this.isWorking = true;
     for (let next = this.queue.shift(); next !== undefined; next = this.queue.shift())
@@ -127,66 +129,66 @@ export class BackupWriter {
   }
 
   private drop(partition: number): void {
-    const reading = this.readings.get(partition);
-    this.readings.delete(partition);
+    const read = this.reads.get(partition);
+    this.reads.delete(partition);
     // Wake up a pending `follow`, whose caller then finds that the partition was dropped.
-    reading?.begin();
+    read?.onFollowing();
     const queued = this.queue.indexOf(partition);
     if (queued >= 0) this.queue.splice(queued, 1);
   }
 
   private async archive(partition: number): Promise<void> {
-    const { run } = this.options.place;
-    const reading = await this.follow(partition);
+    const { run } = this.options.location;
+    const read = await this.follow(partition);
     // False once the partition has been dropped, which needs no further report.
-    const isWanted = () => this.readings.get(partition) === reading;
-    if (!isWanted()) return;
-    const { turn, epoch, afterSeq } = reading;
-    const attempt = `${this.options.attempt}.${turn}`;
+    const isCurrent = () => this.reads.get(partition) === read;
+    if (!isCurrent()) return;
+    const { readId, epoch, afterSeq } = read;
+    const attempt = `${this.options.attempt}.${readId}`;
     const files: BackupFile[] = [];
     try {
-      for await (const file of this.table.files({ partition, epoch, afterSeq })) {
-        if (!isWanted()) return;
+      for await (const file of this.dumper.files({ partition, epoch, afterSeq })) {
+        if (!isCurrent()) return;
         files.push(await this.store(partitionFileName(partition, files.length + 1, attempt), file));
       }
-      if (isWanted()) this.report({ type: 'archived', run, partition, files }, turn);
+      if (isCurrent()) this.report({ type: 'archived', run, partition, files }, readId);
     } catch (error) {
       const reason = sanitizeReason((error as Error).message);
       if (error instanceof CorruptPartitionError) this.options.send({ type: 'damaged', partition, reason });
-      if (!isWanted()) return;
-      this.readings.delete(partition);
-      this.report({ type: 'lost', run, partitions: [partition], reason }, turn);
+      if (!isCurrent()) return;
+      this.reads.delete(partition);
+      this.report({ type: 'lost', run, partitions: [partition], reason }, readId);
     }
   }
 
   /** Subscribes to committed entries before any row is read, so there is no gap between rows and tail. */
-  private async follow(partition: number): Promise<Reading> {
-    const nothing = { turn: 0, epoch: 0, afterSeq: 0, through: 0 };
-    const reading: Reading = { ...nothing, begin: () => undefined };
-    this.readings.set(partition, reading);
-    const begun = new Promise<void>((resolve) => (reading.begin = resolve));
+  private async follow(partition: number): Promise<PartitionRead> {
+    const initial = { readId: 0, epoch: 0, afterSeq: 0, through: 0 };
+    const read: PartitionRead = { ...initial, onFollowing: () => undefined };
+    this.reads.set(partition, read);
+    const started = new Promise<void>((resolve) => (read.onFollowing = resolve));
     this.options.send({ type: 'follow', partition });
-    await begun;
-    return reading;
+    await started;
+    return read;
   }
 
-  private begin({
+  private onFollowing({
     partition,
-    turn,
+    readId,
     epoch,
     afterSeq,
   }: Extract<BackupWriterCommand, { type: 'following' }>): void {
-    const reading = this.readings.get(partition);
-    if (reading === undefined) return;
-    Object.assign(reading, { turn, epoch, afterSeq, through: afterSeq });
-    reading.begin();
+    const read = this.reads.get(partition);
+    if (read === undefined) return;
+    Object.assign(read, { turn: readId, epoch, afterSeq, through: afterSeq });
+    read.onFollowing();
   }
 
-  private async store(name: string, { content, ...about }: SealedFile): Promise<BackupFile> {
-    const { place, target } = this.options;
-    const folder = backupDirectory(place.directory, place.id);
-    const stored = await writeDataFile(target, `${folder}/${name}`, content);
-    return { ...stored, name: path.posix.basename(stored.name), ...about };
+  private async store(name: string, { content, ...metadata }: SealedFile): Promise<BackupFile> {
+    const { location, target } = this.options;
+    const directory = backupDirectory(location.directory, location.id);
+    const stored = await writeDataFile(target, `${directory}/${name}`, content);
+    return { ...stored, name: path.posix.basename(stored.name), ...metadata };
   }
 
   private async addEntries(packed: Uint8Array): Promise<void> {
@@ -194,34 +196,34 @@ export class BackupWriter {
       // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
       const groups = unpackGroups(new Uint8Array(packed).buffer);
       for (const { partition, entries } of groups) this.addGroup(partition, entries);
-      if (this.tail.isFull) await this.endTail();
+      if (this.tail.isFull) await this.flushTail();
     } finally {
       this.options.send({ type: 'taken', bytes: packed.length });
     }
   }
 
   private addGroup(partition: number, entries: readonly Entry[]): void {
-    const reading = this.readings.get(partition);
+    const read = this.reads.get(partition);
     const [first] = entries;
-    if (reading === undefined || first === undefined) return;
-    if (first.seq !== reading.through + 1 && isRuleEnabled('backup-without-gaps')) {
+    if (read === undefined || first === undefined) return;
+    if (first.seq !== read.through + 1 && isRuleEnabled('backup-without-gaps')) {
       this.drop(partition);
       const reason = `what was committed in partition ${partition} has a gap`;
-      const { run } = this.options.place;
-      this.report({ type: 'lost', run, partitions: [partition], reason }, reading.turn);
+      const { run } = this.options.location;
+      this.report({ type: 'lost', run, partitions: [partition], reason }, read.readId);
       return;
     }
     this.tail.add(partition, entries);
-    reading.through = entries.at(-1)?.seq ?? reading.through;
+    read.through = entries.at(-1)?.seq ?? read.through;
   }
 
-  private async endTail(): Promise<void> {
+  private async flushTail(): Promise<void> {
     const { tail } = this;
     if (tail.isEmpty) return;
     this.tail = new TailFile(this.fileBytes);
     // Allow only one upload at a time, to limit memory use.
     await this.upload;
-    this.upload = this.storeTail(tail).catch((error: unknown) => this.lostAll((error as Error).message));
+    this.upload = this.storeTail(tail).catch((error: unknown) => this.failAll((error as Error).message));
   }
 
   private async storeTail(tail: TailFile): Promise<void> {
@@ -232,23 +234,23 @@ export class BackupWriter {
   }
 
   private async finish({ round, items }: Extract<BackupWriterCommand, { type: 'finish' }>): Promise<void> {
-    await this.endTail();
+    await this.flushTail();
     await this.upload;
-    const { run } = this.options.place;
+    const { run } = this.options.location;
     this.report({ type: 'finished', run, round, items, files: [...this.tailFiles] });
   }
 
   /** Fails all partitions after part of the tail was lost, since none of them can reach a cut without it. */
-  private lostAll(reason: string): void {
-    const partitions = [...this.readings.keys()];
+  private failAll(reason: string): void {
+    const partitions = [...this.reads.keys()];
     for (const partition of partitions) this.drop(partition);
-    const { run } = this.options.place;
+    const { run } = this.options.location;
     this.report({ type: 'lost', run, partitions, reason: sanitizeReason(reason) });
   }
 
   private async publish(manifest: Uint8Array): Promise<void> {
-    const { place, target } = this.options;
-    const reason = await publishManifest(target, backupDirectory(place.directory, place.id), manifest);
-    this.report({ type: 'published', run: place.run, reason: sanitizeReason(reason) });
+    const { location, target } = this.options;
+    const reason = await publishManifest(target, backupDirectory(location.directory, location.id), manifest);
+    this.report({ type: 'published', run: location.run, reason: sanitizeReason(reason) });
   }
 }

@@ -8,9 +8,9 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
 /** Ratio of CPU time to elapsed time below which the CPU is considered contended. */
-const undisturbed = 0.8;
-const restsPerWork = 6;
-const restMsMax = 500;
+const uncontendedCpuRatio = 0.8;
+const sleepFactor = 6;
+const maxSleepMs = 500;
 
 /** Runs a step of a few milliseconds, then yields to the event loop, or sleeps if the CPU was contended. */
 export async function runThrottled<Result>(work: () => Result): Promise<Result> {
@@ -18,12 +18,12 @@ export async function runThrottled<Result>(work: () => Result): Promise<Result> 
   const before = process.cpuUsage();
   const result = work();
   const { user, system } = process.cpuUsage(before);
-  const restMs = throttleDelayMs(performance.now() - startedAtMs, (user + system) / 1_000);
-  await (restMs === 0 ? nextTurn() : pause(restMs));
+  const sleepMs = throttleDelayMs(performance.now() - startedAtMs, (user + system) / 1_000);
+  await (sleepMs === 0 ? nextTurn() : pause(sleepMs));
   return result;
 }
 
-/** Returns how long to sleep after a step that took `workedMs` of elapsed time and `usedMs` of CPU time. */
-export function throttleDelayMs(workedMs: number, usedMs: number): number {
-  return usedMs >= workedMs * undisturbed ? 0 : Math.min(restMsMax, usedMs * restsPerWork);
+/** Returns how long to sleep after a step that took `elapsedMs` of elapsed time and `cpuMs` of CPU time. */
+export function throttleDelayMs(elapsedMs: number, cpuMs: number): number {
+  return cpuMs >= elapsedMs * uncontendedCpuRatio ? 0 : Math.min(maxSleepMs, cpuMs * sleepFactor);
 }

@@ -49,16 +49,16 @@ export class PartitionDumper {
   ) {}
 
   /** Yields the files of a partition in key order. @throws CorruptPartitionError, StorageError */
-  async *files(archived: DumpedPartition): AsyncGenerator<SealedFile> {
+  async *files(dumped: DumpedPartition): AsyncGenerator<SealedFile> {
     let after: Uint8Array | null = new Uint8Array(0);
     for (let part = 1; after !== null; part += 1) {
-      const read = await this.readPart(archived, part, after);
+      const read = await this.readPart(dumped, part, after);
       after = read.lastKey;
-      yield await read.file.seal({ partitions: [archived.partition], seq: read.seq });
+      yield await read.file.seal({ partitions: [dumped.partition], seq: read.seq });
     }
   }
 
-  private begin(): DataFileBuilder {
+  private openFile(): DataFileBuilder {
     try {
       const table = new Database(this.path, { readonly: true, fileMustExist: true });
       table.pragma(`main.cache_size = -${cacheKibibytes}`);
@@ -74,7 +74,7 @@ export class PartitionDumper {
     part: number,
     after: Uint8Array,
   ): Promise<{ file: DataFileBuilder; seq: number; lastKey: Uint8Array | null }> {
-    const file = this.begin();
+    const file = this.openFile();
     const { database } = file;
     try {
       const replica = database
@@ -86,8 +86,8 @@ export class PartitionDumper {
       const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
       if (seq < afterSeq) throw new StorageError(`partition ${partition} was taken away`);
       database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
-      if (part === 1) copyReplies(partition, slot, database);
-      const copySlice = sliceCopier(partition, slot, file);
+      if (part === 1) copyIdempotencyRecords(partition, slot, database);
+      const copySlice = createSliceCopier(partition, slot, file);
       let lastKey: Uint8Array | null = after;
       while (lastKey !== null && !file.isFull) {
         const from: Uint8Array = lastKey;
@@ -107,7 +107,7 @@ export class PartitionDumper {
  * last key, or null if no rows remain. The copy runs inside SQLite, which is much faster than passing each
  * row through JavaScript.
  */
-function sliceCopier(
+function createSliceCopier(
   partition: number,
   slot: number,
   file: DataFileBuilder,
@@ -121,33 +121,38 @@ function sliceCopier(
   return (after) => {
     const before = file.rows;
     let bytes = 0;
-    let isAll = true;
+    let isExhausted = true;
     for (const length of lengths.iterate(slot, after)) {
-      file.added(length);
+      file.countRow(length);
       bytes += length;
-      isAll = bytes < sliceBytes && !file.isFull;
-      if (!isAll) break;
+      isExhausted = bytes < sliceBytes && !file.isFull;
+      if (!isExhausted) break;
     }
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
       if (!hasValidChecksum(partition, row))
         throw new CorruptPartitionError(`a row of partition ${partition} is damaged`);
-    return isAll ? null : (lastKey.get(file.rows) ?? null);
+    return isExhausted ? null : (lastKey.get(file.rows) ?? null);
   };
 }
 
-function copyReplies(partition: number, slot: number, table: Database.Database): void {
-  const insert = replyInsert(table);
+function copyIdempotencyRecords(partition: number, slot: number, table: Database.Database): void {
+  const insert = prepareRecordInsert(table);
   const next = table
     .prepare<[number, number], [lastSeq: number, text: string, sum: number]>(nextBlockSql)
     .raw();
   for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0]))
-    for (const reply of parsedBlock(partition, ...block)) insert(reply);
+    for (const record of parseBlockOrThrow(partition, ...block)) insert(record);
 }
 
-function parsedBlock(partition: number, lastSeq: number, text: string, sum: number): IdempotencyRow[] {
+function parseBlockOrThrow(
+  partition: number,
+  lastSeq: number,
+  text: string,
+  checksum: number,
+): IdempotencyRow[] {
   try {
-    return parseBlock(partition, lastSeq, text, sum);
+    return parseBlock(partition, lastSeq, text, checksum);
   } catch (error) {
     if (error instanceof StorageError) throw new CorruptPartitionError(error.message);
     throw error;
@@ -155,7 +160,7 @@ function parsedBlock(partition: number, lastSeq: number, text: string, sum: numb
 }
 
 /** Returns a function that inserts an idempotency record into the `replies` table of a partition file. */
-function replyInsert(database: Database.Database): (reply: IdempotencyRow) => void {
+function prepareRecordInsert(database: Database.Database): (record: IdempotencyRow) => void {
   const statement = database.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
   return ({ seq, epoch, idempotencyKey, kind, created, digest, logTime, result }) => {
     const packed = result === undefined ? null : Buffer.from(result, 'latin1');

@@ -49,7 +49,7 @@ export class TcpControllers implements Controllers {
     const { id } = hello;
     this.streams.get(id)?.close('replaced', `by run ${hello.runId}`);
     this.streams.set(id, stream);
-    stream.silentMsMax *= idleTimeoutFactor;
+    stream.idleTimeoutMs *= idleTimeoutFactor;
     stream.handler = {
       frame: (payload) => {
         const requests = decode(controlRequestFrameCodec, payload);

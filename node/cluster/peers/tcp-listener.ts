@@ -25,7 +25,7 @@ export class TcpListener {
     const ownerOf = (hello: Hello) => (hello.role === 'worker' ? peers : controllers);
     this.server = new StreamServer(options, {
       seen: (hello) => (hello.role === 'worker' ? options.seen(hello.id, hello.storeId) : null),
-      judge: (hello) => ownerOf(hello).checkHandshake(hello),
+      validate: (hello) => ownerOf(hello).checkHandshake(hello),
       opened: (stream: FramedStream, hello) =>
         ownerOf(hello).accept(stream, hello, (end) => this.onClose(hello, end)),
     });

@@ -30,7 +30,7 @@ export interface PeerLoad {
   queuedBytes: number;
   urgentBytes: number;
   bulkBytes: number;
-  silentForMs: number;
+  idleForMs: number;
 }
 
 export interface TcpPeersOptions extends DialerOptions {
@@ -85,7 +85,7 @@ export class TcpPeers implements Peers {
    * connection, or if the connection closes first.
    */
   whenWritable(peer: WorkerId, run: () => void): void {
-    this.streams.get(peer)?.stream.whenRoom(run);
+    this.streams.get(peer)?.stream.whenWritable(run);
   }
 
   /** Returns the load on a peer's connection, or null if the peer is not connected. */
@@ -117,7 +117,7 @@ export class TcpPeers implements Peers {
     this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
     const peer: PeerStream = { stream, boot: { id, storeId, bootCount, runId }, pid: hello.pid };
     this.streams.set(id, peer);
-    stream.aliveFrame = aliveFrame;
+    stream.keepaliveFrame = aliveFrame;
     stream.handler = {
       frame: (payload) => this.inbox().peerMessages(id, decode(peerFrameCodec, payload)),
       closed: (end) => this.onClosed(peer, end, onClose),
@@ -142,7 +142,7 @@ export class TcpPeers implements Peers {
   private dial(id: WorkerId, address: StreamDialer['address']): void {
     const dialer = new StreamDialer(address, id, this.options, {
       seen: () => this.options.seen(id),
-      opened: (stream, hello) => this.accept(stream, hello, (end) => dialer.lost(end)),
+      opened: (stream, hello) => this.accept(stream, hello, (end) => dialer.onClosed(end)),
     });
     this.dialers.set(id, dialer);
     dialer.start();

@@ -10,7 +10,7 @@ export interface AuditSink {
   level: AuditLevel;
   /** Whether the backlog of unwritten records is full, so that new writes must be rejected. */
   readonly isBacklogged?: boolean;
-  tell(line: AuditRecord): void;
+  append(line: AuditRecord): void;
 }
 
 export interface Denial {
@@ -42,7 +42,7 @@ export class Auditor {
     const action =
       missing === undefined ? { verb: apiRequest.type } : { verb: missing.verb, ...permissionScope(missing) };
     const audit = isPermissive ? 'would-deny' : 'denied';
-    this.log.tell({ audit, subject, ...action, ...requestFields(auth, status) });
+    this.log.append({ audit, subject, ...action, ...requestFields(auth, status) });
   }
 
   /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
@@ -54,7 +54,7 @@ export class Auditor {
     for (const permission of requiredPermissions(apiRequest)) {
       if (level === 'writes' && !isWritePermission(permission)) continue;
       const action = { verb: permission.verb, ...permissionScope(permission) };
-      this.log.tell({ audit: 'allowed', subject: subject(), ...action, ...requestFields(auth, status) });
+      this.log.append({ audit: 'allowed', subject: subject(), ...action, ...requestFields(auth, status) });
     }
   }
 }

@@ -46,7 +46,7 @@ export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackB
   app.use(({ socket, headers }, { locals }, next) => {
     const { host = null, origin = null } = headers;
     const isForwarded = headers.forwarded !== undefined || headers['x-forwarded-for'] !== undefined;
-    locals.isLocal = loopbackBypass.admits(isLoopback(socket), { isForwarded, host, origin });
+    locals.isLocal = loopbackBypass.allows(isLoopback(socket), { isForwarded, host, origin });
     next();
   });
 }

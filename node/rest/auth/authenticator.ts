@@ -115,7 +115,7 @@ export class Authenticator {
     if (isStaticToken(token)) return this.cache(hash, this.clientForToken(hash));
     if (this.options.isInternal(authorization)) return this.internalClient();
     const signed = cached?.signed ?? last?.signed ?? null;
-    if (signed !== null && signed.endsAt > this.now && this.verifier.isValid(signed))
+    if (signed !== null && signed.expiresAt > this.now && this.verifier.isValid(signed))
       return this.cache(hash, this.clientForClaims(signed));
     if (this.failures.has(hash)) this.reject(this.failures.get(hash));
     throw new VerificationPendingError(this.startVerification(hash, token, address));
@@ -142,7 +142,7 @@ export class Authenticator {
     if (inFlight !== undefined) return inFlight;
     this.now = this.options.wall();
     try {
-      this.verifier.expect(token, this.now);
+      this.verifier.precheck(token, this.now);
     } catch (error) {
       this.reject(error);
     }
@@ -213,7 +213,7 @@ export class Authenticator {
       rules,
       permissions: new Permissions(rules.map(compileRule)),
       generation: this.generation,
-      expiresAt: signed?.endsAt ?? Infinity,
+      expiresAt: signed?.expiresAt ?? Infinity,
       signed,
       rateLimiter: this.rateLimiterFor(subject, strictestRateLimits(own.map(({ limits }) => limits))),
     };

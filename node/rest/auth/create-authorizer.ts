@@ -57,8 +57,8 @@ export function createAuthorizer(
     [{ reason: 'forbidden' }, authorizer.permissiveDenials.forbidden],
     [{ reason: 'rate_limited' }, authorizer.permissiveDenials.limited],
   ]);
-  metrics.total(accessMetrics.auditDropped, () => audit.lostTotal);
-  metrics.total(accessMetrics.policyLoadFailures, () => policyFile?.refused ?? 0);
+  metrics.total(accessMetrics.auditDropped, () => audit.droppedTotal);
+  metrics.total(accessMetrics.policyLoadFailures, () => policyFile?.rejectedCount ?? 0);
   const problem =
     policyFile === undefined
       ? followFile(authorizer, settings.accessPolicyFile, logger)
@@ -93,11 +93,11 @@ function followCluster(
   { tls, logger }: AuthorizerDependencies,
 ): () => string {
   let current = '';
-  const isNew = policyFile.stored === null && policyFile.refused === 0;
+  const isNew = policyFile.stored === null && policyFile.rejectedCount === 0;
   if (!mustWait && isNew) authorizer.adopt({ mode: 'disabled', grants: [], issuers: [] });
   else logger.info('nobody is let in until another process has said who may do what');
   policyFile.adopt = ({ version, body }) => {
-    const { rules, leftOut } = parsePolicy(policyText(body));
+    const { rules, skipped: leftOut } = parsePolicy(policyText(body));
     tls.mode = rules.tls ?? tls.mode;
     authorizer.adopt(rules);
     logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });

@@ -10,9 +10,9 @@ export const dataBrowserPath = '/ui/';
 
 export const dataBrowser = {
   path: dataBrowserPath,
-  folder: '',
+  directory: '',
   style: 'data.css',
-  firstModule: 'ui/data-browser/main.js',
+  entryModule: 'ui/data-browser/main.js',
 };
 
 /** Adds the data browser's routes. `livePage` is the URL of the status page, or null if not configured. */

@@ -31,7 +31,7 @@ export class ClientTls {
   constructor(
     /** May be changed at any time. */
     public mode: TlsMode,
-    private readonly certificate: Pick<ServerCertificate, 'context' | 'endsAt'> | null,
+    private readonly certificate: Pick<ServerCertificate, 'context' | 'expiresAt'> | null,
     private readonly keys: Pick<ClusterKeys, 'secretOf'> | null,
   ) {
     this.keyContext = keys === null ? null : createSecureContext(clusterKeyTlsOptions);
@@ -45,7 +45,7 @@ export class ClientTls {
 
   /** Expiry time of the certificate in Unix milliseconds, or 0 if there is no certificate. */
   get certificateExpiresAt(): number {
-    return this.certificate?.endsAt ?? 0;
+    return this.certificate?.expiresAt ?? 0;
   }
 
   /** Whether TLS is required but no certificate is loaded yet. */

@@ -227,7 +227,7 @@ export class Connection {
     }
     this.request.begin(head, route);
     if (this.isOverLimit) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
-    const rejection = this.context.guard.refusal(head, this.request.isLoopback);
+    const rejection = this.context.guard.rejectionReason(head, this.request.isLoopback);
     if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
     this.keepAlive = keepAlive && !this.isEnded;

@@ -18,7 +18,7 @@ export function createClientTls(
   const certificate = values.tlsCert === '' ? null : new ServerCertificate(values, keys);
   const tls = new ClientTls(effectiveTlsMode(values), certificate, keys);
   rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
-  certificate?.follow({
+  certificate?.watch({
     changed: (endsAt) =>
       logger.info('certificate for clients', {
         event: 'certificate_loaded',

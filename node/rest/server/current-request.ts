@@ -84,7 +84,7 @@ export class CurrentRequest implements AuthContext, Caller {
   enter(head: RequestHead): void {
     const { loopbackBypass, tls } = this.context;
     this.method = head.method;
-    this.isLocal = loopbackBypass.admits(this.isLoopback, head);
+    this.isLocal = loopbackBypass.allows(this.isLoopback, head);
     if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlaintext(this.socket);
   }
 
@@ -228,6 +228,6 @@ export class CurrentRequest implements AuthContext, Caller {
       response.headers.push(requestIdHeader, requestId);
       if (status >= 500) this.context.failed({ requestId, method: this.method, status, code });
     }
-    if (this.origin !== null) response.headers.push(...this.context.guard.sharedFields(this.origin));
+    if (this.origin !== null) response.headers.push(...this.context.guard.corsHeaders(this.origin));
   }
 }

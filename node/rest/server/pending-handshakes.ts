@@ -38,7 +38,7 @@ export class HandshakeQueue {
     const leave = () => socket.destroy();
     this.waiting.add(socket);
     socket.on('error', () => undefined);
-    const dequeue = this.limiter.take(() => {
+    const dequeue = this.limiter.acquire(() => {
       if (!this.waiting.delete(socket)) return;
       socket.off('data', take).off('end', leave);
       socket.pause();
@@ -59,7 +59,7 @@ export class HandshakeQueue {
     const secretOf = (identity: string) => tls.secretOf(identity);
     try {
       if (context === null) socket.destroy();
-      else onSecureSocket(new ServerTlsSocket(socket, { context, secretOf, withinMs }));
+      else onSecureSocket(new ServerTlsSocket(socket, { context, secretOf, timeoutMs: withinMs }));
     } catch (error) {
       faults.contain(error);
       socket.destroy();

@@ -14,30 +14,30 @@
  */
 
 /** Number of commits in each evaluation window. */
-const judged = 32;
+const windowSize = 32;
 /** Rank of the sample taken as the disk's latency. A higher rank mistakes CPU starvation for a slow disk. */
-const quicker = 2;
-/** Inline commits start below a disk latency of `quickMs`, and stop at `slowMs`. */
-const quickMs = 1;
-const slowMs = 1.5;
+const latencyRank = 2;
+/** Inline commits start below a disk latency of `fastDiskMs`, and stop at `slowDiskMs`. */
+const fastDiskMs = 1;
+const slowDiskMs = 1.5;
 /**
- * Inline commits also require that the sample of this rank is below `longMs`, so that few commits are slow.
+ * Inline commits also require that the sample of this rank is below `maxTailLatencyMs`, so that few commits are slow.
  */
-const mostOf = 24;
-const longMs = 10;
+const tailRank = 24;
+const maxTailLatencyMs = 10;
 /** Duration at which a commit counts as a stall, which suspends inline commits. */
 const stallMs = 250;
 /**
- * Suspension as a multiple of the stall, up to `shunMsMax`. Stalls thus cost the main thread about 1% at
+ * Suspension as a multiple of the stall, up to `maxSuspensionMs`. Stalls thus cost the main thread about 1% at
  * most.
  */
-const shunnedTimes = 100;
-const shunMsMax = 3_600_000;
+const suspensionFactor = 100;
+const maxSuspensionMs = 3_600_000;
 /** Thresholds for a large batch, which always goes to the writer thread. */
-const largeCommands = 128;
-const largeBytes = 256 * 1024;
+const largeBatchCommands = 128;
+const largeBatchBytes = 256 * 1024;
 /** A large batch is sampled only if it takes at least this long, which its size cannot explain. */
-const largeMs = 2_000;
+const largeBatchSampleMs = 2_000;
 
 /** Size of a transaction: its number of commands and the bytes of their entries. */
 export interface BatchSize {
@@ -47,30 +47,34 @@ export interface BatchSize {
 
 export class CommitStrategy {
   /** Whether the disk is fast. It is assumed to be slow until it has been measured. */
-  private isQuick = false;
-  private recent: number[] = [];
-  private shunnedUntil = -Infinity;
+  private isFast = false;
+  private samples: number[] = [];
+  private suspendedUntil = -Infinity;
 
-  commitsHere(batch: BatchSize): boolean {
-    return this.isQuick && !isLarge(batch);
+  shouldCommitInline(batch: BatchSize): boolean {
+    return this.isFast && !isLarge(batch);
   }
 
   /** Records the duration of a commit on either thread. `now` is monotonic time, in milliseconds. */
-  took(ms: number, now: number, batch: BatchSize): void {
-    if (isLarge(batch) && ms < largeMs) return;
+  recordCommit(ms: number, now: number, batch: BatchSize): void {
+    if (isLarge(batch) && ms < largeBatchSampleMs) return;
     if (ms >= stallMs)
-      this.shunnedUntil = Math.max(this.shunnedUntil, now + Math.min(shunnedTimes * ms, shunMsMax));
-    if (now < this.shunnedUntil) this.isQuick = false;
-    this.recent.push(ms);
-    if (this.recent.length < judged) return;
-    const sorted = this.recent.sort((a, b) => a - b);
-    this.recent = [];
-    const diskMs = sorted[quicker] ?? slowMs;
-    const isLong = (sorted[mostOf] ?? longMs) >= longMs;
-    this.isQuick = diskMs < (this.isQuick ? slowMs : quickMs) && !isLong && now >= this.shunnedUntil;
+      this.suspendedUntil = Math.max(
+        this.suspendedUntil,
+        now + Math.min(suspensionFactor * ms, maxSuspensionMs),
+      );
+    if (now < this.suspendedUntil) this.isFast = false;
+    this.samples.push(ms);
+    if (this.samples.length < windowSize) return;
+    const sorted = this.samples.sort((a, b) => a - b);
+    this.samples = [];
+    const diskMs = sorted[latencyRank] ?? slowDiskMs;
+    const hasSlowTail = (sorted[tailRank] ?? maxTailLatencyMs) >= maxTailLatencyMs;
+    this.isFast =
+      diskMs < (this.isFast ? slowDiskMs : fastDiskMs) && !hasSlowTail && now >= this.suspendedUntil;
   }
 }
 
 function isLarge({ commands, bytes }: BatchSize): boolean {
-  return commands.length >= largeCommands || bytes >= largeBytes;
+  return commands.length >= largeBatchCommands || bytes >= largeBatchBytes;
 }

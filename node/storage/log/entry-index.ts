@@ -7,7 +7,7 @@
 import { assert } from '../../../core/assert.js';
 
 const chunkEntries = 512;
-const distanceMax = 0xffff_fffe;
+const maxOffset = 0xffff_fffe;
 /** Sentinel offset for a position without a record. */
 const hole = 0xffff_ffff;
 
@@ -15,13 +15,13 @@ interface Chunk {
   firstSeq: number;
   base: number;
   count: number;
-  distances: Uint32Array;
+  offsets: Uint32Array;
 }
 
 export class EntryIndex {
   private readonly chunks: Chunk[] = [];
   /** The last chunk, cached because every append needs it. */
-  private newest: Chunk | undefined;
+  private lastChunk: Chunk | undefined;
   private last: number;
 
   /** Creates an empty index whose first entry will be `afterSeq + 1`. */
@@ -35,12 +35,12 @@ export class EntryIndex {
 
   /** Appends the next position, which is stored in `record`. */
   push(record: number): void {
-    let chunk = this.newest;
-    if (chunk?.count === chunkEntries || (chunk !== undefined && record - chunk.base > distanceMax)) {
+    let chunk = this.lastChunk;
+    if (chunk?.count === chunkEntries || (chunk !== undefined && record - chunk.base > maxOffset)) {
       chunk = undefined;
     }
     if (chunk === undefined) {
-      chunk = { firstSeq: this.last + 1, base: record, count: 0, distances: new Uint32Array(16) };
+      chunk = { firstSeq: this.last + 1, base: record, count: 0, offsets: new Uint32Array(16) };
       this.add(chunk);
     }
     assert(record >= chunk.base, 'records grow');
@@ -53,7 +53,7 @@ export class EntryIndex {
       const chunk = this.chunks.at(-1);
       if (chunk === undefined || chunk.count === chunkEntries) {
         const base = chunk === undefined ? 0 : chunk.base;
-        this.add({ firstSeq: this.last + 1, base, count: 0, distances: new Uint32Array(16) });
+        this.add({ firstSeq: this.last + 1, base, count: 0, offsets: new Uint32Array(16) });
       } else {
         this.store(chunk, hole);
       }
@@ -62,35 +62,35 @@ export class EntryIndex {
 
   private add(chunk: Chunk): void {
     this.chunks.push(chunk);
-    this.newest = chunk;
+    this.lastChunk = chunk;
   }
 
-  private store(chunk: Chunk, distance: number): void {
-    if (chunk.count === chunk.distances.length) {
+  private store(chunk: Chunk, offset: number): void {
+    if (chunk.count === chunk.offsets.length) {
       const wider = new Uint32Array(Math.min(chunkEntries, chunk.count * 4));
-      wider.set(chunk.distances);
-      chunk.distances = wider;
+      wider.set(chunk.offsets);
+      chunk.offsets = wider;
     }
-    chunk.distances[chunk.count] = distance;
+    chunk.offsets[chunk.count] = offset;
     chunk.count += 1;
     this.last += 1;
   }
 
   /**
-   * Returns the records of up to `countMax` positions, starting at `fromSeq` and stopping at the first gap.
+   * Returns the records of up to `maxCount` positions, starting at `fromSeq` and stopping at the first gap.
    */
-  from(fromSeq: number, countMax: number): number[] {
+  lookup(fromSeq: number, maxCount: number): number[] {
     const found: number[] = [];
-    let at = this.chunkOf(fromSeq);
+    let at = this.findChunk(fromSeq);
     let seq = fromSeq;
-    while (found.length < countMax && seq <= this.last) {
+    while (found.length < maxCount && seq <= this.last) {
       const chunk = this.chunks[at];
       if (chunk === undefined || seq < chunk.firstSeq) break;
-      const end = Math.min(chunk.count, seq - chunk.firstSeq + countMax - found.length);
+      const end = Math.min(chunk.count, seq - chunk.firstSeq + maxCount - found.length);
       for (let index = seq - chunk.firstSeq; index < end; index += 1) {
-        const distance = chunk.distances[index] ?? hole;
-        if (distance === hole) return found;
-        found.push(chunk.base + distance);
+        const offset = chunk.offsets[index] ?? hole;
+        if (offset === hole) return found;
+        found.push(chunk.base + offset);
       }
       seq = chunk.firstSeq + end;
       at += 1;
@@ -99,7 +99,7 @@ export class EntryIndex {
   }
 
   /** Removes all positions after `seq`, and returns their records in order. */
-  cutAfter(seq: number): number[] {
+  truncateAfter(seq: number): number[] {
     const removed: number[] = [];
     while (this.last > seq) {
       const chunk = this.chunks.at(-1);
@@ -107,40 +107,40 @@ export class EntryIndex {
       while (chunk.count > 0 && this.last > seq) {
         chunk.count -= 1;
         this.last -= 1;
-        const distance = chunk.distances[chunk.count] ?? hole;
-        if (distance !== hole) removed.push(chunk.base + distance);
+        const offset = chunk.offsets[chunk.count] ?? hole;
+        if (offset !== hole) removed.push(chunk.base + offset);
       }
       if (chunk.count > 0) break;
       this.chunks.pop();
-      this.newest = this.chunks.at(-1);
+      this.lastChunk = this.chunks.at(-1);
     }
     this.last = Math.min(this.last, seq);
     return removed.reverse();
   }
 
   /** Removes all positions up to and including `seq`, and returns their records in order. */
-  forgetThrough(seq: number): number[] {
+  removeThrough(seq: number): number[] {
     const removed: number[] = [];
     for (;;) {
       const chunk = this.chunks[0];
       if (chunk === undefined || chunk.firstSeq > seq) return removed;
-      const gone = Math.min(chunk.count, seq - chunk.firstSeq + 1);
-      for (let index = 0; index < gone; index += 1) {
-        const distance = chunk.distances[index] ?? hole;
-        if (distance !== hole) removed.push(chunk.base + distance);
+      const removedCount = Math.min(chunk.count, seq - chunk.firstSeq + 1);
+      for (let index = 0; index < removedCount; index += 1) {
+        const offset = chunk.offsets[index] ?? hole;
+        if (offset !== hole) removed.push(chunk.base + offset);
       }
-      if (gone < chunk.count) {
-        chunk.distances = chunk.distances.slice(gone);
-        chunk.firstSeq += gone;
-        chunk.count -= gone;
+      if (removedCount < chunk.count) {
+        chunk.offsets = chunk.offsets.slice(removedCount);
+        chunk.firstSeq += removedCount;
+        chunk.count -= removedCount;
         return removed;
       }
       this.chunks.shift();
-      this.newest = this.chunks.at(-1);
+      this.lastChunk = this.chunks.at(-1);
     }
   }
 
-  private chunkOf(seq: number): number {
+  private findChunk(seq: number): number {
     let low = 0;
     let high = this.chunks.length - 1;
     while (low < high) {

@@ -14,8 +14,8 @@ export interface LogBatch {
 }
 
 /** Soft limits of one transaction. The last submission may exceed them. */
-const batchCommandsMax = 4_096;
-const batchBytesMax = 8 * 1024 * 1024;
+const maxBatchCommands = 4_096;
+const maxBatchBytes = 8 * 1024 * 1024;
 /** Size charged per command, in addition to its entries. */
 const commandBytes = 64;
 
@@ -27,7 +27,7 @@ export class LogBatchQueue {
 
   add(commands: readonly LogCommand[], done: (results: LogResult[]) => void): void {
     const last = this.waiting.at(-1);
-    const batch = last !== undefined && isOpen(last) ? last : this.begin();
+    const batch = last !== undefined && isOpen(last) ? last : this.startBatch();
     let bytes = commandBytes * commands.length;
     for (const command of commands) {
       batch.commands.push(command);
@@ -41,10 +41,10 @@ export class LogBatchQueue {
 
   /** Queues a read that runs after all earlier commands are committed, and before any later one. */
   addRead(read: () => void): void {
-    (this.waiting.at(-1) ?? this.begin()).reads.push(read);
+    (this.waiting.at(-1) ?? this.startBatch()).reads.push(read);
   }
 
-  private begin(): LogBatch {
+  private startBatch(): LogBatch {
     const batch: LogBatch = { commands: [], submitted: [], bytes: 0, reads: [] };
     this.waiting.push(batch);
     return batch;
@@ -66,5 +66,5 @@ export class LogBatchQueue {
 }
 
 function isOpen({ commands, bytes, reads }: LogBatch): boolean {
-  return reads.length === 0 && commands.length < batchCommandsMax && bytes < batchBytesMax;
+  return reads.length === 0 && commands.length < maxBatchCommands && bytes < maxBatchBytes;
 }

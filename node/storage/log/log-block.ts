@@ -25,19 +25,19 @@ export const blockBytes = 4_048;
 export const blockHeaderBytes = 20;
 export const itemBytes = 21;
 export const blockFormat = 1;
-const checksumAt = 16;
+const checksumOffset = 16;
 /** Space in a block for entries and their items. */
-const roomBytes = blockBytes - blockHeaderBytes;
+const payloadBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
-const sparesMax = 64;
+const maxSpareBuffers = 64;
 /**
  * Maximum number of blocks in a multi-entry run, all of which are retained while any of its entries is live.
  */
-const runBlocksMax = 8;
+const maxRecordBlocks = 8;
 /** Maximum number of items in a run. They must fit into its first block. */
-const runItemsMax = 96;
+const maxRecordItems = 96;
 /** Item flag of an entry that was removed by log truncation. */
-const flagCut = 1;
+const truncatedFlag = 1;
 
 export interface BlockHeader {
   record: number;
@@ -55,49 +55,52 @@ export interface BlockItem {
   seq: number;
   length: number;
   /** Offset of the entry within the record's concatenated entry bytes. */
-  at: number;
-  isCut: boolean;
+  offset: number;
+  isTruncated: boolean;
 }
 
-function setUint56(bytes: Uint8Array, at: number, value: number): void {
+function setUint56(bytes: Uint8Array, offset: number, value: number): void {
   const high = Math.floor(value / 0x1_0000_0000);
-  bytes[at] = high >>> 16;
-  setUint16(bytes, at + 1, high & 0xffff);
-  setUint32(bytes, at + 3, value >>> 0);
+  bytes[offset] = high >>> 16;
+  setUint16(bytes, offset + 1, high & 0xffff);
+  setUint32(bytes, offset + 3, value >>> 0);
 }
 
-function getUint56(bytes: Uint8Array, at: number): number {
-  return ((bytes[at] ?? 0) * 0x1_0000 + getUint16(bytes, at + 1)) * 0x1_0000_0000 + getUint32(bytes, at + 3);
-}
-
-function itemAt(index: number): number {
-  return blockBytes - (index + 1) * itemBytes;
-}
-
-function sumOf(block: Uint8Array, items: number): number {
-  return continueChecksum(
-    block.subarray(blockBytes - items * itemBytes),
-    checksum(block.subarray(0, checksumAt)),
+function getUint56(bytes: Uint8Array, offset: number): number {
+  return (
+    ((bytes[offset] ?? 0) * 0x1_0000 + getUint16(bytes, offset + 1)) * 0x1_0000_0000 +
+    getUint32(bytes, offset + 3)
   );
 }
 
-function setHead(block: Uint8Array, head: BlockHeader): void {
-  block[0] = blockFormat;
-  setUint56(block, 1, head.record);
-  setUint16(block, 8, head.piece);
-  setUint16(block, 10, head.pieces);
-  setUint16(block, 12, head.items);
-  setUint16(block, 14, head.bytes);
-  setUint32(block, checksumAt, sumOf(block, head.items));
+function itemOffset(index: number): number {
+  return blockBytes - (index + 1) * itemBytes;
 }
 
-function setItem(block: Uint8Array, index: number, partition: number, entry: Entry): void {
-  const at = itemAt(index);
-  setUint16(block, at, partition);
-  block[at + 2] = 0;
-  setUint32(block, at + 3, entry.bytes.length);
-  setUint56(block, at + 7, entry.epoch);
-  setUint56(block, at + 14, entry.seq);
+function headerChecksum(block: Uint8Array, items: number): number {
+  return continueChecksum(
+    block.subarray(blockBytes - items * itemBytes),
+    checksum(block.subarray(0, checksumOffset)),
+  );
+}
+
+function writeHeader(block: Uint8Array, header: BlockHeader): void {
+  block[0] = blockFormat;
+  setUint56(block, 1, header.record);
+  setUint16(block, 8, header.piece);
+  setUint16(block, 10, header.pieces);
+  setUint16(block, 12, header.items);
+  setUint16(block, 14, header.bytes);
+  setUint32(block, checksumOffset, headerChecksum(block, header.items));
+}
+
+function writeItem(block: Uint8Array, index: number, partition: number, entry: Entry): void {
+  const offset = itemOffset(index);
+  setUint16(block, offset, partition);
+  block[offset + 2] = 0;
+  setUint32(block, offset + 3, entry.bytes.length);
+  setUint56(block, offset + 7, entry.epoch);
+  setUint56(block, offset + 14, entry.seq);
 }
 
 /** Fills a block with entries. It can keep filling the same block after that has been written. */
@@ -115,20 +118,20 @@ export class BlockBuilder {
   }
 
   fits({ bytes }: Entry): boolean {
-    return this.bytes + bytes.length + (this.items + 1) * itemBytes <= roomBytes;
+    return this.bytes + bytes.length + (this.items + 1) * itemBytes <= payloadBytes;
   }
 
   add(partition: number, entry: Entry): void {
     assert(this.fits(entry), 'a block is not filled beyond its size');
     this.block.set(entry.bytes, blockHeaderBytes + this.bytes);
-    setItem(this.block, this.items, partition, entry);
+    writeItem(this.block, this.items, partition, entry);
     this.items += 1;
     this.bytes += entry.bytes.length;
   }
 
   /** Writes the head and returns the block, ready to be stored. */
   seal(record: number): Uint8Array {
-    setHead(this.block, { record, piece: 0, pieces: 1, items: this.items, bytes: this.bytes });
+    writeHeader(this.block, { record, piece: 0, pieces: 1, items: this.items, bytes: this.bytes });
     return this.block;
   }
 
@@ -142,13 +145,13 @@ export class BlockBuilder {
 
   /** Returns the full blocks to the pool. Call it once the transaction has ended. */
   recycle(): void {
-    for (const block of this.full) if (this.spare.length < sparesMax) this.spare.push(block);
+    for (const block of this.full) if (this.spare.length < maxSpareBuffers) this.spare.push(block);
     this.full.length = 0;
   }
 }
 
 /** An entry and its partition. */
-interface PlacedEntry {
+interface PartitionEntry {
   partition: number;
   entry: Entry;
 }
@@ -157,12 +160,12 @@ interface PlacedEntry {
  * Returns whether an entry needs more than half a block. Such entries are written as a multi-block record.
  */
 export function isLargeEntry({ bytes }: Entry): boolean {
-  return bytes.length + itemBytes > roomBytes / 2;
+  return bytes.length + itemBytes > payloadBytes / 2;
 }
 
 /** Builds a multi-block record, packing its entries contiguously across as many blocks as needed. */
 export class MultiBlockRecordBuilder {
-  private entries: PlacedEntry[] = [];
+  private entries: PartitionEntry[] = [];
   private bytes = 0;
 
   get count(): number {
@@ -173,7 +176,10 @@ export class MultiBlockRecordBuilder {
   fits({ bytes }: Entry): boolean {
     const items = this.entries.length + 1;
     if (items === 1) return true;
-    return items <= runItemsMax && this.bytes + bytes.length + items * itemBytes <= runBlocksMax * roomBytes;
+    return (
+      items <= maxRecordItems &&
+      this.bytes + bytes.length + items * itemBytes <= maxRecordBlocks * payloadBytes
+    );
   }
 
   add(partition: number, entry: Entry): void {
@@ -188,38 +194,38 @@ export class MultiBlockRecordBuilder {
     this.entries = [];
     this.bytes = 0;
     assert(entries.length > 0, 'a run has entries');
-    const first = roomBytes - entries.length * itemBytes;
-    const pieces = 1 + Math.ceil((bytes - first) / roomBytes);
+    const first = payloadBytes - entries.length * itemBytes;
+    const pieces = 1 + Math.ceil((bytes - first) / payloadBytes);
     assert(pieces <= 0xffff, 'a large entry has a few pieces');
     // Use a single buffer, so that it is posted to the writer thread in one piece.
     const memory = new Uint8Array(pieces * blockBytes);
     const blocks = Array.from({ length: pieces }, (_, piece) =>
       memory.subarray(piece * blockBytes, (piece + 1) * blockBytes),
     );
-    spread(entries, blocks, first);
+    copyEntries(entries, blocks, first);
     blocks.forEach((block, piece) => {
-      const from = piece === 0 ? 0 : first + (piece - 1) * roomBytes;
-      const length = Math.min(bytes - from, piece === 0 ? first : roomBytes);
-      setHead(block, { record, piece, pieces, items: piece === 0 ? entries.length : 0, bytes: length });
+      const from = piece === 0 ? 0 : first + (piece - 1) * payloadBytes;
+      const length = Math.min(bytes - from, piece === 0 ? first : payloadBytes);
+      writeHeader(block, { record, piece, pieces, items: piece === 0 ? entries.length : 0, bytes: length });
     });
     return blocks;
   }
 }
 
 /** Copies entries into the blocks. The first block holds all items, plus `first` bytes of entries. */
-function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], first: number): void {
+function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8Array[], first: number): void {
   let piece = 0;
   let used = 0;
   entries.forEach(({ partition, entry }, index) => {
-    const [head] = blocks;
-    if (head !== undefined) setItem(head, index, partition, entry);
+    const [header] = blocks;
+    if (header !== undefined) writeItem(header, index, partition, entry);
     for (let from = 0; from < entry.bytes.length;) {
-      const room = piece === 0 ? first : roomBytes;
-      const part = entry.bytes.subarray(from, from + room - used);
+      const capacity = piece === 0 ? first : payloadBytes;
+      const part = entry.bytes.subarray(from, from + capacity - used);
       blocks[piece]?.set(part, blockHeaderBytes + used);
       from += part.length;
       used += part.length;
-      if (used === room) {
+      if (used === capacity) {
         piece += 1;
         used = 0;
       }
@@ -234,7 +240,7 @@ function spread(entries: readonly PlacedEntry[], blocks: readonly Uint8Array[], 
  */
 export function readBlockHeader(block: unknown): BlockHeader {
   // A corrupt SQLite row header can turn the blob into a value of any type.
-  if (!(block instanceof Uint8Array) || !isSound(block))
+  if (!(block instanceof Uint8Array) || !isValidBlock(block))
     throw new DataLossError('a block of the log is damaged');
   return {
     record: getUint56(block, 1),
@@ -245,30 +251,30 @@ export function readBlockHeader(block: unknown): BlockHeader {
   };
 }
 
-function isSound(block: Uint8Array): boolean {
+function isValidBlock(block: Uint8Array): boolean {
   const items = getUint16(block, 12);
   return (
     block.length === blockBytes &&
     block[0] === blockFormat &&
-    items * itemBytes <= roomBytes &&
-    getUint32(block, checksumAt) === sumOf(block, items)
+    items * itemBytes <= payloadBytes &&
+    getUint32(block, checksumOffset) === headerChecksum(block, items)
   );
 }
 
 export function readBlockItems(block: Uint8Array, { items }: BlockHeader): BlockItem[] {
-  let at = 0;
+  let offset = 0;
   return Array.from({ length: items }, (_, index) => {
-    const from = itemAt(index);
+    const from = itemOffset(index);
     const length = getUint32(block, from + 3);
     const item: BlockItem = {
       partition: getUint16(block, from),
       epoch: getUint56(block, from + 7),
       seq: getUint56(block, from + 14),
       length,
-      at,
-      isCut: ((block[from + 2] ?? 0) & flagCut) !== 0,
+      offset,
+      isTruncated: ((block[from + 2] ?? 0) & truncatedFlag) !== 0,
     };
-    at += length;
+    offset += length;
     return item;
   });
 }
@@ -278,36 +284,36 @@ export function readBlockItems(block: Uint8Array, { items }: BlockHeader): Block
  * of them is missing. The result may be a view into a block.
  */
 export function readEntryBytes(
-  head: BlockHeader,
-  { at, length }: BlockItem,
+  header: BlockHeader,
+  { offset, length }: BlockItem,
   block: (piece: number) => Uint8Array | null,
 ): Uint8Array | null {
-  const first = roomBytes - head.items * itemBytes;
-  const pieceOf = (byte: number) => (byte < first ? 0 : 1 + Math.floor((byte - first) / roomBytes));
-  const from = pieceOf(at);
+  const first = payloadBytes - header.items * itemBytes;
+  const pieceOf = (byte: number) => (byte < first ? 0 : 1 + Math.floor((byte - first) / payloadBytes));
+  const from = pieceOf(offset);
   const blocks: Uint8Array[] = [];
-  for (let piece = from; piece <= pieceOf(at + length - 1); piece += 1) {
+  for (let piece = from; piece <= pieceOf(offset + length - 1); piece += 1) {
     const found = block(piece);
     if (found === null) return null;
     blocks.push(found);
   }
-  const skip = from === 0 ? at : (at - first) % roomBytes;
-  return bytesOf(blocks).subarray(skip, skip + length);
+  const skip = from === 0 ? offset : (offset - first) % payloadBytes;
+  return concatEntryBytes(blocks).subarray(skip, skip + length);
 }
 
 /** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
 export function markItemsTruncated(block: Uint8Array, record: number, partition: number, seq: number): void {
-  const head = readBlockHeader(block);
-  assert(head.record === record && head.piece === 0, 'the first block of a record names its entries');
-  readBlockItems(block, head).forEach((item, index) => {
-    const from = itemAt(index) + 2;
-    if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | flagCut;
+  const header = readBlockHeader(block);
+  assert(header.record === record && header.piece === 0, 'the first block of a record names its entries');
+  readBlockItems(block, header).forEach((item, index) => {
+    const from = itemOffset(index) + 2;
+    if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | truncatedFlag;
   });
-  setHead(block, head);
+  writeHeader(block, header);
 }
 
 /** Concatenates the entry bytes of the blocks. */
-function bytesOf(blocks: readonly Uint8Array[]): Uint8Array {
+function concatEntryBytes(blocks: readonly Uint8Array[]): Uint8Array {
   const parts = blocks.map((block) =>
     block.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(block, 14)),
   );

@@ -8,59 +8,59 @@ const frameBytes = 4_096 + 24;
 /** Estimated WAL growth per commit besides blocks, for occasional pages of the small tables. */
 const commitOverheadBytes = frameBytes;
 /** Multiple of its target size to which the WAL may grow while the reader thread is behind. */
-const walOverrun = 8;
+const maxWalFactor = 8;
 /** Number of consecutive incomplete checkpoints that indicates a long-running reader. */
-const heldUpTimes = 8;
+const blockedThreshold = 8;
 
 export class LogCheckpoints {
   /** Estimated growth of the WAL since it was last reset. */
   private walBytes = 0;
-  private isMoving = false;
+  private isRunning = false;
   /** Whether the checkpoint must be finished before the next commit. */
-  isToFinish = false;
+  mustFinish = false;
   /** Number of incomplete checkpoints since the WAL was last reset. */
-  private unfinished = 0;
+  private incompleteCount = 0;
 
-  /** @param move - Starts a background checkpoint, whose completion must be reported with {@link moved}. */
+  /** @param startCheckpoint - Starts a background checkpoint, whose completion must be reported with {@link onBackgroundDone}. */
   constructor(
-    private readonly walBytesWanted: number,
-    private readonly move: () => void,
+    private readonly targetWalBytes: number,
+    private readonly startCheckpoint: () => void,
   ) {}
 
   /** Records that a commit has written `blocks` blocks, and starts a checkpoint if one is due. */
-  wrote(blocks: number): void {
+  onCommit(blocks: number): void {
     this.walBytes += blocks * frameBytes + commitOverheadBytes;
-    if (this.walBytes <= this.walBytesWanted || this.isToFinish) return;
-    if (this.walBytes > this.walBytesWanted * walOverrun) {
+    if (this.walBytes <= this.targetWalBytes || this.mustFinish) return;
+    if (this.walBytes > this.targetWalBytes * maxWalFactor) {
       // The reader thread is not keeping up. Delay a commit rather than fill the disk.
-      this.isToFinish = true;
-    } else if (!this.isMoving) {
-      this.isMoving = true;
-      this.move();
+      this.mustFinish = true;
+    } else if (!this.isRunning) {
+      this.isRunning = true;
+      this.startCheckpoint();
     }
   }
 
   /** Handles a full disk by requesting a complete checkpoint, after which the WAL's space can be reused. */
   onDiskFull(): void {
-    this.isToFinish = true;
+    this.mustFinish = true;
   }
 
-  moved(): void {
-    this.isMoving = false;
-    this.isToFinish = true;
+  onBackgroundDone(): void {
+    this.isRunning = false;
+    this.mustFinish = true;
   }
 
   /**
-   * Records the end of a checkpoint. `isAll` is false if the WAL was not reset, for example due to a reader.
+   * Records the end of a checkpoint. `isComplete` is false if the WAL was not reset, for example due to a reader.
    */
-  finished(isAll: boolean): void {
-    this.isToFinish = false;
-    this.walBytes = isAll ? 0 : this.walBytesWanted / 2;
-    this.unfinished = isAll ? 0 : this.unfinished + 1;
+  onFinished(isComplete: boolean): void {
+    this.mustFinish = false;
+    this.walBytes = isComplete ? 0 : this.targetWalBytes / 2;
+    this.incompleteCount = isComplete ? 0 : this.incompleteCount + 1;
   }
 
   /** Whether the WAL keeps growing because a reader holds an old snapshot. */
-  get isHeldUp(): boolean {
-    return this.unfinished >= heldUpTimes;
+  get isBlocked(): boolean {
+    return this.incompleteCount >= blockedThreshold;
   }
 }

@@ -42,8 +42,8 @@ export type StoreColumns = [...StoreFields, number];
 export type ReplicaColumns = [...ReplicaFields, number];
 export type PeerColumns = [...PeerFields, number];
 
-function proved(fine: boolean, name: string, what: string): void {
-  if (!fine) throw new DataLossError(`${name}: the row of ${what} is damaged`);
+function assertIntact(isIntact: boolean, name: string, subject: string): void {
+  if (!isIntact) throw new DataLossError(`${name}: the row of ${subject} is damaged`);
 }
 
 function storeChecksum([storeId, clusterId, bootCount, leaseMs, clean, version, ring]: StoreFields): number {
@@ -59,9 +59,9 @@ export function encodeStoreRow(row: StoreRow): StoreColumns {
 
 /** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
 export function decodeStoreRow(columns: StoreColumns, name: string): StoreRow {
-  const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, sum] = columns;
+  const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
-  proved(sum === storeChecksum(fields), name, 'the store');
+  assertIntact(storedChecksum === storeChecksum(fields), name, 'the store');
   return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
 }
 
@@ -87,8 +87,8 @@ export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
 /** Verifies and decodes a replica row. `name` is the file name for errors. @throws DataLossError */
 export function decodeReplicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
   const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
-  const [commitSeq, snapshotNumber, firstRecord, lostLog, acks, sum] = rest;
-  proved(sum === fieldsChecksum(columns.slice(0, -1)), name, `partition ${partition}`);
+  const [commitSeq, snapshotNumber, firstRecord, lostLog, acks, storedChecksum] = rest;
+  assertIntact(storedChecksum === fieldsChecksum(columns.slice(0, -1)), name, `partition ${partition}`);
   return {
     partition,
     promisedEpoch,
@@ -108,7 +108,10 @@ export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): 
 }
 
 /** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws DataLossError */
-export function decodePeerBootRow([id, storeId, bootCount, runId, sum]: PeerColumns, name: string): PeerBoot {
-  proved(sum === fieldsChecksum([id, storeId, bootCount, runId]), name, `worker ${id}`);
+export function decodePeerBootRow(
+  [id, storeId, bootCount, runId, storedChecksum]: PeerColumns,
+  name: string,
+): PeerBoot {
+  assertIntact(storedChecksum === fieldsChecksum([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };
 }

@@ -17,7 +17,7 @@ import type { ReplicaRow } from './log-columns.js';
 import type { EntryIndex } from './entry-index.js';
 
 export interface LogReplica extends ReplicaRow {
-  places: EntryIndex;
+  index: EntryIndex;
 }
 
 /** The changes that a transaction can make. All are rolled back if it does not commit. */
@@ -26,15 +26,15 @@ export interface LogTransaction {
   create(partition: number): LogReplica;
   change(replica: LogReplica, fields: Partial<ReplicaRow>): void;
   append(replica: LogReplica, entries: readonly Entry[]): void;
-  cutAfter(replica: LogReplica, seq: number): void;
+  truncateAfter(replica: LogReplica, seq: number): void;
   trimThrough(replica: LogReplica, seq: number): void;
   /** Removes all entries. The next entry will be `afterSeq + 1`. */
-  empty(replica: LogReplica, afterSeq: number): void;
+  reset(replica: LogReplica, afterSeq: number): void;
   erase(replica: LogReplica): void;
-  keepRing(version: number, bytes: Uint8Array): void;
-  keepLease(leaseMs: number): void;
-  keepPeerRun(run: PeerBoot): void;
-  keepHome(home: string): void;
+  saveRing(version: number, bytes: Uint8Array): void;
+  saveLeaseDuration(leaseMs: number): void;
+  savePeerBoot(run: PeerBoot): void;
+  saveDeploymentId(deploymentId: string): void;
 }
 
 type CommandOf<T extends LogCommand['type']> = Extract<LogCommand, { type: T }>;
@@ -44,9 +44,9 @@ const done: LogResult = { status: 'done' };
  * Maximum number of acknowledgements recorded per partition, for past and present voters. The latest are
  * kept.
  */
-const acksMax = 32;
+const maxAcks = 32;
 
-function refused(reason: string): LogResult {
+function rejected(reason: string): LogResult {
   return { status: 'refused', reason };
 }
 
@@ -67,23 +67,23 @@ export function executeLogCommand(command: LogCommand, log: LogTransaction): Log
     case 'loseLog':
       return loseLog(command, log);
     case 'ring':
-      log.keepRing(command.version, command.bytes);
+      log.saveRing(command.version, command.bytes);
       return done;
     case 'peerRun':
-      log.keepPeerRun(command.run);
+      log.savePeerBoot(command.run);
       return done;
     case 'lease':
-      log.keepLease(command.leaseMs);
+      log.saveLeaseDuration(command.leaseMs);
       return done;
     case 'home':
-      log.keepHome(command.home);
+      log.saveDeploymentId(command.home);
       return done;
     default:
       return unreachable(command);
   }
 }
 
-function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
+function isBelowPromise(replica: LogReplica | undefined, epoch: number): boolean {
   return replica !== undefined && epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise');
 }
 
@@ -91,7 +91,7 @@ function belowPromise(replica: LogReplica | undefined, epoch: number): boolean {
  * Returns whether the entries continue contiguously from `lastSeq`. With `contiguous-prefix` disabled for
  * mutation testing, gaps are accepted but overlaps are not.
  */
-function follows(lastSeq: number, entries: readonly Entry[]): boolean {
+function isContiguous(lastSeq: number, entries: readonly Entry[]): boolean {
   let previous = lastSeq;
   for (const { seq } of entries) {
     if (seq <= previous || (seq > previous + 1 && isRuleEnabled('contiguous-prefix'))) return false;
@@ -102,7 +102,7 @@ function follows(lastSeq: number, entries: readonly Entry[]): boolean {
 
 function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction): LogResult {
   const found = log.replica(partition);
-  if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
+  if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
   const replica = found ?? log.create(partition);
   if (epoch > replica.promisedEpoch) log.change(replica, { promisedEpoch: epoch });
   return done;
@@ -110,12 +110,12 @@ function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction
 
 function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTransaction): LogResult {
   const replica = log.replica(partition);
-  if (replica === undefined) return refused('no such replica');
-  if (belowPromise(replica, epoch)) return refused(`promised ${replica.promisedEpoch}`);
+  if (replica === undefined) return rejected('no such replica');
+  if (isBelowPromise(replica, epoch)) return rejected(`promised ${replica.promisedEpoch}`);
   if (epoch !== replica.syncedEpoch && isRuleEnabled('append-needs-synced-epoch')) {
-    return refused(`synced in ${replica.syncedEpoch}`);
+    return rejected(`synced in ${replica.syncedEpoch}`);
   }
-  if (!follows(replica.places.lastSeq, entries)) return refused(`log ends at ${replica.places.lastSeq}`);
+  if (!isContiguous(replica.index.lastSeq, entries)) return rejected(`log ends at ${replica.index.lastSeq}`);
   log.append(replica, entries);
   return done;
 }
@@ -123,24 +123,24 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
 function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   const { partition, epoch, cutTo, snapshot: copy, entries } = command;
   const found = log.replica(partition);
-  if (belowPromise(found, epoch)) return refused(`promised ${found?.promisedEpoch ?? 0}`);
+  if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
   const start = copy === null ? cutTo : copy.atSeq;
   if (found !== undefined && epoch <= found.syncedEpoch && isRuleEnabled('no-truncation-in-synced-epoch')) {
     // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
-    const cutsNothing = copy !== null && start + entries.length >= found.places.lastSeq;
-    if (epoch < found.syncedEpoch || !cutsNothing) return refused(`synced in ${found.syncedEpoch}`);
+    const truncatesNothing = copy !== null && start + entries.length >= found.index.lastSeq;
+    if (epoch < found.syncedEpoch || !truncatesNothing) return rejected(`synced in ${found.syncedEpoch}`);
   }
-  if (!follows(start, entries)) return refused('entries do not follow');
+  if (!isContiguous(start, entries)) return rejected('entries do not follow');
   if (copy === null) {
-    const lastSeq = found?.places.lastSeq ?? 0;
-    if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return refused(`log ends at ${lastSeq}`);
-    if (cutTo < (found?.baseSeq ?? 0)) return refused(`log begins after ${found?.baseSeq ?? 0}`);
+    const lastSeq = found?.index.lastSeq ?? 0;
+    if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return rejected(`log ends at ${lastSeq}`);
+    if (cutTo < (found?.baseSeq ?? 0)) return rejected(`log begins after ${found?.baseSeq ?? 0}`);
   }
   const replica = found ?? log.create(partition);
   if (copy === null) {
-    log.cutAfter(replica, cutTo);
+    log.truncateAfter(replica, cutTo);
   } else {
-    log.empty(replica, copy.atSeq);
+    log.reset(replica, copy.atSeq);
     const commitSeq = Math.max(replica.commitSeq, copy.atSeq);
     log.change(replica, { snapshotNumber: copy.number, commitSeq });
   }
@@ -167,20 +167,20 @@ function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogResult {
 }
 
 function mergeAcks(
-  held: readonly AcknowledgedPosition[],
+  existing: readonly AcknowledgedPosition[],
   added: readonly AcknowledgedPosition[],
 ): AcknowledgedPosition[] {
-  const byStore = new Map(held.map((ack) => [localStoreKey(ack), ack]));
+  const byStore = new Map(existing.map((ack) => [localStoreKey(ack), ack]));
   for (const ack of added) byStore.set(localStoreKey(ack), ack);
   const all = [...byStore.values()];
-  if (all.length <= acksMax) return all;
-  return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
+  if (all.length <= maxAcks) return all;
+  return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, maxAcks);
 }
 
 function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction): LogResult {
   const replica = log.replica(partition);
   if (replica === undefined) return done;
-  const through = Math.min(throughSeq, replica.places.lastSeq);
+  const through = Math.min(throughSeq, replica.index.lastSeq);
   if (through > replica.baseSeq) log.trimThrough(replica, through);
   return done;
 }
@@ -189,7 +189,7 @@ function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransac
   const replica = log.replica(partition);
   if (replica === undefined) return done;
   if (replica.promisedEpoch > recordEpoch && isRuleEnabled('delete-at-promise')) {
-    return refused(`promised ${replica.promisedEpoch}`);
+    return rejected(`promised ${replica.promisedEpoch}`);
   }
   clear(replica, log);
   if (!isRuleEnabled('promise-survives-delete')) log.erase(replica);
@@ -206,7 +206,7 @@ function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogR
 
 /** Removes a replica's entries and resets its state, except for its promise. */
 function clear(replica: LogReplica, log: LogTransaction): void {
-  log.empty(replica, 0);
+  log.reset(replica, 0);
   log.change(replica, {
     syncedEpoch: 0,
     epochStarts: [],

@@ -49,7 +49,7 @@ export interface LogFileOptions {
   /** Whether to verify the checksum of every entry on opening. Defaults to false. */
   verify?: boolean | 'afterUncleanEnd';
   /** Maximum file size in pages, for tests of a full disk. */
-  pagesMax?: number;
+  maxPages?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
@@ -68,7 +68,7 @@ export interface LogSummary {
 /** How long a checkpoint waits for another reader of the file. */
 const readerWaitMs = 200;
 /** Maximum number of entries located for one read. */
-const readEntriesMax = 1_024;
+const maxReadEntries = 1_024;
 
 export class LogFile {
   readonly database: Database.Database;
@@ -89,7 +89,7 @@ export class LogFile {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
       rejectObsoleteLog(this.database);
-      configureLog(this.database, options.pagesMax);
+      configureLog(this.database, options.maxPages);
       const { migrations = logMigrations } = options;
       migrate(this.database, applicationIds.log, migrations);
       this.tables = new LogTables(this.database, migrations);
@@ -98,7 +98,7 @@ export class LogFile {
       refreshView(this.database, currentEntriesView);
       this.state = new LogState(this.tables, store, this.tables.ownership.owner());
       const verify = options.verify === true || (options.verify === 'afterUncleanEnd' && !store.endedCleanly);
-      this.corruptSeqs = this.state.load(verify ? isSound : null);
+      this.corruptSeqs = this.state.load(verify ? isValidEntry : null);
     } catch (error) {
       opened?.close();
       throw toOpenError('the log', error);
@@ -111,8 +111,8 @@ export class LogFile {
       if (found.clusterId !== clusterId) {
         throw new ForeignStoreError(`the log is of cluster ${found.clusterId}, not of ${clusterId}`);
       }
-      const folder = path.dirname(this.database.name);
-      if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), folder);
+      const directory = path.dirname(this.database.name);
+      if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), directory);
       return found;
     }
     const row: StoreRow = {
@@ -149,8 +149,8 @@ export class LogFile {
   }
 
   /** Number of slots in use: those of records with at least one live entry. */
-  get keptSlots(): number {
-    return this.state.keptSlots;
+  get usedSlots(): number {
+    return this.state.usedSlots;
   }
 
   /** Returns the number of blocks written since the last call. */
@@ -175,7 +175,7 @@ export class LogFile {
    * provisional.
    */
   stage(commands: readonly LogCommand[]): { results: LogResult[]; rows: LogRows } {
-    return this.begin(() => commands.map((command) => executeLogCommand(command, this.state)));
+    return this.stageChanges(() => commands.map((command) => executeLogCommand(command, this.state)));
   }
 
   /**
@@ -197,11 +197,11 @@ export class LogFile {
     assert(this.staged, 'what is settled was staged');
     this.staged = false;
     if (outcome !== 'done') {
-      this.state.revert();
+      this.state.rollBack();
       return false;
     }
     if (this.state.changed) this.commitCount += 1;
-    this.state.keep();
+    this.state.commit();
     return true;
   }
 
@@ -210,26 +210,26 @@ export class LogFile {
    *
    * @throws StorageError, even for a full disk, because a boot that is not recorded must not respond.
    */
-  startRun({ worker, runId } = { worker: '', runId: '' }): void {
+  recordBoot({ worker, runId } = { worker: '', runId: '' }): void {
     const bootCount = this.store.bootCount + 1;
     this.change((state) => {
       state.changeStore({ bootCount, endedCleanly: false });
       if (state.ownership.worker !== worker) state.changeOwner({ worker });
-      state.keepRun({ bootCount, runId, startPosition: state.position });
+      state.saveBoot({ bootCount, runId, startPosition: state.position });
     });
   }
 
   /** Records a clean shutdown. This must be the last write of a boot. */
-  endRun(): void {
+  recordCleanShutdown(): void {
     this.change((state) => state.changeStore({ endedCleanly: true }));
   }
 
   private change(work: (state: LogState) => void): void {
-    const { rows } = this.begin(() => work(this.state));
+    const { rows } = this.stageChanges(() => work(this.state));
     if (!this.settle(this.write(rows))) throw new StorageError('no room on the disk for the log');
   }
 
-  private begin<T>(work: () => T): { results: T; rows: LogRows } {
+  private stageChanges<T>(work: () => T): { results: T; rows: LogRows } {
     assert(!this.failed, 'a log that failed is not used again');
     assert(!this.staged, 'a log runs one transaction at a time');
     try {
@@ -244,24 +244,24 @@ export class LogFile {
   }
 
   /**
-   * Returns the records of up to `countMax` entries starting at `fromSeq`, or none if it is not in the log.
+   * Returns the records of up to `maxCount` entries starting at `fromSeq`, or none if it is not in the log.
    */
-  locate(partition: number, fromSeq: number, countMax: number): RecordLocation[] {
+  locate(partition: number, fromSeq: number, maxCount: number): RecordLocation[] {
     assert(!this.staged, 'a log is asked what it holds between two transactions');
     const replica = this.state.replica(partition);
     if (replica === undefined || fromSeq <= replica.baseSeq) return [];
-    return this.state.locate(replica, fromSeq, countMax);
+    return this.state.locate(replica, fromSeq, maxCount);
   }
 
   /**
-   * Returns entries starting at `fromSeq`, up to `bytesMax` bytes, but at least one if it exists.
+   * Returns entries starting at `fromSeq`, up to `maxBytes` bytes, but at least one if it exists.
    *
    * @throws StorageError
    */
-  read(partition: number, fromSeq: number, bytesMax: number): Entry[] {
+  read(partition: number, fromSeq: number, maxBytes: number): Entry[] {
     try {
-      const places = this.locate(partition, fromSeq, readEntriesMax);
-      return this.recordReader.read(partition, fromSeq, places, bytesMax);
+      const locations = this.locate(partition, fromSeq, maxReadEntries);
+      return this.recordReader.read(partition, fromSeq, locations, maxBytes);
     } catch (error) {
       throw toStorageError('reading the log', error);
     }
@@ -269,7 +269,7 @@ export class LogFile {
 
   summaries(): LogSummary[] {
     return this.state.all().map((replica) => {
-      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, places } = replica;
+      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index: places } = replica;
       return { partition, syncedEpoch, baseSeq, lastSeq: places.lastSeq, commitSeq, snapshotNumber, lostLog };
     });
   }
@@ -287,8 +287,8 @@ export class LogFile {
       const { lostLog, acks } = replica;
       // After the log was lost, the rows left in the table correspond to no log position.
       const [appliedSeq, leftSeq] = lostLog ? [0, applied(partition)] : [applied(partition), 0];
-      const { lastSeq } = replica.places;
-      const tail = this.readTo(partition, appliedSeq + 1, lastSeq);
+      const { lastSeq } = replica.index;
+      const tail = this.readRange(partition, appliedSeq + 1, lastSeq);
       return {
         partition,
         promisedEpoch,
@@ -302,22 +302,22 @@ export class LogFile {
         tail,
         lostLog,
         leftSeq,
-        logBytes: lastSeq > baseSeq ? (this.state.bytesFound.get(partition) ?? 0) : 0,
+        logBytes: lastSeq > baseSeq ? (this.state.loadedBytes.get(partition) ?? 0) : 0,
         acks,
       };
     });
-    const { home } = this.state.ownership;
-    const runs = this.tables.ownership.runs();
-    return { storeId, bootCount, leaseMs, ring, home, runs, peerRuns: this.tables.peerRuns(), replicas };
+    const { deploymentId: home } = this.state.ownership;
+    const runs = this.tables.ownership.boots();
+    return { storeId, bootCount, leaseMs, ring, home, runs, peerRuns: this.tables.peerBoots(), replicas };
   }
 
-  private readTo(partition: number, fromSeq: number, lastSeq: number): Entry[] {
+  private readRange(partition: number, fromSeq: number, lastSeq: number): Entry[] {
     const entries: Entry[] = [];
     for (let seq = fromSeq; seq <= lastSeq;) {
-      const some = this.read(partition, seq, Number.MAX_SAFE_INTEGER);
-      if (some.length === 0) break;
-      for (const entry of some) entries.push(entry);
-      seq += some.length;
+      const batch = this.read(partition, seq, Number.MAX_SAFE_INTEGER);
+      if (batch.length === 0) break;
+      for (const entry of batch) entries.push(entry);
+      seq += batch.length;
     }
     return entries;
   }
@@ -345,18 +345,18 @@ export class LogFile {
  * syncs explicitly (`log-sync.ts`). Automatic checkpoints are disabled, so that the file's owner can run them
  * outside the commit path.
  */
-export function configureLog(database: Database.Database, pagesMax?: number): void {
+export function configureLog(database: Database.Database, maxPages?: number): void {
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
   database.pragma('wal_autocheckpoint = 0');
   setWalSizeLimit(database);
   database.pragma('cache_size = -4096');
-  if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
+  if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
 }
 
 /** Checkpoints the entire WAL into the database file. @throws FileLockedError if another process is reading it. */
 export function checkpointAll(database: Database.Database): void {
-  if (!moveAll(database)) throw new FileLockedError(`another process reads ${database.name}`);
+  if (!runTruncatingCheckpoint(database)) throw new FileLockedError(`another process reads ${database.name}`);
 }
 
 /**
@@ -371,26 +371,26 @@ export function syncAll(database: Database.Database): void {
 export function truncateWal(database: Database.Database): boolean {
   const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
   database.pragma(`busy_timeout = ${readerWaitMs}`);
-  const isEmptied = couldMoveAll(database);
+  const isTruncated = tryCheckpoint(database);
   database.pragma(`busy_timeout = ${timeoutMs}`);
-  return isEmptied;
+  return isTruncated;
 }
 
-function couldMoveAll(database: Database.Database): boolean {
+function tryCheckpoint(database: Database.Database): boolean {
   try {
-    return moveAll(database);
+    return runTruncatingCheckpoint(database);
   } catch (error) {
     if (isDiskFullError(error) || isLockError(error)) return false;
     throw error;
   }
 }
 
-function moveAll(database: Database.Database): boolean {
+function runTruncatingCheckpoint(database: Database.Database): boolean {
   const [outcome] = database.pragma('wal_checkpoint(TRUNCATE)') as { busy: number }[];
   return outcome?.busy === 0;
 }
 
-function isSound(bytes: Uint8Array, epoch: number, seq: number): boolean {
+function isValidEntry(bytes: Uint8Array, epoch: number, seq: number): boolean {
   try {
     const entry = parseEntry(bytes, checksum);
     return entry.epoch === epoch && entry.seq === seq;

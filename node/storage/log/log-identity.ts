@@ -9,7 +9,7 @@ export interface OwnerRow {
   /** '' until a worker has claimed the store. */
   worker: string;
   /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
-  home: string;
+  deploymentId: string;
   /** Number of transactions that changed a promise or a synced epoch. It is part of the store's position. */
   changes: number;
 }
@@ -20,8 +20,8 @@ export type BootColumns = [bootCount: number, runId: string, startPosition: numb
 /** Number of latest boots that a store retains. */
 export const maxRecordedBoots = 64;
 
-export function encodeOwnerRow({ worker, home, changes }: OwnerRow): OwnerColumns {
-  return [worker, home, changes, fieldsChecksum([worker, home, changes])];
+export function encodeOwnerRow({ worker, deploymentId, changes }: OwnerRow): OwnerColumns {
+  return [worker, deploymentId, changes, fieldsChecksum([worker, deploymentId, changes])];
 }
 
 export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): BootColumns {
@@ -30,53 +30,54 @@ export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): 
 
 export class LogIdentity {
   private readonly ownerStatement;
-  private readonly runStatement;
-  private readonly forgetRunStatement;
+  private readonly bootStatement;
+  private readonly pruneBootsStatement;
 
   constructor(private readonly database: Database.Database) {
     this.ownerStatement = database.prepare<OwnerColumns>(
       'INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)',
     );
-    this.runStatement = database.prepare<BootColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)');
-    this.forgetRunStatement = database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?');
+    this.bootStatement = database.prepare<BootColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)');
+    this.pruneBootsStatement = database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?');
   }
 
   /** Writes the rows that are not null. Must be called inside a transaction. */
-  write(owner: OwnerColumns | null, run: BootColumns | null): void {
+  write(owner: OwnerColumns | null, boot: BootColumns | null): void {
     if (owner !== null) this.ownerStatement.run(...owner);
-    if (run === null) return;
-    this.runStatement.run(...run);
-    this.forgetRunStatement.run(run[0] - maxRecordedBoots);
+    if (boot === null) return;
+    this.bootStatement.run(...boot);
+    this.pruneBootsStatement.run(boot[0] - maxRecordedBoots);
   }
 
   /** Returns the owner row. @throws DataLossError if it is corrupt. */
   owner(): OwnerRow {
     const sql = 'SELECT worker, home, changes, checksum FROM owner';
     const found = this.database.prepare<[], OwnerColumns>(sql).raw().get();
-    if (found === undefined) return { worker: '', home: '', changes: 0 };
-    const [worker, home, changes, checksum] = found;
-    if (checksum !== fieldsChecksum([worker, home, changes])) {
+    if (found === undefined) return { worker: '', deploymentId: '', changes: 0 };
+    const [worker, deploymentId, changes, checksum] = found;
+    if (checksum !== fieldsChecksum([worker, deploymentId, changes])) {
       throw new DataLossError(`${this.database.name}: the row of the owner is damaged`);
     }
-    return { worker, home, changes };
+    return { worker, deploymentId, changes };
   }
 
   /** Returns the recorded boots, oldest first. Corrupt rows are omitted. */
-  runs(): BootRecord[] {
+  boots(): BootRecord[] {
     const rows = this.database.prepare<[], BootColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
     return rows
       .filter(
-        ([bootCount, runId, startPosition, sum]) => sum === fieldsChecksum([bootCount, runId, startPosition]),
+        ([bootCount, runId, startPosition, storedChecksum]) =>
+          storedChecksum === fieldsChecksum([bootCount, runId, startPosition]),
       )
       .map(([bootCount, runId, startPosition]) => ({ bootCount, runId, startPosition }));
   }
 }
 
 /** @throws ForeignStoreError if another worker owns the store */
-export function assertOwnedByWorker(worker: string, owner: OwnerRow, folder: string): void {
+export function assertOwnedByWorker(worker: string, owner: OwnerRow, directory: string): void {
   if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStoreError(
-    `${folder} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
+    `${directory} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
       'give each worker its own folder or volume back, then start it again',
   );
 }

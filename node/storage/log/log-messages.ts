@@ -19,8 +19,8 @@ export type LogWriterRequest =
 
 export type LogWriterReply =
   | { type: 'committed'; outcome: 'done' | 'full' | 'locked'; ms: number }
-  /** `isAll` is true if the entire WAL was checkpointed, so that it is reset. */
-  | { type: 'checkpointed'; isAll: boolean };
+  /** `isComplete` is true if the entire WAL was checkpointed, so that it is reset. */
+  | { type: 'checkpointed'; isComplete: boolean };
 
 export type LogReaderRequest =
   | {
@@ -28,8 +28,8 @@ export type LogReaderRequest =
       id: number;
       partition: number;
       fromSeq: number;
-      places: RecordLocation[];
-      bytesMax: number;
+      locations: RecordLocation[];
+      maxBytes: number;
     }
   /** Checkpoints as much of the WAL as possible without blocking commits. */
   | { type: 'checkpoint' };

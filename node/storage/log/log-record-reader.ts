@@ -14,9 +14,9 @@ import {
 import { missingSlot, type RecordLocation } from './log-slots.js';
 import { StorageError } from '../storage-error.js';
 
-interface FoundRecord {
-  place: RecordLocation;
-  head: BlockHeader;
+interface LoadedRecord {
+  location: RecordLocation;
+  header: BlockHeader;
   items: BlockItem[];
   /** The blocks read so far, by piece index. */
   blocks: Map<number, Uint8Array>;
@@ -30,54 +30,56 @@ export class LogRecordReader {
   }
 
   /**
-   * Returns a partition's entries starting at `fromSeq` from the records in `places`: up to `bytesMax` bytes,
+   * Returns a partition's entries starting at `fromSeq` from the records in `locations`: up to `maxBytes` bytes,
    * but at least one entry. Stops early at a record that has been overwritten.
    *
    * @throws StorageError if an entry is corrupt.
    */
-  read(partition: number, fromSeq: number, places: readonly RecordLocation[], bytesMax: number): Entry[] {
+  read(partition: number, fromSeq: number, locations: readonly RecordLocation[], maxBytes: number): Entry[] {
     const entries: Entry[] = [];
     let byteCount = 0;
-    for (const place of places) {
-      const record = this.find(place);
+    for (const location of locations) {
+      const record = this.find(location);
       if (record === null) break;
       for (const item of record.items) {
-        const { partition: owner, seq, isCut, length } = item;
+        const { partition: owner, seq, isTruncated: isCut, length } = item;
         const expected = fromSeq + entries.length;
         if (owner !== partition || seq !== expected || isCut) continue;
         byteCount += length;
-        if (byteCount > bytesMax && entries.length > 0) return entries;
-        const bytes = this.bytesOf(record, item);
+        if (byteCount > maxBytes && entries.length > 0) return entries;
+        const bytes = this.copyEntryBytes(record, item);
         if (bytes === null) return entries;
-        entries.push(soundEntry(partition, seq, bytes));
+        entries.push(parseLogEntry(partition, seq, bytes));
       }
     }
     return entries;
   }
 
   /** Reads a record's first block. Returns null if it has been overwritten in the meantime. */
-  private find(place: RecordLocation): FoundRecord | null {
-    const found = this.block(place, 0);
+  private find(location: RecordLocation): LoadedRecord | null {
+    const found = this.block(location, 0);
     if (found === null) return null;
-    const { block, head } = found;
-    return { place, head, items: readBlockItems(block, head), blocks: new Map([[0, block]]) };
+    const { block, header } = found;
+    return { location, header, items: readBlockItems(block, header), blocks: new Map([[0, block]]) };
   }
 
   private block(
     { record, slots }: RecordLocation,
     piece: number,
-  ): { block: Uint8Array; head: BlockHeader } | null {
+  ): { block: Uint8Array; header: BlockHeader } | null {
     const block = this.statement.get(slots[piece] ?? missingSlot);
-    const head = block === undefined ? null : soundHead(block, record);
-    return block === undefined || head?.record !== record || head.piece !== piece ? null : { block, head };
+    const header = block === undefined ? null : parseHeader(block, record);
+    return block === undefined || header?.record !== record || header.piece !== piece
+      ? null
+      : { block, header };
   }
 
   /**
    * Returns a copy of an entry's bytes, since a view would retain entire blocks, or null if a piece is gone.
    */
-  private bytesOf({ place, head, blocks }: FoundRecord, item: BlockItem): Uint8Array | null {
-    const bytes = readEntryBytes(head, item, (piece) => {
-      const block = blocks.get(piece) ?? this.block(place, piece)?.block ?? null;
+  private copyEntryBytes({ location, header, blocks }: LoadedRecord, item: BlockItem): Uint8Array | null {
+    const bytes = readEntryBytes(header, item, (piece) => {
+      const block = blocks.get(piece) ?? this.block(location, piece)?.block ?? null;
       if (block !== null) blocks.set(piece, block);
       return block;
     });
@@ -85,7 +87,7 @@ export class LogRecordReader {
   }
 }
 
-function soundHead(block: Uint8Array, record: number): BlockHeader {
+function parseHeader(block: Uint8Array, record: number): BlockHeader {
   try {
     return readBlockHeader(block);
   } catch (error) {
@@ -93,7 +95,7 @@ function soundHead(block: Uint8Array, record: number): BlockHeader {
   }
 }
 
-function soundEntry(partition: number, seq: number, bytes: Uint8Array): Entry {
+function parseLogEntry(partition: number, seq: number, bytes: Uint8Array): Entry {
   const where = `entry ${seq} of partition ${partition}`;
   try {
     const entry = parseEntry(bytes, checksum);

@@ -20,22 +20,30 @@ export interface LogRows {
   /** Blocks in write order. A slot may occur more than once. */
   slots: SlotRow[];
   /** Partitions whose replica rows are deleted, before `replicas` is written. */
-  gone: number[];
+  deletedPartitions: number[];
   replicas: ReplicaColumns[];
-  peerRuns: PeerColumns[];
+  peerBoots: PeerColumns[];
   store: StoreColumns | null;
   owner: OwnerColumns | null;
   /** The boot to record, if the worker is starting. */
-  run: BootColumns | null;
+  boot: BootColumns | null;
 }
 
 export function emptyLogRows(): LogRows {
-  const lists = { slots: [], gone: [], replicas: [], peerRuns: [] };
-  return { dataFormat: oldestFormat, ...lists, store: null, owner: null, run: null };
+  const lists = { slots: [], deletedPartitions: [], replicas: [], peerBoots: [] };
+  return { dataFormat: oldestFormat, ...lists, store: null, owner: null, boot: null };
 }
 
 /** Returns whether there is nothing to write. */
-export function isEmpty({ slots, gone, replicas, peerRuns, store, owner, run }: LogRows): boolean {
-  const rows = slots.length + gone.length + replicas.length + peerRuns.length;
-  return rows === 0 && store === null && owner === null && run === null;
+export function isEmpty({
+  slots,
+  deletedPartitions,
+  replicas,
+  peerBoots,
+  store,
+  owner,
+  boot,
+}: LogRows): boolean {
+  const rows = slots.length + deletedPartitions.length + replicas.length + peerBoots.length;
+  return rows === 0 && store === null && owner === null && boot === null;
 }

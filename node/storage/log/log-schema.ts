@@ -7,20 +7,20 @@ import { blockBytes, blockFormat, blockHeaderBytes, itemBytes } from './log-bloc
 import type { Migration, SqlView } from '../schema-migration.js';
 
 /**
- * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `at`. Each byte
+ * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `offset`. Each byte
  * is converted by finding its position in a blob of all 256 values.
  */
-function numberAt(blob: string, at: string | number, bytes: number): string {
+function numberAt(blob: string, offset: string | number, bytes: number): string {
   const parts = Array.from({ length: bytes }, (_, index) => {
-    const byte = `(instr((SELECT bytes FROM byte_values), substr(${blob}, ${at} + ${index}, 1)) - 1)`;
+    const byte = `(instr((SELECT bytes FROM byte_values), substr(${blob}, ${offset} + ${index}, 1)) - 1)`;
     return `(${byte} << ${8 * (bytes - 1 - index)})`;
   });
   return `(${parts.join(' + ')})`;
 }
 
 /** Returns SQL that decodes one byte of an entry. */
-function byteAt(at: number): string {
-  return `(instr((SELECT bytes FROM byte_values), substr(entry, ${at}, 1)) - 1)`;
+function byteAt(offset: number): string {
+  return `(instr((SELECT bytes FROM byte_values), substr(entry, ${offset}, 1)) - 1)`;
 }
 
 const allBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0')).join('');
@@ -45,10 +45,10 @@ function itemField(offset: number): string {
   return `(${blockBytes + 1 + offset} - (item + 1) * ${itemBytes})`;
 }
 
-const itemBytesText = numberAt('block', itemField(3), 4);
+const entryLengthSql = numberAt('block', itemField(3), 4);
 
 /** SQL for an entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
-const inPieces = `substr(whole, at - ${blockHeaderBytes}, ${itemBytesText})`;
+const multiBlockEntrySql = `substr(whole, at - ${blockHeaderBytes}, ${entryLengthSql})`;
 
 const entriesViewSql = `CREATE VIEW entries AS
 WITH RECURSIVE byte_values(bytes) AS MATERIALIZED (VALUES (x'${allBytes}')),
@@ -61,7 +61,7 @@ records AS MATERIALIZED (
 items AS (
   SELECT block, record, pieces, items, 0 AS item, ${blockHeaderBytes + 1} AS at FROM records WHERE items > 0
   UNION ALL
-  SELECT block, record, pieces, items, item + 1, at + ${itemBytesText}
+  SELECT block, record, pieces, items, item + 1, at + ${entryLengthSql}
   FROM items WHERE item + 1 < items
 ),
 wholes AS MATERIALIZED (
@@ -74,7 +74,7 @@ placed AS (
   SELECT items.record, ${numberAt('block', itemField(0), 2)} AS partition,
     ${numberAt('block', itemField(2), 1)} AS flags,
     ${numberAt('block', itemField(7), 7)} AS epoch, ${numberAt('block', itemField(14), 7)} AS seq,
-    CASE pieces WHEN 1 THEN substr(block, at, ${itemBytesText}) ELSE ${inPieces} END AS entry
+    CASE pieces WHEN 1 THEN substr(block, at, ${entryLengthSql}) ELSE ${multiBlockEntrySql} END AS entry
   FROM items LEFT JOIN wholes ON wholes.record = items.record
 ),
 parts AS (

@@ -42,7 +42,7 @@ export interface SlotStore {
   save(row: SlotRow): void;
 }
 
-interface NewestRecord {
+interface LatestRecord {
   record: number;
   items: number;
 }
@@ -53,7 +53,7 @@ interface OpenBlock {
   /** Whether entries were added since the block was last written. */
   isChanged: boolean;
   /** Whether the block existed before the current transaction. */
-  isOlder: boolean;
+  isPreexisting: boolean;
 }
 
 export class LogSlots {
@@ -68,24 +68,24 @@ export class LogSlots {
   /**
    * The multi-block record being built by the current transaction. While it is set, there is no open block.
    */
-  private run: { number: number; record: LogRecord } | null = null;
-  private readonly runBuilder = new MultiBlockRecordBuilder();
+  private multiBlock: { number: number; record: LogRecord } | null = null;
+  private readonly multiBlockBuilder = new MultiBlockRecordBuilder();
   /** Undo state of the current transaction: the records it started and the free slots it took. */
-  private readonly begun: number[] = [];
-  private readonly taken: number[] = [];
+  private readonly startedRecords: number[] = [];
+  private readonly takenSlots: number[] = [];
   private slotCountBefore = 0;
   private grownRecord: { record: LogRecord; live: number } | null = null;
-  /** The latest committed record and its entry count. `newestWritten` includes the current transaction. */
-  private newest: NewestRecord = { record: 0, items: 0 };
-  private newestWritten = this.newest;
+  /** The latest committed record and its entry count. `latestWritten` includes the current transaction. */
+  private latest: LatestRecord = { record: 0, items: 0 };
+  private latestWritten = this.latest;
 
   constructor(private readonly store: SlotStore) {}
 
   /** Registers a record found in the file, with its number of live entries. Call it only while opening. */
-  found(record: number, slots: number[], live: number): void {
+  registerRecord(record: number, slots: number[], live: number): void {
     if (live > 0) this.records.set(record, { slots, live });
     else this.reclaim(slots);
-    this.seen(record);
+    this.registerNumber(record);
     for (const slot of slots) this.slotCount = Math.max(this.slotCount, slot);
     this.slotCountBefore = this.slotCount;
   }
@@ -95,13 +95,13 @@ export class LogSlots {
   }
 
   /** Registers a record number that is or was in use. Call it only while opening. */
-  seen(record: number): void {
+  registerNumber(record: number): void {
     this.nextRecord = Math.max(this.nextRecord, record + 1);
   }
 
   /** Registers the first block of a record in the file, whether live or not. Call it only while opening. */
-  foundBlock(record: number, items: number): void {
-    if (record > this.newest.record) this.newest = this.newestWritten = { record, items };
+  registerBlock(record: number, items: number): void {
+    if (record > this.latest.record) this.latest = this.latestWritten = { record, items };
   }
 
   /**
@@ -109,14 +109,14 @@ export class LogSlots {
    * decreases, because the latest block is only overwritten by a later one.
    */
   get position(): number {
-    return this.newest.record * itemsBound + this.newest.items;
+    return this.latest.record * itemsBound + this.latest.items;
   }
 
   get freeCount(): number {
     return this.free.length;
   }
 
-  get keptCount(): number {
+  get usedCount(): number {
     return this.slotCount - this.free.length;
   }
 
@@ -127,10 +127,10 @@ export class LogSlots {
     return written;
   }
 
-  place(record: number): RecordLocation {
-    const found = this.records.get(record);
-    assert(found !== undefined, 'an entry that counts is in a record', { record });
-    return { record, slots: found.slots };
+  locate(record: number): RecordLocation {
+    const registerRecord = this.records.get(record);
+    assert(registerRecord !== undefined, 'an entry that counts is in a record', { record });
+    return { record, slots: registerRecord.slots };
   }
 
   /**
@@ -138,50 +138,50 @@ export class LogSlots {
    * those of all earlier entries.
    */
   get next(): number {
-    return this.run?.number ?? this.open?.record ?? this.nextRecord;
+    return this.multiBlock?.number ?? this.open?.record ?? this.nextRecord;
   }
 
   /** Adds an entry and returns its record number. It reaches the file only after {@link write}. */
   add(partition: number, entry: Entry): number {
-    if (this.run !== null && !this.runBuilder.fits(entry)) this.endRun();
-    if (this.run !== null || isLargeEntry(entry)) return this.addToRun(partition, entry);
+    if (this.multiBlock !== null && !this.multiBlockBuilder.fits(entry)) this.finishMultiBlock();
+    if (this.multiBlock !== null || isLargeEntry(entry)) return this.addToMultiBlock(partition, entry);
     if (this.open === null || !this.builder.fits(entry)) {
       this.close();
-      this.begin();
+      this.startBlock();
     }
     const { open } = this;
     assert(open !== null, 'a block was opened');
     const record = this.records.get(open.record);
     assert(record !== undefined, 'the open block is of a record that is kept');
-    if (open.isOlder) this.grownRecord ??= { record, live: record.live };
+    if (open.isPreexisting) this.grownRecord ??= { record, live: record.live };
     this.builder.add(partition, entry);
     open.isChanged = true;
     record.live += 1;
     return open.record;
   }
 
-  private addToRun(partition: number, entry: Entry): number {
-    this.run ??= this.beginRun();
-    this.runBuilder.add(partition, entry);
-    this.run.record.live += 1;
-    return this.run.number;
+  private addToMultiBlock(partition: number, entry: Entry): number {
+    this.multiBlock ??= this.startMultiBlock();
+    this.multiBlockBuilder.add(partition, entry);
+    this.multiBlock.record.live += 1;
+    return this.multiBlock.number;
   }
 
-  private beginRun(): { number: number; record: LogRecord } {
+  private startMultiBlock(): { number: number; record: LogRecord } {
     this.close();
-    const number = this.takeNumber();
+    const number = this.allocateNumber();
     const record: LogRecord = { slots: [], live: 0 };
     this.records.set(number, record);
     return { number, record };
   }
 
-  private endRun(): void {
-    if (this.run === null) return;
-    const { number, record } = this.run;
-    this.run = null;
-    this.newestWritten = { record: number, items: this.runBuilder.count };
-    for (const block of this.runBuilder.seal(number)) {
-      const slot = this.takeSlot();
+  private finishMultiBlock(): void {
+    if (this.multiBlock === null) return;
+    const { number, record } = this.multiBlock;
+    this.multiBlock = null;
+    this.latestWritten = { record: number, items: this.multiBlockBuilder.count };
+    for (const block of this.multiBlockBuilder.seal(number)) {
+      const slot = this.allocateSlot();
       record.slots.push(slot);
       this.save(slot, block);
     }
@@ -193,25 +193,25 @@ export class LogSlots {
     this.open = null;
   }
 
-  private begin(): void {
-    const record = this.takeNumber();
-    const slot = this.takeSlot();
+  private startBlock(): void {
+    const record = this.allocateNumber();
+    const slot = this.allocateSlot();
     this.builder.clear();
     this.records.set(record, { slots: [slot], live: 0 });
-    this.open = { record, slot, isChanged: false, isOlder: false };
+    this.open = { record, slot, isChanged: false, isPreexisting: false };
   }
 
-  private takeNumber(): number {
+  private allocateNumber(): number {
     const record = this.nextRecord;
     this.nextRecord += 1;
-    this.begun.push(record);
+    this.startedRecords.push(record);
     return record;
   }
 
-  private takeSlot(): number {
+  private allocateSlot(): number {
     const slot = this.free.pop();
     if (slot !== undefined) {
-      this.taken.push(slot);
+      this.takenSlots.push(slot);
       return slot;
     }
     this.slotCount += 1;
@@ -219,10 +219,10 @@ export class LogSlots {
   }
 
   /** Flags the partition's entries after `seq`, which are in `records`, as truncated in the file. */
-  cut(records: readonly number[], partition: number, seq: number): void {
+  truncate(records: readonly number[], partition: number, seq: number): void {
     this.close();
     for (const record of new Set(records)) {
-      const [slot = 0] = this.place(record).slots;
+      const [slot = 0] = this.locate(record).slots;
       const block = this.store.block(slot);
       assert(block !== undefined, 'a record that is kept is in the file');
       markItemsTruncated(block, record, partition, seq);
@@ -249,9 +249,9 @@ export class LogSlots {
 
   /** Adds the pending blocks to the transaction. Call it before committing. */
   write(): void {
-    this.endRun();
+    this.finishMultiBlock();
     if (this.open?.isChanged !== true) return;
-    this.newestWritten = { record: this.open.record, items: this.builder.count };
+    this.latestWritten = { record: this.open.record, items: this.builder.count };
     this.save(this.open.slot, this.builder.seal(this.open.record));
     this.open.isChanged = false;
   }
@@ -262,27 +262,27 @@ export class LogSlots {
   }
 
   /** Makes the changes permanent after the transaction has committed. */
-  keep(): void {
-    this.newest = this.newestWritten;
+  commit(): void {
+    this.latest = this.latestWritten;
     this.builder.recycle();
-    this.begun.length = 0;
-    this.taken.length = 0;
+    this.startedRecords.length = 0;
+    this.takenSlots.length = 0;
     this.grownRecord = null;
     this.slotCountBefore = this.slotCount;
-    if (this.open !== null) this.open.isOlder = true;
+    if (this.open !== null) this.open.isPreexisting = true;
   }
 
   /**
    * Rolls back a transaction that did not commit. The open block is closed with the content that the file
    * has.
    */
-  revert(): void {
-    this.newestWritten = this.newest;
-    for (const record of this.begun) this.records.delete(record);
-    this.reclaim(this.taken.reverse());
+  rollBack(): void {
+    this.latestWritten = this.latest;
+    for (const record of this.startedRecords) this.records.delete(record);
+    this.reclaim(this.takenSlots.reverse());
     this.slotCount = this.slotCountBefore;
     if (this.grownRecord !== null) this.grownRecord.record.live = this.grownRecord.live;
     this.open = null;
-    this.keep();
+    this.commit();
   }
 }

@@ -1,6 +1,6 @@
 /**
  * In-memory state of the log file: the replicas, the index of their entries, and the store row. A transaction
- * changes this state first and collects the rows to write. Call `keep` once they are written, or `revert` if
+ * changes this state first and collects the rows to write. Call `commit` once they are written, or `rollBack` if
  * the write failed.
  */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -26,9 +26,9 @@ import { DataLossError } from '../storage-error.js';
 /**
  * Maximum number of entries released per transaction. Releasing a long log at once would block other work.
  */
-const releasedMax = 20_000;
+const maxReleasedEntries = 20_000;
 /** A gap between two entries that is longer than this can only be corruption. */
-const gapMax = 1_000_000;
+const maxGap = 1_000_000;
 
 export type RecordValidator = (entry: Uint8Array, epoch: number, seq: number) => boolean;
 
@@ -36,18 +36,18 @@ export class LogState implements LogTransaction {
   /** Whether the current transaction has changed anything. */
   changed = false;
   /** Size of each partition's entries when the file was opened. */
-  readonly bytesFound = new Map<number, number>();
+  readonly loadedBytes = new Map<number, number>();
   private readonly replicas = new Map<number, LogReplica>();
   private readonly slots: LogSlots;
   /** Rows to be written by the current transaction. */
   private rows: LogRows = emptyLogRows();
   private storeChanged = false;
   private ownerBefore: OwnerRow | null = null;
-  private positionKept = 0;
+  private durablePosition = 0;
   /** Original state of the replicas that the current transaction has changed. */
   private readonly saved = new Map<LogReplica, LogReplica>();
   private undo: (() => void)[] = [];
-  private afterwards: (() => readonly number[])[] = [];
+  private pendingReleases: (() => readonly number[])[] = [];
   /** Queue of the record numbers of dead entries, with one occurrence per entry, oldest first. */
   private readonly toRelease: (readonly number[])[] = [];
 
@@ -75,7 +75,7 @@ export class LogState implements LogTransaction {
    * promise or a synced epoch, and never decreases, so a stale copy of the file has a lower one.
    */
   get position(): number {
-    return this.positionKept;
+    return this.durablePosition;
   }
 
   /** Number of slots that new blocks can overwrite. */
@@ -83,8 +83,8 @@ export class LogState implements LogTransaction {
     return this.slots.freeCount;
   }
 
-  get keptSlots(): number {
-    return this.slots.keptCount;
+  get usedSlots(): number {
+    return this.slots.usedCount;
   }
 
   /** Returns the number of blocks written since the last call, including those of failed transactions. */
@@ -102,19 +102,19 @@ export class LogState implements LogTransaction {
 
   /**
    * Loads the state from the file. Returns the highest corrupt position of each partition that has an entry
-   * which is out of sequence or rejected by `isSound`.
+   * which is out of sequence or rejected by `isValid`.
    *
    * @throws DataLossError if lost entries cannot be attributed to a partition.
    */
-  load(isSound: RecordValidator | null): Map<number, number> {
+  load(isValid: RecordValidator | null): Map<number, number> {
     for (const row of this.tables.replicas()) {
-      this.replicas.set(row.partition, { ...row, places: new EntryIndex(row.baseSeq) });
-      this.slots.seen(row.firstRecord - 1);
+      this.replicas.set(row.partition, { ...row, index: new EntryIndex(row.baseSeq) });
+      this.slots.registerNumber(row.firstRecord - 1);
     }
     const corruptSeqs = new Map<number, number>();
     const records = [...this.findRecords()].sort(([a], [b]) => a - b);
-    for (const [record, pieces] of records) this.loadRecord(record, pieces, isSound, corruptSeqs);
-    this.positionKept = this.slots.position + this.ownerRow.changes;
+    for (const [record, pieces] of records) this.loadRecord(record, pieces, isValid, corruptSeqs);
+    this.durablePosition = this.slots.position + this.ownerRow.changes;
     return corruptSeqs;
   }
 
@@ -129,15 +129,16 @@ export class LogState implements LogTransaction {
       // Slots are numbered consecutively. A corrupt number would cause another slot to be overwritten.
       if (slot !== slotsBefore + 1) throw new DataLossError(`slot ${slotsBefore + 1} of the log is missing`);
       slotsBefore = slot;
-      const head = readBlockHeader(block);
-      const { record, piece, pieces } = head;
-      if (piece === 0) this.slots.foundBlock(record, head.items);
+      const header = readBlockHeader(block);
+      const { record, piece, pieces } = header;
+      if (piece === 0) this.slots.registerBlock(record, header.items);
       if (records.get(record)?.[piece] !== undefined)
         throw new DataLossError(`two blocks of the log are piece ${piece} of record ${record}`);
       const isNeeded =
-        pieces > 1 || readBlockItems(block, head).some((item) => this.owner(record, item) !== null);
+        pieces > 1 ||
+        readBlockItems(block, header).some((item) => this.findLiveReplica(record, item) !== null);
       if (!isNeeded) {
-        this.slots.found(record, [slot], 0);
+        this.slots.registerRecord(record, [slot], 0);
       } else if (piece === 0) {
         records.set(record, [slot, ...(records.get(record)?.slice(1) ?? [])]);
       } else {
@@ -150,7 +151,10 @@ export class LogState implements LogTransaction {
   }
 
   /** Returns the replica whose log contains the entry, or null if the entry is dead. */
-  private owner(record: number, { partition, isCut, seq }: BlockItem): LogReplica | null {
+  private findLiveReplica(
+    record: number,
+    { partition, isTruncated: isCut, seq }: BlockItem,
+  ): LogReplica | null {
     const replica = this.replicas.get(partition);
     if (replica === undefined || isCut) return null;
     return record >= replica.firstRecord && seq > replica.baseSeq ? replica : null;
@@ -159,38 +163,38 @@ export class LogState implements LogTransaction {
   private loadRecord(
     record: number,
     pieces: readonly (number | undefined)[],
-    isSound: RecordValidator | null,
+    isValid: RecordValidator | null,
     corruptSeqs: Map<number, number>,
   ): void {
     const slots = Array.from(pieces, (slot) => slot ?? missingSlot);
     // Some pieces of a dead record may already have been overwritten.
-    if (pieces[0] === undefined) return this.slots.found(record, slots, 0);
+    if (pieces[0] === undefined) return this.slots.registerRecord(record, slots, 0);
     const blocks = slots.map((slot) => this.tables.block(slot) ?? null);
     const first = blocks[0] ?? new Uint8Array(0);
-    const head = readBlockHeader(first);
-    if (head.record !== record || head.piece !== 0)
+    const header = readBlockHeader(first);
+    if (header.record !== record || header.piece !== 0)
       throw new DataLossError(`record ${record} of the log is in another's place`);
     let live = 0;
-    for (const item of readBlockItems(first, head)) {
-      const replica = this.owner(record, item);
+    for (const item of readBlockItems(first, header)) {
+      const replica = this.findLiveReplica(record, item);
       if (replica === null) continue;
       const { partition, epoch, seq, length } = item;
-      const markCorrupt = (newest: number) =>
-        corruptSeqs.set(partition, Math.max(corruptSeqs.get(partition) ?? 0, newest));
-      this.bytesFound.set(partition, (this.bytesFound.get(partition) ?? 0) + length);
-      const found = place(replica.places, record, seq);
+      const markCorrupt = (corruptSeq: number) =>
+        corruptSeqs.set(partition, Math.max(corruptSeqs.get(partition) ?? 0, corruptSeq));
+      this.loadedBytes.set(partition, (this.loadedBytes.get(partition) ?? 0) + length);
+      const found = indexEntry(replica.index, record, seq);
       if (found !== 'nowhere') live += 1;
-      if (found !== 'next') markCorrupt(Math.max(seq, replica.places.lastSeq));
+      if (found !== 'next') markCorrupt(Math.max(seq, replica.index.lastSeq));
       // A missing piece affects only the entries that are stored in it.
-      const bytes = readEntryBytes(head, item, (piece) => blocks[piece] ?? null);
-      if (bytes === null || isSound?.(bytes, epoch, seq) === false) markCorrupt(seq);
+      const bytes = readEntryBytes(header, item, (piece) => blocks[piece] ?? null);
+      if (bytes === null || isValid?.(bytes, epoch, seq) === false) markCorrupt(seq);
     }
-    this.slots.found(record, slots, live);
+    this.slots.registerRecord(record, slots, live);
   }
 
-  /** Returns the records of up to `countMax` entries of a replica, starting at `fromSeq`. */
-  locate({ places }: LogReplica, fromSeq: number, countMax: number): RecordLocation[] {
-    return [...new Set(places.from(fromSeq, countMax))].map((record) => this.slots.place(record));
+  /** Returns the records of up to `maxCount` entries of a replica, starting at `fromSeq`. */
+  locate({ index }: LogReplica, fromSeq: number, maxCount: number): RecordLocation[] {
+    return [...new Set(index.lookup(fromSeq, maxCount))].map((record) => this.slots.locate(record));
   }
 
   create(partition: number): LogReplica {
@@ -205,7 +209,7 @@ export class LogState implements LogTransaction {
       firstRecord: this.slots.next,
       lostLog: false,
       acks: [],
-      places: new EntryIndex(0),
+      index: new EntryIndex(0),
     };
     this.replicas.set(partition, replica);
     this.undo.push(() => this.replicas.delete(partition));
@@ -229,46 +233,46 @@ export class LogState implements LogTransaction {
 
   append(replica: LogReplica, entries: readonly Entry[]): void {
     if (entries.length === 0) return;
-    const { places, partition } = replica;
-    const lastSeq = places.lastSeq;
-    this.undo.push(() => places.cutAfter(lastSeq));
+    const { index, partition } = replica;
+    const lastSeq = index.lastSeq;
+    this.undo.push(() => index.truncateAfter(lastSeq));
     this.rows.dataFormat = Math.max(this.rows.dataFormat, highestEntryFormat(entries));
     for (const entry of entries) {
       const record = this.slots.add(partition, entry);
-      if (entry.seq > places.lastSeq + 1) places.skipTo(entry.seq - 1);
-      places.push(record);
+      if (entry.seq > index.lastSeq + 1) index.skipTo(entry.seq - 1);
+      index.push(record);
     }
     this.changed = true;
   }
 
-  cutAfter({ partition, places }: LogReplica, seq: number): void {
-    const lastSeq = places.lastSeq;
-    const records = places.cutAfter(seq);
+  truncateAfter({ partition, index }: LogReplica, seq: number): void {
+    const lastSeq = index.lastSeq;
+    const records = index.truncateAfter(seq);
     if (records.length === 0) return;
     this.undo.push(() => {
-      for (const record of records) places.push(record);
-      places.skipTo(lastSeq);
+      for (const record of records) index.push(record);
+      index.skipTo(lastSeq);
     });
-    this.slots.cut(records, partition, seq);
-    this.afterwards.push(() => records);
+    this.slots.truncate(records, partition, seq);
+    this.pendingReleases.push(() => records);
     this.changed = true;
   }
 
   trimThrough(replica: LogReplica, seq: number): void {
-    const { places } = replica;
-    this.change(replica, { baseSeq: seq, firstRecord: places.from(seq + 1, 1)[0] ?? this.slots.next });
-    this.afterwards.push(() => places.forgetThrough(seq));
+    const { index } = replica;
+    this.change(replica, { baseSeq: seq, firstRecord: index.lookup(seq + 1, 1)[0] ?? this.slots.next });
+    this.pendingReleases.push(() => index.removeThrough(seq));
   }
 
-  empty(replica: LogReplica, afterSeq: number): void {
-    const old = replica.places;
+  reset(replica: LogReplica, afterSeq: number): void {
+    const old = replica.index;
     this.save(replica);
     // Positions may restart, so only the record number distinguishes new entries from old ones.
     this.slots.close();
-    replica.places = new EntryIndex(afterSeq);
+    replica.index = new EntryIndex(afterSeq);
     replica.baseSeq = afterSeq;
     replica.firstRecord = this.slots.next;
-    this.afterwards.push(() => old.forgetThrough(old.lastSeq));
+    this.pendingReleases.push(() => old.removeThrough(old.lastSeq));
   }
 
   erase(replica: LogReplica): void {
@@ -276,10 +280,10 @@ export class LogState implements LogTransaction {
     this.save(replica);
     this.replicas.delete(partition);
     this.undo.push(() => this.replicas.set(partition, replica));
-    this.rows.gone.push(partition);
+    this.rows.deletedPartitions.push(partition);
   }
 
-  keepRing(version: number, bytes: Uint8Array): void {
+  saveRing(version: number, bytes: Uint8Array): void {
     // Copy the bytes, which may be a view into another buffer. They are rewritten with every change of the
     // row.
     if (version <= this.storeRow.ringVersion) return;
@@ -290,18 +294,18 @@ export class LogState implements LogTransaction {
   /**
    * Persists the lease duration. It always writes, because it also probes whether the disk accepts writes.
    */
-  keepLease(leaseMs: number): void {
+  saveLeaseDuration(leaseMs: number): void {
     if (leaseMs > this.storeRow.leaseMs) this.changeStore({ leaseMs });
     else this.changeOwner({});
   }
 
-  keepPeerRun(run: PeerBoot): void {
-    this.rows.peerRuns.push(encodePeerBootRow(run));
+  savePeerBoot(boot: PeerBoot): void {
+    this.rows.peerBoots.push(encodePeerBootRow(boot));
     this.changed = true;
   }
 
-  keepHome(home: string): void {
-    if (home !== this.ownerRow.home) this.changeOwner({ home });
+  saveDeploymentId(deploymentId: string): void {
+    if (deploymentId !== this.ownerRow.deploymentId) this.changeOwner({ deploymentId });
   }
 
   changeOwner(fields: Partial<OwnerRow>): void {
@@ -310,8 +314,8 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  keepRun(run: BootRecord): void {
-    this.rows.run = encodeBootRow(run);
+  saveBoot(boot: BootRecord): void {
+    this.rows.boot = encodeBootRow(boot);
     this.changed = true;
   }
 
@@ -323,7 +327,7 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  /** Returns the rows that the transaction has changed. Write them, then call `keep` or `revert`. */
+  /** Returns the rows that the transaction has changed. Write them, then call `commit` or `rollBack`. */
   finish(): LogRows {
     this.slots.write();
     for (const replica of this.saved.keys()) {
@@ -335,39 +339,39 @@ export class LogState implements LogTransaction {
     return this.rows;
   }
 
-  keep(): void {
-    const { afterwards } = this;
-    this.slots.keep();
-    this.positionKept = this.slots.position + this.ownerRow.changes;
-    this.settle();
-    for (const records of afterwards) this.toRelease.push(records());
+  commit(): void {
+    const { pendingReleases } = this;
+    this.slots.commit();
+    this.durablePosition = this.slots.position + this.ownerRow.changes;
+    this.resetTransaction();
+    for (const records of pendingReleases) this.toRelease.push(records());
     this.releaseSome();
   }
 
   private releaseSome(): void {
-    let left = releasedMax;
-    while (left > 0) {
+    let remaining = maxReleasedEntries;
+    while (remaining > 0) {
       const records = this.toRelease.shift();
       if (records === undefined) return;
-      this.slots.release(records.length > left ? records.slice(0, left) : records);
-      if (records.length > left) this.toRelease.unshift(records.slice(left));
-      left -= records.length;
+      this.slots.release(records.length > remaining ? records.slice(0, remaining) : records);
+      if (records.length > remaining) this.toRelease.unshift(records.slice(remaining));
+      remaining -= records.length;
     }
   }
 
-  revert(): void {
+  rollBack(): void {
     for (const run of this.undo.reverse()) run();
     this.ownerRow = this.ownerBefore ?? this.ownerRow;
     for (const [replica, before] of this.saved) Object.assign(replica, before);
-    this.slots.revert();
-    this.settle();
+    this.slots.rollBack();
+    this.resetTransaction();
   }
 
-  private settle(): void {
+  private resetTransaction(): void {
     this.rows = emptyLogRows();
     this.saved.clear();
     this.undo = [];
-    this.afterwards = [];
+    this.pendingReleases = [];
     this.storeChanged = false;
     this.ownerBefore = null;
     this.changed = false;
@@ -378,10 +382,10 @@ export class LogState implements LogTransaction {
  * Adds a loaded entry to the index. Returns `next` if it is in sequence, `later` if it follows a gap, and
  * `nowhere` if it cannot be indexed. With `contiguous-prefix` disabled, a gap is not treated as corruption.
  */
-function place(places: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
-  const expected = places.lastSeq + 1;
-  if (seq < expected || seq - expected > gapMax) return 'nowhere';
-  if (seq > expected) places.skipTo(seq - 1);
-  places.push(record);
+function indexEntry(index: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
+  const expected = index.lastSeq + 1;
+  if (seq < expected || seq - expected > maxGap) return 'nowhere';
+  if (seq > expected) index.skipTo(seq - 1);
+  index.push(record);
   return seq === expected || !isRuleEnabled('contiguous-prefix') ? 'next' : 'later';
 }

@@ -19,7 +19,7 @@ export class LogSync {
   }
 
   /** Makes all committed transactions durable. @throws The file system's error if the disk fails. */
-  run(): void {
+  sync(): void {
     if (this.database.memory) return;
     this.file ??= openWal(this.database);
     fdatasyncSync(this.file);
@@ -44,12 +44,12 @@ export function syncWal(database: Database.Database): void {
 function openWal(database: Database.Database): number {
   // If the log is a symbolic link, SQLite puts the WAL next to the link's target.
   const name = `${realpathSync(database.name)}-wal`;
-  const folder = openSync(path.dirname(name), 'r');
+  const directory = openSync(path.dirname(name), 'r');
   try {
     // Sync the directory, because the WAL file may be new.
-    fsyncSync(folder);
+    fsyncSync(directory);
   } finally {
-    closeSync(folder);
+    closeSync(directory);
   }
   return openSync(name, 'r+');
 }

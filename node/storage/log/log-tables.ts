@@ -21,16 +21,16 @@ import { migrateForDataFormat } from '../schema-migration.js';
 import { isDiskFullError, toStorageError } from '../storage-error.js';
 
 export class LogTables {
-  private readonly begin;
-  private readonly end;
-  private readonly abort;
-  private readonly writeStatement;
+  private readonly beginStatement;
+  private readonly commitStatement;
+  private readonly rollbackStatement;
+  private readonly insertStatement;
   private readonly overwriteStatement;
   private readonly blockStatement;
   private readonly replicaStatement;
-  private readonly forgetReplicaStatement;
+  private readonly deleteReplicaStatement;
   private readonly peerStatement;
-  private readonly forgetPeerStatement;
+  private readonly prunePeersStatement;
   private readonly storeStatement;
   private readonly sync;
   readonly ownership: LogIdentity;
@@ -41,10 +41,10 @@ export class LogTables {
   ) {
     this.sync = new LogSync(database);
     this.ownership = new LogIdentity(database);
-    this.begin = database.prepare('BEGIN IMMEDIATE');
-    this.end = database.prepare('COMMIT');
-    this.abort = database.prepare('ROLLBACK');
-    this.writeStatement = database.prepare<[number, Uint8Array]>('INSERT INTO log VALUES (?, ?)');
+    this.beginStatement = database.prepare('BEGIN IMMEDIATE');
+    this.commitStatement = database.prepare('COMMIT');
+    this.rollbackStatement = database.prepare('ROLLBACK');
+    this.insertStatement = database.prepare<[number, Uint8Array]>('INSERT INTO log VALUES (?, ?)');
     this.overwriteStatement = database.prepare<[Uint8Array, number]>(
       'UPDATE log SET block = ? WHERE slot = ?',
     );
@@ -54,11 +54,11 @@ export class LogTables {
     this.replicaStatement = database.prepare<ReplicaColumns>(
       'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
     );
-    this.forgetReplicaStatement = database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?');
+    this.deleteReplicaStatement = database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?');
     this.peerStatement = database.prepare<PeerColumns>(
       'INSERT OR REPLACE INTO peer_runs VALUES (?, ?, ?, ?, ?)',
     );
-    this.forgetPeerStatement = database.prepare<[string, string, number]>(
+    this.prunePeersStatement = database.prepare<[string, string, number]>(
       `DELETE FROM peer_runs WHERE id = ? AND rowid NOT IN
         (SELECT rowid FROM peer_runs WHERE id = ? ORDER BY rowid DESC LIMIT ?)`,
     );
@@ -77,10 +77,10 @@ export class LogTables {
   commit(rows: LogRows): 'done' | 'full' {
     if (isEmpty(rows)) return 'done';
     try {
-      this.begin.run();
+      this.beginStatement.run();
       this.write(rows);
-      this.end.run();
-      this.sync.run();
+      this.commitStatement.run();
+      this.sync.sync();
       return 'done';
     } catch (error) {
       this.rollBack();
@@ -90,18 +90,18 @@ export class LogTables {
   }
 
   private write(rows: LogRows): void {
-    const { dataFormat, slots, gone, replicas, peerRuns, store, owner, run } = rows;
+    const { dataFormat, slots, deletedPartitions: gone, replicas, peerBoots, store, owner, boot: run } = rows;
     migrateForDataFormat(dataFormat, this.database, this.migrations);
     for (const { slot, isNew, block } of slots) {
-      if (isNew) this.writeStatement.run(slot, block);
+      if (isNew) this.insertStatement.run(slot, block);
       else this.overwrite(slot, block);
     }
-    for (const partition of gone) this.forgetReplicaStatement.run(partition);
+    for (const partition of gone) this.deleteReplicaStatement.run(partition);
     for (const columns of replicas) this.replicaStatement.run(...columns);
-    for (const columns of peerRuns) {
+    for (const columns of peerBoots) {
       const [id] = columns;
       this.peerStatement.run(...columns);
-      this.forgetPeerStatement.run(id, id, maxTrackedLocalStores);
+      this.prunePeersStatement.run(id, id, maxTrackedLocalStores);
     }
     if (store !== null) this.storeStatement.run(...store);
     this.ownership.write(owner, run);
@@ -114,7 +114,7 @@ export class LogTables {
 
   private rollBack(): void {
     try {
-      if (this.database.inTransaction) this.abort.run();
+      if (this.database.inTransaction) this.rollbackStatement.run();
     } catch (error) {
       throw toStorageError('rollback', error);
     }
@@ -137,7 +137,7 @@ export class LogTables {
       .iterate();
   }
 
-  /** Returns all replica rows. Like `store` and `peerRuns`, it throws `DataLossError` for a corrupt row. */
+  /** Returns all replica rows. Like `store` and `peerBoots`, it throws `DataLossError` for a corrupt row. */
   replicas(): ReplicaRow[] {
     const rows = this.database.prepare<[], ReplicaColumns>('SELECT * FROM replicas ORDER BY partition').raw();
     return rows.all().map((columns) => decodeReplicaRow(columns, this.database.name));
@@ -150,7 +150,7 @@ export class LogTables {
     return columns === undefined ? null : decodeStoreRow(columns, this.database.name);
   }
 
-  peerRuns(): PeerBoot[] {
+  peerBoots(): PeerBoot[] {
     const rows = this.database.prepare<[], PeerColumns>('SELECT * FROM peer_runs ORDER BY rowid').raw();
     return rows.all().map((columns) => decodePeerBootRow(columns, this.database.name));
   }

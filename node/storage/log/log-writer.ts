@@ -31,7 +31,7 @@ const tables = new LogTables(database);
 const clock = new ThreadClock();
 
 function handle(request: LogWriterRequest): LogWriterReply {
-  if (request.type === 'finishCheckpoint') return { type: 'checkpointed', isAll: finishCheckpoint() };
+  if (request.type === 'finishCheckpoint') return { type: 'checkpointed', isComplete: finishCheckpoint() };
   const startedAt = clock.now();
   const outcome = commit(request.rows);
   return { type: 'committed', outcome, ms: clock.since(startedAt) };
@@ -49,9 +49,9 @@ function commit(rows: LogRows): 'done' | 'full' | 'locked' {
 /** Returns whether the entire WAL was checkpointed. SQLite then resets it, unless a reader prevents that. */
 function finishCheckpoint(): boolean {
   try {
-    const [moved] = database.pragma('wal_checkpoint(PASSIVE)') as CheckpointRow[];
+    const [result] = database.pragma('wal_checkpoint(PASSIVE)') as CheckpointRow[];
     // If another connection is checkpointing, SQLite reports only `busy`.
-    return moved?.busy === 0 && moved.log === moved.checkpointed;
+    return result?.busy === 0 && result.log === result.checkpointed;
   } catch (error) {
     // If the disk is full, the frames stay in the WAL and are read from there.
     if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('checkpoint', error);

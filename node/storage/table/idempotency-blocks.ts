@@ -26,8 +26,8 @@ type BlockFields = [
 ];
 
 /** Limits of a block. A snapshot transfer sends complete blocks, so each must fit into a peer message. */
-const repliesPerBlock = 1_000;
-const resultBytesPerBlock = 1024 * 1024;
+const maxRecordsPerBlock = 1_000;
+const maxResultBytesPerBlock = 1024 * 1024;
 
 /** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
 export function hashRecordId(recordId: string): number {
@@ -35,8 +35,8 @@ export function hashRecordId(recordId: string): number {
 }
 
 /** The checksum includes the partition and position, so that a misplaced block is detected. */
-function checksumOf(partition: number, lastSeq: number, replies: string): number {
-  return crc32(replies, crc32(`${partition} ${lastSeq}`));
+function blockChecksum(partition: number, lastSeq: number, records: string): number {
+  return crc32(records, crc32(`${partition} ${lastSeq}`));
 }
 
 /**
@@ -47,21 +47,21 @@ function checksumOf(partition: number, lastSeq: number, replies: string): number
 export function parseBlock(
   partition: number,
   lastSeq: number,
-  replies: string,
+  records: string,
   checksum: number,
 ): IdempotencyRow[] {
-  if (!isValidBlock(partition, lastSeq, replies, checksum))
+  if (!isValidBlock(partition, lastSeq, records, checksum))
     throw new StorageError(`remembered replies of partition ${partition} are damaged in the table`);
-  return (JSON.parse(replies) as BlockFields[]).map(
+  return (JSON.parse(records) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
-      const reply = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
-      return result === undefined ? reply : { ...reply, result };
+      const record = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
+      return result === undefined ? record : { ...record, result };
     },
   );
 }
 
-export function isValidBlock(partition: number, lastSeq: number, replies: string, checksum: number): boolean {
-  return checksumOf(partition, lastSeq, replies) === checksum;
+export function isValidBlock(partition: number, lastSeq: number, records: string, checksum: number): boolean {
+  return blockChecksum(partition, lastSeq, records) === checksum;
 }
 
 /** Adds and deletes blocks of idempotency records. */
@@ -88,13 +88,13 @@ export class IdempotencyBlocks {
   }
 
   /** Adds records, which must be in log order and newer than all existing ones. */
-  add(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
+  add(partition: number, slot: number, records: readonly IdempotencyRow[]): void {
     let block: IdempotencyRow[] = [];
     let resultBytes = 0;
-    for (const reply of replies) {
-      block.push(reply);
-      resultBytes += reply.result?.length ?? 0;
-      if (block.length < repliesPerBlock && resultBytes < resultBytesPerBlock) continue;
+    for (const record of records) {
+      block.push(record);
+      resultBytes += record.result?.length ?? 0;
+      if (block.length < maxRecordsPerBlock && resultBytes < maxResultBytesPerBlock) continue;
       this.addBlock(partition, slot, block);
       block = [];
       resultBytes = 0;
@@ -102,20 +102,20 @@ export class IdempotencyBlocks {
     this.addBlock(partition, slot, block);
   }
 
-  private addBlock(partition: number, slot: number, replies: readonly IdempotencyRow[]): void {
-    const last = replies.at(-1);
+  private addBlock(partition: number, slot: number, records: readonly IdempotencyRow[]): void {
+    const last = records.at(-1);
     if (last === undefined) return;
-    const hashes = new Int32Array(replies.length);
-    const fields = replies.map((reply, at): BlockFields => {
-      hashes[at] = hashRecordId(reply.idempotencyKey);
-      const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = reply;
+    const hashes = new Int32Array(records.length);
+    const fields = records.map((record, at): BlockFields => {
+      hashes[at] = hashRecordId(record.idempotencyKey);
+      const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = record;
       const fixed = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime] as const;
       return result === undefined ? [...fixed] : [...fixed, result];
     });
     const text = JSON.stringify(fields);
-    const checksum = checksumOf(partition, last.seq, text);
+    const checksum = blockChecksum(partition, last.seq, text);
     const hashBytes = new Uint8Array(hashes.buffer);
-    this.insert.run(slot, last.seq, last.logTime, replies.length, hashBytes, text, checksum);
+    this.insert.run(slot, last.seq, last.logTime, records.length, hashBytes, text, checksum);
   }
 
   /**
@@ -128,21 +128,21 @@ export class IdempotencyBlocks {
   prune(
     slot: number,
     count: number,
-    isDue: (logTime: number, left: number) => boolean,
+    isDue: (logTime: number, remaining: number) => boolean,
   ): { count: number; oldest: number } {
-    let left = count;
+    let remaining = count;
     for (;;) {
       const block = this.oldest.get(slot);
-      if (block === undefined) return { count: left, oldest: Number.POSITIVE_INFINITY };
-      const [id, logTime, replies] = block;
-      if (!isDue(logTime, left - replies + 1)) return { count: left, oldest: logTime };
+      if (block === undefined) return { count: remaining, oldest: Number.POSITIVE_INFINITY };
+      const [id, logTime, records] = block;
+      if (!isDue(logTime, remaining - records + 1)) return { count: remaining, oldest: logTime };
       this.remove.run(id);
-      left -= replies;
+      remaining -= records;
     }
   }
 
-  /** Deletes up to `blocksMax` blocks of a discarded slot, and returns how many. */
-  reclaim(slot: number, blocksMax: number): number {
-    return this.removeSome.run(slot, blocksMax).changes;
+  /** Deletes up to `maxBlocks` blocks of a discarded slot, and returns how many. */
+  reclaim(slot: number, maxBlocks: number): number {
+    return this.removeSome.run(slot, maxBlocks).changes;
   }
 }

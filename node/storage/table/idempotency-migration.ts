@@ -8,7 +8,7 @@ import type Database from 'better-sqlite3';
 import { IdempotencyBlocks } from './idempotency-blocks.js';
 import { idempotencyRecordChecksum, type StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
-type ReplyRow = Omit<StoredIdempotencyRecord, 'created'> & { created: number };
+type LegacyRow = Omit<StoredIdempotencyRecord, 'created'> & { created: number };
 
 const rowsSql = `SELECT idempotency_key AS idempotencyKey, epoch, seq, kind, created, digest,
   log_time AS logTime, checksum FROM replies WHERE slot = ? ORDER BY seq`;
@@ -24,14 +24,16 @@ export function migrateIdempotencyRows(database: Database.Database): void {
 }
 
 function convertSlot(database: Database.Database, slot: number): void {
-  const rows = database.prepare<[number], ReplyRow>(rowsSql).all(slot);
+  const rows = database.prepare<[number], LegacyRow>(rowsSql).all(slot);
   database.prepare('DELETE FROM replies WHERE slot = ?').run(slot);
   const partition = database.prepare<{ slot: number }, number>(partitionSql).pluck().get({ slot });
   // The slot is waiting to be reclaimed.
   if (partition === undefined) return;
-  const replies = rows.map((row) => ({ ...row, created: row.created === 1 }));
-  new IdempotencyBlocks(database).add(partition, slot, replies);
+  const records = rows.map((row) => ({ ...row, created: row.created === 1 }));
+  new IdempotencyBlocks(database).add(partition, slot, records);
   // A corrupt row must stay detectable, or a retry could be applied twice.
-  const corrupt = replies.filter((reply) => idempotencyRecordChecksum(partition, reply) !== reply.checksum);
+  const corrupt = records.filter(
+    (record) => idempotencyRecordChecksum(partition, record) !== record.checksum,
+  );
   for (const { seq } of corrupt) database.prepare(invalidateSql).run(slot, seq);
 }

@@ -28,20 +28,20 @@ export class IdempotencyReader {
    */
   get(partition: number, recordId: string): IdempotencyRecord | null {
     const scope = recordIdScope(recordId);
-    const reply = this.inBlocks(partition, scope);
-    if (reply === null) return null;
-    const { idempotencyKey, epoch, seq, created, kind, digest, result } = reply;
+    const record = this.findRecord(partition, scope);
+    if (record === null) return null;
+    const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
     const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };
     return result === undefined ? found : { ...found, result };
   }
 
-  private inBlocks(partition: number, scope: string): IdempotencyRow | null {
+  private findRecord(partition: number, scope: string): IdempotencyRow | null {
     // If a key has two records, the later one applies. The earlier one belongs to an expired request.
     const { slot, lastSeqs } = this.index.find(partition, hashRecordId(scope));
     for (const lastSeq of lastSeqs.toReversed()) {
       const block = this.read.get(slot, lastSeq);
-      const replies = block === undefined ? [] : parseBlock(partition, lastSeq, ...block);
-      const found = replies.findLast((reply) => recordIdScope(reply.idempotencyKey) === scope);
+      const records = block === undefined ? [] : parseBlock(partition, lastSeq, ...block);
+      const found = records.findLast((record) => recordIdScope(record.idempotencyKey) === scope);
       if (found !== undefined) return found;
     }
     return null;

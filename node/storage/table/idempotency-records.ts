@@ -20,8 +20,8 @@ export function toIdempotencyRow(
   const { idempotencyKey, created, digest } = content;
   const kind = content.kind === 'delete' ? 'delete' : 'put';
   const { epoch, seq } = content.version;
-  const reply = { idempotencyKey, epoch, seq, kind, created, digest, logTime } as const;
-  return result === null ? reply : { ...reply, result: Buffer.from(result).toString('latin1') };
+  const record = { idempotencyKey, epoch, seq, kind, created, digest, logTime } as const;
+  return result === null ? record : { ...record, result: Buffer.from(result).toString('latin1') };
 }
 
 export class IdempotencyRecords {
@@ -39,37 +39,37 @@ export class IdempotencyRecords {
   /**
    * Adds the records of consecutive entries that are being applied, or of a snapshot that is being staged.
    */
-  add(owner: TableReplica | TableStage, replies: readonly IdempotencyRow[]): void {
-    if (replies.length === 0) return;
+  add(owner: TableReplica | TableStage, records: readonly IdempotencyRow[]): void {
+    if (records.length === 0) return;
     const { partition, slot } = owner;
-    this.blocks.add(partition, slot, replies);
-    owner.replyCount += replies.length;
+    this.blocks.add(partition, slot, records);
+    owner.idempotencyCount += records.length;
   }
 
   prune(replica: TableReplica): void {
-    const { partition, slot, replyCount, appliedLogTime } = replica;
-    if (replyCount === 0) return;
-    const isDue = (logTime: number, left: number) =>
-      appliedLogTime - logTime > idempotencyRetentionMs(left, this.limits);
-    if (!isDue(this.oldest.get(partition) ?? 0, replyCount)) return;
-    const left = this.blocks.prune(slot, replyCount, isDue);
-    replica.replyCount = left.count;
-    this.oldest.set(partition, left.oldest);
-    if (left.count === 0) this.oldest.delete(partition);
+    const { partition, slot, idempotencyCount, appliedLogTime } = replica;
+    if (idempotencyCount === 0) return;
+    const isDue = (logTime: number, remaining: number) =>
+      appliedLogTime - logTime > idempotencyRetentionMs(remaining, this.limits);
+    if (!isDue(this.oldest.get(partition) ?? 0, idempotencyCount)) return;
+    const remaining = this.blocks.prune(slot, idempotencyCount, isDue);
+    replica.idempotencyCount = remaining.count;
+    this.oldest.set(partition, remaining.oldest);
+    if (remaining.count === 0) this.oldest.delete(partition);
   }
 
   /** Clears the cached state of a partition whose table has been replaced or dropped. */
-  replaced(partition: number): void {
+  invalidate(partition: number): void {
     this.oldest.delete(partition);
   }
 
   /** Clears all cached state after a transaction was rolled back. */
-  takenBack(): void {
+  clearCache(): void {
     this.oldest.clear();
   }
 
   /** Deletes some blocks of a discarded slot, and returns how many. */
-  reclaim(slot: number, rowsMax: number): number {
-    return this.blocks.reclaim(slot, Math.ceil(rowsMax / 100));
+  reclaim(slot: number, maxRows: number): number {
+    return this.blocks.reclaim(slot, Math.ceil(maxRows / 100));
   }
 }

@@ -33,7 +33,7 @@ export class PartitionSnapshotReader {
   private readonly slot: number;
   private readonly logTime: number;
   private lastKey: Uint8Array = new Uint8Array(0);
-  private lastReplySeq = 0;
+  private lastRecordSeq = 0;
   private rowsDone = false;
 
   /** An in-memory database cannot have a second connection, so the snapshot is a serialized copy of it. */
@@ -59,18 +59,18 @@ export class PartitionSnapshotReader {
       .raw();
   }
 
-  /** Returns the next chunk of about `bytesMax` bytes, with at least one record. @throws StorageError */
-  read(bytesMax: number): SnapshotChunk {
-    const writer = new Writer(Math.min(bytesMax, 1 << 20) + 4_096);
+  /** Returns the next chunk of about `maxBytes` bytes, with at least one record. @throws StorageError */
+  read(maxBytes: number): SnapshotChunk {
+    const writer = new Writer(Math.min(maxBytes, 1 << 20) + 4_096);
     try {
-      const last = this.readRows(writer, bytesMax) && this.readReplies(writer, bytesMax);
+      const last = this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes);
       return { rows: writer.take(), last };
     } catch (error) {
       throw toStorageError('reading a copy', error);
     }
   }
 
-  private readRows(writer: Writer, bytesMax: number): boolean {
+  private readRows(writer: Writer, maxBytes: number): boolean {
     if (this.rowsDone) return true;
     for (const [key, epoch, seq, contentType, value, checksum] of this.rowStatement.iterate(
       this.slot,
@@ -79,28 +79,28 @@ export class PartitionSnapshotReader {
       const record: SnapshotRecord = { type: 'row', key, epoch, seq, contentType, value, checksum };
       snapshotRecordCodec.write(writer, record);
       this.lastKey = key;
-      if (writer.at >= bytesMax) return false;
+      if (writer.at >= maxBytes) return false;
     }
     this.rowsDone = true;
     return true;
   }
 
-  private readReplies(writer: Writer, bytesMax: number): boolean {
-    if (!this.readBlocks(writer, bytesMax)) return false;
-    if (this.lastReplySeq < this.atSeq) this.writeLogTime(writer);
+  private readIdempotencyRecords(writer: Writer, maxBytes: number): boolean {
+    if (!this.readBlocks(writer, maxBytes)) return false;
+    if (this.lastRecordSeq < this.atSeq) this.writeLogTime(writer);
     return true;
   }
 
   /** Writes each idempotency record separately, so that the receiver does not depend on the block format. */
-  private readBlocks(writer: Writer, bytesMax: number): boolean {
-    const blocks = this.blockStatement.iterate(this.slot, this.lastReplySeq);
-    for (const [lastSeq, text, sum] of blocks) {
-      for (const reply of parseBlock(this.partition, lastSeq, text, sum)) {
-        const checksum = idempotencyRecordChecksum(this.partition, reply);
-        snapshotRecordCodec.write(writer, recordOf({ ...reply, checksum }));
+  private readBlocks(writer: Writer, maxBytes: number): boolean {
+    const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
+    for (const [lastSeq, text, storedChecksum] of blocks) {
+      for (const record of parseBlock(this.partition, lastSeq, text, storedChecksum)) {
+        const checksum = idempotencyRecordChecksum(this.partition, record);
+        snapshotRecordCodec.write(writer, toSnapshotRecord({ ...record, checksum }));
       }
-      this.lastReplySeq = lastSeq;
-      if (writer.at >= bytesMax) return false;
+      this.lastRecordSeq = lastSeq;
+      if (writer.at >= maxBytes) return false;
     }
     return true;
   }
@@ -108,11 +108,11 @@ export class PartitionSnapshotReader {
   private writeLogTime(writer: Writer): void {
     const { partition, atSeq, logTime } = this;
     const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
-    const reply = { ...request, epoch: 0, seq: atSeq, logTime };
+    const record = { ...request, epoch: 0, seq: atSeq, logTime };
     snapshotRecordCodec.write(writer, {
       type: 'reply',
-      ...reply,
-      checksum: idempotencyRecordChecksum(partition, reply),
+      ...record,
+      checksum: idempotencyRecordChecksum(partition, record),
     });
   }
 
@@ -121,7 +121,7 @@ export class PartitionSnapshotReader {
   }
 }
 
-function recordOf({ result, ...reply }: StoredIdempotencyRecord): SnapshotRecord {
-  if (result === undefined) return { type: 'reply', ...reply };
-  return { type: 'transactionReply', ...reply, result: Buffer.from(result, 'latin1') };
+function toSnapshotRecord({ result, ...record }: StoredIdempotencyRecord): SnapshotRecord {
+  if (result === undefined) return { type: 'reply', ...record };
+  return { type: 'transactionReply', ...record, result: Buffer.from(result, 'latin1') };
 }

@@ -18,12 +18,12 @@ export class SharedReadTransaction {
 
   /**
    * @param endOfTurn - Schedules a function once, at the end of this event loop iteration.
-   * @param ended - Called when the transaction ends, so that results cached from it are discarded.
+   * @param onEnd - Called when the transaction ends, so that results cached from it are discarded.
    */
   constructor(
     private readonly connection: Database.Database,
     private readonly endOfTurn: (run: () => void) => void,
-    private readonly ended: () => void = () => undefined,
+    private readonly onEnd: () => void = () => undefined,
   ) {
     this.beginStatement = connection.prepare('BEGIN');
     this.endStatement = connection.prepare('COMMIT');
@@ -41,7 +41,7 @@ export class SharedReadTransaction {
   readonly end = (): void => {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.ended();
+    this.onEnd();
     // A read error may already have ended the transaction.
     if (this.connection.open && this.connection.inTransaction) this.run(this.endStatement);
   };

@@ -43,7 +43,7 @@ export interface TableFileOptions {
   newStoreId: string;
   limits: IdempotencyLimits;
   /** Maximum file size in pages, for tests of a full disk. */
-  pagesMax?: number;
+  maxPages?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
@@ -70,7 +70,7 @@ export class TableFile {
   readonly storeId: string;
   private readonly slots: TableSlots;
   private readonly rows: TableRows;
-  private readonly replies: IdempotencyRecords;
+  private readonly idempotencyRecords: IdempotencyRecords;
   private readonly reader: TableReader;
   private readonly migrations: readonly Migration[];
   private synced: AppliedPosition[];
@@ -86,14 +86,14 @@ export class TableFile {
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
-      configure(this.database, options.pagesMax);
+      configure(this.database, options.maxPages);
       this.migrations = options.migrations ?? tableMigrations;
       migrate(this.database, applicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
       migrateIdempotencyRows(this.database);
       this.rows = new TableRows(this.database);
-      this.replies = new IdempotencyRecords(this.database, options.limits);
+      this.idempotencyRecords = new IdempotencyRecords(this.database, options.limits);
       this.reader = new TableReader(this.database);
       this.synced = this.positions();
     } catch (error) {
@@ -161,21 +161,21 @@ export class TableFile {
   apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): 'applied' | 'full' {
     const merged = new Map<number, Entry[]>();
     for (const { partition, entries } of batches) {
-      const held = merged.get(partition);
-      if (held === undefined) merged.set(partition, [...entries]);
-      else for (const entry of entries) held.push(entry);
+      const existing = merged.get(partition);
+      if (existing === undefined) merged.set(partition, [...entries]);
+      else for (const entry of entries) existing.push(entry);
     }
     const fits = this.transact('applying', () => {
       for (const entries of merged.values())
-        this.prepareFor(Math.max(dataFormat, highestEntryFormat(entries)));
-      const replicas = [...merged.keys()].map((partition) => this.slots.replicaOf(partition));
+        this.migrateFor(Math.max(dataFormat, highestEntryFormat(entries)));
+      const replicas = [...merged.keys()].map((partition) => this.slots.ensureReplica(partition));
       replicas.sort((a, b) => a.slot - b.slot);
       for (const replica of replicas) this.applyTo(replica, merged.get(replica.partition) ?? []);
     });
     return fits ? 'applied' : 'full';
   }
 
-  private prepareFor(format: number): void {
+  private migrateFor(format: number): void {
     if (format <= this.format) return;
     migrateForDataFormat(format, this.database, this.migrations);
     this.format = format;
@@ -184,26 +184,26 @@ export class TableFile {
   /** Applies one partition's entries. Only the last change of each key is written, in key order. */
   private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
     const { partition, slot } = replica;
-    const newest = new Map<string, EntryChange>();
-    const replies: IdempotencyRow[] = [];
+    const latestChanges = new Map<string, EntryChange>();
+    const idempotencyRows: IdempotencyRow[] = [];
     for (const entry of entries) {
       if (entry.seq <= replica.appliedSeq) continue;
-      const follows = entry.seq === replica.appliedSeq + 1 || !isRuleEnabled('contiguous-prefix');
-      assert(follows, 'entries are applied without gaps');
+      const isContiguous = entry.seq === replica.appliedSeq + 1 || !isRuleEnabled('contiguous-prefix');
+      assert(isContiguous, 'entries are applied without gaps');
       const content = entryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
-      for (const change of entryChanges(entry)) newest.set(orderedText(change.key), change);
+      for (const change of entryChanges(entry)) latestChanges.set(orderedText(change.key), change);
       if (content.idempotencyKey === '') continue;
       const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
-      replies.push(toIdempotencyRow(content, replica.appliedLogTime, result));
+      idempotencyRows.push(toIdempotencyRow(content, replica.appliedLogTime, result));
     }
-    for (const key of [...newest.keys()].sort()) {
-      const content = newest.get(key);
+    for (const key of [...latestChanges.keys()].sort()) {
+      const content = latestChanges.get(key);
       if (content !== undefined) this.rows.applyContent(partition, slot, content);
     }
-    this.replies.add(replica, replies);
-    this.replies.prune(replica);
+    this.idempotencyRecords.add(replica, idempotencyRows);
+    this.idempotencyRecords.prune(replica);
     this.slots.saveReplica(replica);
   }
 
@@ -235,9 +235,9 @@ export class TableFile {
    *
    * @throws StorageError
    */
-  stage(partition: number, part: StagedChunk): 'staged' | 'full' | 'malformed' {
-    const records = parseChunk(partition, part.atSeq, part.rows);
-    return records === null ? 'malformed' : this.stageRecords(partition, part, records);
+  stage(partition: number, chunk: StagedChunk): 'staged' | 'full' | 'malformed' {
+    const records = parseChunk(partition, chunk.atSeq, chunk.rows);
+    return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }
 
   /** Like `stage`, for records that have already been parsed and verified. */
@@ -246,12 +246,12 @@ export class TableFile {
     { number, atSeq, chunk, last }: StagedChunkId,
     records: readonly SnapshotRecord[],
   ): 'staged' | 'full' | 'malformed' {
-    const held = this.slots.stage(partition);
-    const fits = held?.number === number && held.atSeq === atSeq && held.nextChunk === chunk;
-    if (chunk !== 0 && (!fits || held.complete)) return 'malformed';
+    const existing = this.slots.stage(partition);
+    const fits = existing?.number === number && existing.atSeq === atSeq && existing.nextChunk === chunk;
+    if (chunk !== 0 && (!fits || existing.complete)) return 'malformed';
     const write = () => {
       const stage =
-        chunk === 0 || held === undefined ? this.slots.beginStage(partition, number, atSeq) : held;
+        chunk === 0 || existing === undefined ? this.slots.beginStage(partition, number, atSeq) : existing;
       this.putRecords(stage, records);
       stage.nextChunk += 1;
       stage.complete = last;
@@ -261,14 +261,14 @@ export class TableFile {
   }
 
   /** Discards an incomplete stage to free its space, when the rest of the snapshot does not fit. */
-  giveUpStage(partition: number, number: number): void {
-    const held = this.slots.stage(partition);
-    if (held?.number !== number || held.complete) return;
+  abortStage(partition: number, number: number): void {
+    const existing = this.slots.stage(partition);
+    if (existing?.number !== number || existing.complete) return;
     this.transact('giving up a copy', () => this.slots.dropStage(partition), 'behind');
   }
 
   private putRecords(stage: TableStage, records: readonly SnapshotRecord[]): void {
-    const replies: IdempotencyRow[] = [];
+    const idempotencyRows: IdempotencyRow[] = [];
     for (const record of records) {
       if (record.type === 'row') {
         this.rows.putRow(stage.slot, record);
@@ -276,9 +276,9 @@ export class TableFile {
       }
       stage.appliedLogTime = Math.max(stage.appliedLogTime, record.logTime);
       // A record with an empty idempotency key only conveys the log time.
-      if (record.idempotencyKey !== '') replies.push(toIdempotencyRecord(record));
+      if (record.idempotencyKey !== '') idempotencyRows.push(toIdempotencyRecord(record));
     }
-    this.replies.add(stage, replies);
+    this.idempotencyRecords.add(stage, idempotencyRows);
   }
 
   /**
@@ -293,7 +293,7 @@ export class TableFile {
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'a stage is installed under its own number');
     assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a stage is installed whole');
-    this.replies.replaced(partition);
+    this.idempotencyRecords.invalidate(partition);
     return this.transact('installing a copy', () => this.slots.installCopy(stage), 'durable')
       ? 'installed'
       : 'full';
@@ -301,7 +301,7 @@ export class TableFile {
 
   /** Drops a partition and its stage. Returns `full` if the disk is full. @throws StorageError */
   drop(partition: number): 'dropped' | 'full' {
-    this.replies.replaced(partition);
+    this.idempotencyRecords.invalidate(partition);
     const drop = () => {
       this.slots.dropStage(partition);
       this.slots.dropReplica(partition);
@@ -314,15 +314,15 @@ export class TableFile {
   }
 
   /**
-   * Deletes up to `rowsMax` rows of discarded slots, and returns whether more may remain.
+   * Deletes up to `maxRows` rows of discarded slots, and returns whether more may remain.
    *
    * @throws StorageError
    */
-  reclaim(rowsMax: number): boolean {
+  reclaim(maxRows: number): boolean {
     const slot = this.slots.discardedSlot();
     if (slot === undefined) return false;
     const fits = this.transact('reclaiming', () => {
-      const removed = this.rows.reclaim(slot, rowsMax) || this.replies.reclaim(slot, rowsMax);
+      const removed = this.rows.reclaim(slot, maxRows) || this.idempotencyRecords.reclaim(slot, maxRows);
       if (removed === 0) this.slots.release(slot);
     });
     return fits && this.slots.discardedSlot() !== undefined;
@@ -333,10 +333,14 @@ export class TableFile {
    *
    * @throws FileLockedError, after which it can be retried.
    */
-  private transact(doing: string, work: () => unknown, how: 'durable' | 'behind' = 'behind'): boolean {
+  private transact(
+    operation: string,
+    work: () => unknown,
+    durability: 'durable' | 'behind' = 'behind',
+  ): boolean {
     assert(!this.failed, 'a table that failed is not used again');
     try {
-      if (how === 'durable') this.database.pragma('synchronous = FULL');
+      if (durability === 'durable') this.database.pragma('synchronous = FULL');
       this.database.exec('BEGIN IMMEDIATE');
       work();
       this.database.exec('COMMIT');
@@ -344,29 +348,29 @@ export class TableFile {
       return true;
     } catch (error) {
       // The transaction never started.
-      if (isLockError(error) && !this.database.inTransaction) throw toStorageError(doing, error);
+      if (isLockError(error) && !this.database.inTransaction) throw toStorageError(operation, error);
       this.failed = true;
       if (this.database.inTransaction) this.database.exec('ROLLBACK');
       if (!isDiskFullError(error))
-        throw error instanceof AssertionError ? error : toStorageError(doing, error);
+        throw error instanceof AssertionError ? error : toStorageError(operation, error);
       this.slots.load();
-      this.replies.takenBack();
+      this.idempotencyRecords.clearCache();
       this.format = oldestFormat;
       this.failed = false;
       return false;
     } finally {
-      if (how === 'durable') this.database.pragma('synchronous = NORMAL');
+      if (durability === 'durable') this.database.pragma('synchronous = NORMAL');
     }
   }
 
-  get emptyBytes(): number {
+  get freeBytes(): number {
     return freePageBytes(this.database);
   }
 
   /**
    * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageError
    */
-  moveWal(): void {
+  checkpointWal(): void {
     try {
       this.database.pragma('wal_checkpoint(PASSIVE)');
     } catch (error) {
@@ -399,14 +403,14 @@ export class TableFile {
   }
 }
 
-function configure(database: Database.Database, pagesMax: number | undefined): void {
+function configure(database: Database.Database, maxPages: number | undefined): void {
   enableIncrementalVacuum(database);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.pragma('wal_autocheckpoint = 10000');
   setWalSizeLimit(database);
   database.pragma('cache_size = -32768');
-  if (pagesMax !== undefined) database.pragma(`max_page_count = ${pagesMax}`);
+  if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
 }
 
 /** Converts a key to a string with one character per byte, which sorts in byte order. */

@@ -11,18 +11,18 @@ export interface TableWriterData {
   /** Rows per second that the scrub verifies, or null to derive the rate from the table size. */
   scrubRowsPerSecond: number | null;
   /** How long space must be unused before it is returned to the disk. */
-  emptyForMs: number;
+  vacuumDelayMs: number;
   /** The shared memory of {@link StorageStats}. */
-  measured: SharedArrayBuffer;
+  stats: SharedArrayBuffer;
 }
 
 export type TableRequest =
   | { type: 'apply'; id: number; dataFormat: number; packed: ArrayBuffer }
   | { type: 'checkpoint'; id: number }
   | { type: 'openCopy'; id: number; partition: number }
-  | { type: 'readCopy'; id: number; handle: number; bytesMax: number }
+  | { type: 'readCopy'; id: number; handle: number; maxBytes: number }
   | { type: 'closeCopy'; handle: number }
-  | { type: 'stage'; id: number; partition: number; part: StagedChunk }
+  | { type: 'stage'; id: number; partition: number; chunk: StagedChunk }
   | { type: 'installCopy'; id: number; partition: number; stageNumber: number }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };

@@ -6,8 +6,8 @@ import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/mes
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { RowColumns } from './table-row.js';
 
-type TogetherColumns = [partition: number, appliedSeq: number, keys: string];
-type NamedKey = [hex: string, epoch: number, seq: number, contentType: string];
+type MultiPartitionColumns = [partition: number, appliedSeq: number, keys: string];
+type KeyColumns = [hex: string, epoch: number, seq: number, contentType: string];
 
 const noValue = new Uint8Array(0);
 const inRange = 'slot = ? AND key >= ? AND key < ?';
@@ -19,7 +19,7 @@ export class TableRangeScanner {
   private readonly rowStatements;
   private readonly countStatement;
   private readonly keyStatement;
-  private readonly togetherStatements;
+  private readonly multiPartitionStatements;
   /** Results of the last multi-partition key scan. Each partition consumes its result once. */
   private together: { read: RangeRead; found: Map<number, TableRange> } | null = null;
 
@@ -27,13 +27,13 @@ export class TableRangeScanner {
     this.slotStatement = database
       .prepare<[number], [number, number]>('SELECT slot, applied_seq FROM replicas WHERE partition = ?')
       .raw();
-    const rowsOf = (order: string) =>
+    const prepareRows = (order: string) =>
       database
         .prepare<RangeValues, RowColumns>(
           `SELECT key, epoch, seq, content_type, checksum, value FROM rows WHERE ${inRange} ORDER BY key ${order} LIMIT ?`,
         )
         .raw();
-    this.rowStatements = { forward: rowsOf('ASC'), reverse: rowsOf('DESC') };
+    this.rowStatements = { forward: prepareRows('ASC'), reverse: prepareRows('DESC') };
     this.countStatement = database
       .prepare<RangeValues, number>(
         `SELECT count(*) FROM (SELECT 1 FROM rows WHERE ${inRange} ORDER BY key LIMIT ?)`,
@@ -43,9 +43,12 @@ export class TableRangeScanner {
       .prepare<RangeValues, Uint8Array>(`SELECT key FROM rows WHERE ${inRange} ORDER BY key LIMIT 1 OFFSET ?`)
       .pluck();
     // Scan all partitions in one statement, because running a statement costs more than finding a few keys.
-    const togetherOf = (order: string) =>
+    const prepareMultiPartition = (order: string) =>
       database
-        .prepare<[start: Uint8Array, end: Uint8Array, limit: number, partitions: string], TogetherColumns>(
+        .prepare<
+          [start: Uint8Array, end: Uint8Array, limit: number, partitions: string],
+          MultiPartitionColumns
+        >(
           `SELECT partition, applied_seq, (
              SELECT json_group_array(json_array(hex(key), epoch, seq, content_type)) FROM (
                SELECT key, epoch, seq, content_type FROM rows
@@ -54,66 +57,72 @@ export class TableRangeScanner {
            FROM replicas WHERE partition IN (SELECT value FROM json_each(?))`,
         )
         .raw();
-    this.togetherStatements = { forward: togetherOf('ASC'), reverse: togetherOf('DESC') };
+    this.multiPartitionStatements = {
+      forward: prepareMultiPartition('ASC'),
+      reverse: prepareMultiPartition('DESC'),
+    };
   }
 
   /**
    * Discards cached results when the read transaction ends, since they no longer match the in-memory state.
    */
-  viewEnded(): void {
+  clearScanCache(): void {
     this.together = null;
   }
 
   /** Reads a key range of a partition. Must be called inside a read transaction. */
   read(partition: number, read: RangeRead): TableRange | 'corrupt' {
-    return read.wanted === 'keys' ? this.readKeys(partition, read) : this.readAlone(partition, read);
+    return read.wanted === 'keys' ? this.readKeys(partition, read) : this.readPartition(partition, read);
   }
 
   private readKeys(partition: number, read: RangeRead): TableRange {
     const partitions = read.together ?? [partition];
     if (this.together?.read !== read || !this.together.found.has(partition))
-      this.together = { read, found: this.readTogether(read, JSON.stringify(partitions)) };
+      this.together = { read, found: this.readMultiPartition(read, JSON.stringify(partitions)) };
     const { found } = this.together;
     const table = found.get(partition) ?? { rows: [], count: 0, next: null, appliedSeq: 0 };
     found.delete(partition);
     return table;
   }
 
-  private readTogether({ range, limit, isReverse }: RangeRead, partitions: string): Map<number, TableRange> {
-    const statement = this.togetherStatements[isReverse ? 'reverse' : 'forward'];
+  private readMultiPartition(
+    { range, limit, isReverse }: RangeRead,
+    partitions: string,
+  ): Map<number, TableRange> {
+    const statement = this.multiPartitionStatements[isReverse ? 'reverse' : 'forward'];
     const found = new Map<number, TableRange>();
     const all = statement.all(range.start, range.end ?? keyspaceEnd, limit, partitions);
     for (const [partition, appliedSeq, keys] of all) {
-      const rows = (JSON.parse(keys) as NamedKey[]).map(([hex, epoch, seq, contentType]) => {
+      const rows = (JSON.parse(keys) as KeyColumns[]).map(([hex, epoch, seq, contentType]) => {
         return { key: Buffer.from(hex, 'hex'), version: { epoch, seq }, contentType, value: noValue };
       });
-      found.set(partition, { rows, count: 0, next: placeAfterRows(rows, limit, isReverse), appliedSeq });
+      found.set(partition, { rows, count: 0, next: continuationKey(rows, limit, isReverse), appliedSeq });
     }
     return found;
   }
 
-  private readAlone(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  private readPartition(partition: number, read: RangeRead): TableRange | 'corrupt' {
     const [slot, appliedSeq] = this.slotStatement.get(partition) ?? [0, 0];
-    const nothing: TableRange = { rows: [], count: 0, next: null, appliedSeq };
-    if (slot === 0) return nothing;
+    const empty: TableRange = { rows: [], count: 0, next: null, appliedSeq };
+    if (slot === 0) return empty;
     const { start, end } = read.range;
     const values: RangeValues = [slot, start, end ?? keyspaceEnd, read.limit];
     if (read.wanted === 'count') {
       const count = this.countStatement.get(...values) ?? 0;
       const next = count < read.limit ? null : (this.keyStatement.get(...values) ?? null);
-      return { ...nothing, count, next };
+      return { ...empty, count, next };
     }
     const rows = this.rows(partition, values, read);
     if (rows === 'corrupt') return rows;
-    const next = rows.isWhole ? null : placeAfterRows(rows.found, 1, read.isReverse);
-    return { ...nothing, rows: rows.found, next };
+    const next = rows.isComplete ? null : continuationKey(rows.found, 1, read.isReverse);
+    return { ...empty, rows: rows.found, next };
   }
 
   private rows(
     partition: number,
     values: RangeValues,
     { isReverse, limit, bytesMax }: RangeRead,
-  ): { found: RangeRow[]; isWhole: boolean } | 'corrupt' {
+  ): { found: RangeRow[]; isComplete: boolean } | 'corrupt' {
     const found: RangeRow[] = [];
     let bytes = 0;
     for (const columns of this.rowStatements[isReverse ? 'reverse' : 'forward'].iterate(...values)) {
@@ -121,14 +130,14 @@ export class TableRangeScanner {
       if (rowChecksum(partition, { key, epoch, seq, contentType, value }) !== checksum) return 'corrupt';
       found.push({ key, version: { epoch, seq }, contentType, value });
       bytes += value.length;
-      if (bytes >= bytesMax) return { found, isWhole: false };
+      if (bytes >= bytesMax) return { found, isComplete: false };
     }
-    return { found, isWhole: found.length < limit };
+    return { found, isComplete: found.length < limit };
   }
 }
 
 /** Returns the key from which to continue the scan, or null if fewer than `limit` rows were found. */
-function placeAfterRows(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
+function continuationKey(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
   const last = rows.at(-1)?.key;
   if (last === undefined || rows.length < limit) return null;
   return isReverse ? last : positionAfterKey(last);

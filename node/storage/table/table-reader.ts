@@ -19,7 +19,7 @@ export class TableReader {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly sizeStatement;
-  private readonly replies: IdempotencyReader;
+  private readonly idempotencyRecords: IdempotencyReader;
   private readonly ranges: TableRangeScanner;
 
   constructor(database: Database.Database) {
@@ -36,7 +36,7 @@ export class TableReader {
         `SELECT length(value) FROM rows WHERE slot = ${slotOfPartition} AND key = ?`,
       )
       .pluck();
-    this.replies = new IdempotencyReader(database);
+    this.idempotencyRecords = new IdempotencyReader(database);
     this.ranges = new TableRangeScanner(database);
   }
 
@@ -44,7 +44,7 @@ export class TableReader {
    * Returns the row, or null if the key does not exist. @throws StorageError if the file cannot be read.
    */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    const found = attempt(() => this.rowStatement.get(partition, key));
+    const found = catchCorruption(() => this.rowStatement.get(partition, key));
     if (found === undefined) return null;
     if (found === 'corrupt') return found;
     const [epoch, seq, contentType, value, checksum] = found;
@@ -56,18 +56,18 @@ export class TableReader {
    * Returns whether the key exists, using only the index. @throws StorageError if the file cannot be read.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
-    const found = attempt(() => this.keyStatement.get(partition, key));
+    const found = catchCorruption(() => this.keyStatement.get(partition, key));
     return found === 'corrupt' ? found : found !== undefined;
   }
 
   /** Discards cached scan results. Call it before reads can see a different state of the table. */
-  viewEnded(): void {
-    this.ranges.viewEnded();
+  clearScanCache(): void {
+    this.ranges.clearScanCache();
   }
 
   /** @throws StorageError if the file cannot be read */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
-    return attempt(() => this.ranges.read(partition, read));
+    return catchCorruption(() => this.ranges.read(partition, read));
   }
 
   /**
@@ -76,7 +76,7 @@ export class TableReader {
    * @throws StorageError if the file cannot be read.
    */
   valueBytes(partition: number, key: Uint8Array): number {
-    const found = attempt(() => this.sizeStatement.get(partition, key));
+    const found = catchCorruption(() => this.sizeStatement.get(partition, key));
     return found === 'corrupt' ? 0 : (found ?? 0);
   }
 
@@ -87,22 +87,22 @@ export class TableReader {
    *   apply a write twice, so the process exits and another replica takes over.
    */
   getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    const found = attempt(() => this.replies.get(partition, idempotencyKey));
-    if (found === 'corrupt') throw corruptReply(partition);
+    const found = catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));
+    if (found === 'corrupt') throw corruptRecordError(partition);
     return found;
   }
 
   /** Invalidates caches. Call it after the table has been written to, before the next read. */
   changed(): void {
-    this.replies.changed();
+    this.idempotencyRecords.changed();
   }
 }
 
-function corruptReply(partition: number): StorageError {
+function corruptRecordError(partition: number): StorageError {
   return new StorageError(`a remembered reply of partition ${partition} is damaged in the table`);
 }
 
-function attempt<T>(read: () => T): T | 'corrupt' {
+function catchCorruption<T>(read: () => T): T | 'corrupt' {
   try {
     return read();
   } catch (error) {

@@ -31,10 +31,10 @@ export type RowColumns = [
   value: Uint8Array,
 ];
 
-const keyBytesMax = 0xffff;
-const valueBytesMax = 0x4000_0000;
+const maxKeyBytes = 0xffff;
+const maxValueBytes = 0x4000_0000;
 
-const replyFields = {
+const idempotencyFields = {
   idempotencyKey: ascii(255),
   epoch: positionCodec,
   seq: positionCodec,
@@ -47,15 +47,15 @@ const replyFields = {
 
 const record = taggedUnion({
   row: struct({
-    key: bytes(keyBytesMax),
+    key: bytes(maxKeyBytes),
     epoch: positionCodec,
     seq: positionCodec,
     contentType: ascii(255),
-    value: bytes(valueBytesMax),
+    value: bytes(maxValueBytes),
     checksum: u32,
   }),
-  reply: struct(replyFields),
-  transactionReply: struct({ ...replyFields, result: bytes(resultBytesMax) }),
+  reply: struct(idempotencyFields),
+  transactionReply: struct({ ...idempotencyFields, result: bytes(resultBytesMax) }),
 });
 
 /** One record of a snapshot transfer. A chunk is a concatenation of records. */
@@ -77,11 +77,11 @@ export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): 
     const records: SnapshotRecord[] = [];
     while (reader.left > 0) {
       const record = snapshotRecordCodec.read(reader);
-      const sum =
+      const storedChecksum =
         record.type === 'row'
           ? rowChecksum(partition, record)
           : idempotencyRecordChecksum(partition, toIdempotencyRecord(record));
-      if (sum !== record.checksum || record.seq > atSeq) return null;
+      if (storedChecksum !== record.checksum || record.seq > atSeq) return null;
       records.push(record);
     }
     return records;

@@ -36,8 +36,8 @@ export class TableRows {
     this.upsert.run(slot, row.key, row.epoch, row.seq, row.contentType, row.checksum, row.value);
   }
 
-  /** Deletes up to `rowsMax` rows of a discarded slot, and returns how many. */
-  reclaim(slot: number, rowsMax: number): number {
-    return this.reclaimRows.run(slot, rowsMax).changes;
+  /** Deletes up to `maxRows` rows of a discarded slot, and returns how many. */
+  reclaim(slot: number, maxRows: number): number {
+    return this.reclaimRows.run(slot, maxRows).changes;
   }
 }

@@ -40,8 +40,8 @@ WHERE (slot, key) > (?, ?) ORDER BY slot, key LIMIT ?`;
 
 /** Target duration of the pass over all rows, and of the pass over all keys, within the rate limits below. */
 const roundSeconds = 600;
-const rowsPerSecondMin = 20;
-const rowsPerSecondMax = 200;
+const minRowsPerSecond = 20;
+const maxRowsPerSecond = 200;
 
 const blocksSql = `
 SELECT found.id, replicas.partition, found.last_seq, found.replies, found.checksum
@@ -78,67 +78,67 @@ export class TableScrub {
    */
   get rowsPerSecond(): number {
     const rows = this.largestStatement.get() ?? 0;
-    return Math.min(rowsPerSecondMax, Math.max(rowsPerSecondMin, Math.ceil(rows / roundSeconds)));
+    return Math.min(maxRowsPerSecond, Math.max(minRowsPerSecond, Math.ceil(rows / roundSeconds)));
   }
 
   /**
-   * Checks the next `rowsMax` items, or one second's worth at the default rate if that is null.
+   * Checks the next `maxRows` items, or one second's worth at the default rate if that is null.
    *
    * @returns The partitions with corruption. It includes null if SQLite's own structure is corrupt.
    * @throws StorageError if the file cannot be read.
    */
-  step(rowsMax: number | null): Set<number | null> {
+  step(maxRows: number | null): Set<number | null> {
     try {
-      const most = rowsMax ?? this.rowsPerSecond;
-      if (this.phase === 'rows') return this.stepRows(most);
-      if (this.phase === 'keys') return this.stepKeys(most);
-      return this.stepBlocks(Math.ceil(most / 10));
+      const limit = maxRows ?? this.rowsPerSecond;
+      if (this.phase === 'rows') return this.stepRows(limit);
+      if (this.phase === 'keys') return this.stepKeys(limit);
+      return this.stepBlocks(Math.ceil(limit / 10));
     } catch (error) {
       if (!isCorruptionError(error)) throw toStorageError('scrubbing the table', error);
-      this.begin(nextPhase[this.phase]);
+      this.startPhase(nextPhase[this.phase]);
       return new Set([null]);
     }
   }
 
-  private begin(phase: Phase): void {
+  private startPhase(phase: Phase): void {
     this.phase = phase;
     this.lastId = 0;
     this.lastKey = [0, new Uint8Array(0)];
   }
 
-  private stepRows(rowsMax: number): Set<number | null> {
+  private stepRows(maxRows: number): Set<number | null> {
     const corrupt = new Set<number | null>();
-    const rows = this.rowStatement.all(this.lastId, rowsMax);
+    const rows = this.rowStatement.all(this.lastId, maxRows);
     for (const [id, partition, key, epoch, seq, contentType, value, checksum, idByKey] of rows) {
       this.lastId = id;
       // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
-      const sum = rowChecksum(partition, { key, epoch, seq, contentType, value });
-      if (sum !== checksum || idByKey !== id) corrupt.add(partition);
+      const storedChecksum = rowChecksum(partition, { key, epoch, seq, contentType, value });
+      if (storedChecksum !== checksum || idByKey !== id) corrupt.add(partition);
     }
     this.rows += rows.length;
-    if (rows.length < rowsMax) this.begin('keys');
+    if (rows.length < maxRows) this.startPhase('keys');
     return corrupt;
   }
 
-  private stepKeys(rowsMax: number): Set<number | null> {
-    const rows = this.keyStatement.all(...this.lastKey, rowsMax);
+  private stepKeys(maxRows: number): Set<number | null> {
+    const rows = this.keyStatement.all(...this.lastKey, maxRows);
     const last = rows.at(-1);
     if (last !== undefined) this.lastKey = [last[0], last[1]];
-    if (rows.length < rowsMax) this.begin('blocks');
+    if (rows.length < maxRows) this.startPhase('blocks');
     return new Set();
   }
 
-  private stepBlocks(blocksMax: number): Set<number | null> {
+  private stepBlocks(maxBlocks: number): Set<number | null> {
     const corrupt = new Set<number | null>();
-    const blocks = this.blockStatement.all(this.lastId, blocksMax);
+    const blocks = this.blockStatement.all(this.lastId, maxBlocks);
     for (const [id, partition, lastSeq, replies, checksum] of blocks) {
       this.lastId = id;
       if (partition !== null && !isValidBlock(partition, lastSeq, replies, checksum)) corrupt.add(partition);
     }
-    if (blocks.length < blocksMax) {
+    if (blocks.length < maxBlocks) {
       this.rounds += 1;
-      this.begin('rows');
+      this.startPhase('rows');
     }
     return corrupt;
   }

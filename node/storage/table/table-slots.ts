@@ -10,7 +10,7 @@ export interface TableReplica {
   slot: number;
   appliedSeq: number;
   appliedLogTime: number;
-  replyCount: number;
+  idempotencyCount: number;
   /** Number of the snapshot that the partition was last installed from, or 0 if it was built from the log. */
   snapshotNumber: number;
 }
@@ -23,7 +23,7 @@ export interface TableStage {
   nextChunk: number;
   complete: boolean;
   appliedLogTime: number;
-  replyCount: number;
+  idempotencyCount: number;
 }
 
 type ReplicaColumns = [number, number, number, number, number, number];
@@ -61,29 +61,29 @@ export class TableSlots {
     this.stages.clear();
     for (const columns of this.rawRows<[...ReplicaColumns, number]>('replicas')) {
       const checksum = columns.pop();
-      const [partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber] =
+      const [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] =
         columns as unknown as ReplicaColumns;
-      this.prove(fieldsChecksum(columns) === checksum, `partition ${partition}`);
-      const replica = { partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber };
+      this.assertIntact(fieldsChecksum(columns) === checksum, `partition ${partition}`);
+      const replica = { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber };
       this.replicas.set(partition, replica);
     }
     for (const columns of this.rawRows<[...StageColumns, number]>('stages')) {
       const checksum = columns.pop();
-      const [partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, replyCount] =
+      const [partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount] =
         columns as unknown as StageColumns;
-      this.prove(fieldsChecksum(columns) === checksum, `a stage of partition ${partition}`);
-      const progress = { nextChunk, complete: complete === 1, appliedLogTime, replyCount };
+      this.assertIntact(fieldsChecksum(columns) === checksum, `a stage of partition ${partition}`);
+      const progress = { nextChunk, complete: complete === 1, appliedLogTime, idempotencyCount };
       this.stages.set(partition, { partition, number, slot, atSeq, ...progress });
     }
     this.discarded = this.rawRows<[number]>('discarded_slots').map(([slot]) => slot);
     const used = [...this.replicas.values(), ...this.stages.values()].map(({ slot }) => slot);
     const all = [...used, ...this.discarded];
-    this.prove(new Set(all).size === all.length, 'a slot');
+    this.assertIntact(new Set(all).size === all.length, 'a slot');
     for (const slot of all) this.nextSlot = Math.max(this.nextSlot, slot + 1);
   }
 
-  private prove(sound: boolean, what: string): void {
-    if (!sound) throw new DataLossError(`${this.database.name}: the row of ${what} is damaged`);
+  private assertIntact(isIntact: boolean, subject: string): void {
+    if (!isIntact) throw new DataLossError(`${this.database.name}: the row of ${subject} is damaged`);
   }
 
   private rawRows<T>(table: 'replicas' | 'stages' | 'discarded_slots'): T[] {
@@ -107,25 +107,39 @@ export class TableSlots {
   }
 
   /** Returns the partition's state, and creates an empty one in memory if there is none. */
-  replicaOf(partition: number): TableReplica {
+  ensureReplica(partition: number): TableReplica {
     const found = this.replicas.get(partition);
     if (found !== undefined) return found;
-    const slot = this.takeSlot();
-    const fresh = { partition, slot, appliedSeq: 0, appliedLogTime: 0, replyCount: 0, snapshotNumber: 0 };
+    const slot = this.allocateSlot();
+    const fresh = {
+      partition,
+      slot,
+      appliedSeq: 0,
+      appliedLogTime: 0,
+      idempotencyCount: 0,
+      snapshotNumber: 0,
+    };
     this.replicas.set(partition, fresh);
     return fresh;
   }
 
   saveReplica(replica: TableReplica): void {
-    const { partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber } = replica;
-    const columns: ReplicaColumns = [partition, slot, appliedSeq, appliedLogTime, replyCount, snapshotNumber];
+    const { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber } = replica;
+    const columns: ReplicaColumns = [
+      partition,
+      slot,
+      appliedSeq,
+      appliedLogTime,
+      idempotencyCount,
+      snapshotNumber,
+    ];
     this.replicas.set(partition, replica);
     this.putReplica.run(...columns, fieldsChecksum(columns));
   }
 
   beginStage(partition: number, number: number, atSeq: number): TableStage {
     this.dropStage(partition);
-    const slot = this.takeSlot();
+    const slot = this.allocateSlot();
     const stage: TableStage = {
       partition,
       number,
@@ -134,16 +148,16 @@ export class TableSlots {
       nextChunk: 0,
       complete: false,
       appliedLogTime: 0,
-      replyCount: 0,
+      idempotencyCount: 0,
     };
     this.saveStage(stage);
     return stage;
   }
 
   saveStage(stage: TableStage): void {
-    const { partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, replyCount } = stage;
+    const { partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount } = stage;
     this.stages.set(partition, stage);
-    const progress = [nextChunk, complete ? 1 : 0, appliedLogTime, replyCount] as const;
+    const progress = [nextChunk, complete ? 1 : 0, appliedLogTime, idempotencyCount] as const;
     const columns: StageColumns = [partition, number, slot, atSeq, ...progress];
     this.putStage.run(...columns, fieldsChecksum(columns));
   }
@@ -166,7 +180,7 @@ export class TableSlots {
 
   /** Replaces the partition's current slot with the staged one. */
   installCopy(stage: TableStage): void {
-    const { partition, slot, number, atSeq, appliedLogTime, replyCount } = stage;
+    const { partition, slot, number, atSeq, appliedLogTime, idempotencyCount } = stage;
     this.dropReplica(partition);
     this.stages.delete(partition);
     this.deleteStage.run(partition);
@@ -175,7 +189,7 @@ export class TableSlots {
       slot,
       appliedSeq: atSeq,
       appliedLogTime,
-      replyCount,
+      idempotencyCount,
       snapshotNumber: number,
     });
   }
@@ -196,7 +210,7 @@ export class TableSlots {
     this.putDiscarded.run(slot);
   }
 
-  private takeSlot(): number {
+  private allocateSlot(): number {
     this.nextSlot += 1;
     return this.nextSlot - 1;
   }

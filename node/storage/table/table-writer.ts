@@ -18,9 +18,9 @@ import { TableVacuum, type DiskCapacity } from './table-vacuum.js';
 import { TableScrub } from './table-scrub.js';
 
 /** Free disk space below which the WAL is checkpointed after every write. */
-const plentyBytes = 512 * 1024 * 1024;
+const lowSpaceBytes = 512 * 1024 * 1024;
 /** Estimated write amplification of a snapshot transfer, counting both the WAL and the file. */
-const copiedBytesFactor = 3;
+const snapshotWriteAmplification = 3;
 const retryMs = 200;
 /** One second, because the scrub rate is given in rows per second. */
 const scrubIntervalMs = 1_000;
@@ -30,8 +30,8 @@ const reclaimIntervalMs = 20;
 class TableWriter {
   private readonly table: TableFile;
   private readonly scrub: TableScrub;
-  private readonly room: TableVacuum;
-  private readonly copies = new Map<number, PartitionSnapshotReader>();
+  private readonly vacuum: TableVacuum;
+  private readonly snapshots = new Map<number, PartitionSnapshotReader>();
   private nextHandle = 1;
   /** Pending requests. The first may be blocked by a full disk or a lock. Senders limit the queue's size. */
   private waiting: TableRequest[] = [];
@@ -39,24 +39,24 @@ class TableWriter {
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
   /** Whether the table was written to since the WAL was last truncated, and since the last housekeeping. */
-  private written = { sinceEmptied: false, sinceLook: false };
-  private readonly measured: StorageStats;
+  private written = { sinceTruncation: false, sinceHousekeeping: false };
+  private readonly stats: StorageStats;
 
   constructor(
     private readonly port: MessagePort,
     private readonly data: TableWriterData,
   ) {
-    this.measured = new StorageStats(data.measured);
+    this.stats = new StorageStats(data.stats);
     this.table = new TableFile(data.path, { newStoreId: '', limits: data.limits });
     this.scrub = new TableScrub(this.table.database);
-    this.room = new TableVacuum(this.table.database, data.emptyForMs);
-    this.scrubTimer = setInterval(() => this.guard(() => this.keepHouse()), scrubIntervalMs);
+    this.vacuum = new TableVacuum(this.table.database, data.vacuumDelayMs);
+    this.scrubTimer = setInterval(() => this.guard(() => this.runHousekeeping()), scrubIntervalMs);
     port.on('message', (request: TableRequest) => {
       this.waiting.push(request);
-      if (this.waiting.length === 1) this.guard(() => this.work());
+      if (this.waiting.length === 1) this.guard(() => this.processQueue());
     });
     this.reply({ type: 'opened' });
-    this.planReclaim();
+    this.scheduleReclaim();
   }
 
   private reply(message: TableReply, transferList: ArrayBuffer[] = []): void {
@@ -97,10 +97,10 @@ class TableWriter {
    * Handles the queue in order. A request blocked by a full disk or a lock is retried and delays all later
    * ones, because senders rely on the order.
    */
-  private work(): void {
+  private processQueue(): void {
     for (let request = this.waiting[0]; request !== undefined; request = this.waiting[0]) {
       if (!this.unlessLocked(() => this.handle(request))) {
-        setTimeout(() => this.guard(() => this.work()), retryMs);
+        setTimeout(() => this.guard(() => this.processQueue()), retryMs);
         return;
       }
       this.waiting.shift();
@@ -112,7 +112,7 @@ class TableWriter {
       case 'apply': {
         const startedAt = performance.now();
         const outcome = this.table.apply(unpackGroups(request.packed), request.dataFormat);
-        this.measured.applySeconds.record((performance.now() - startedAt) / 1_000);
+        this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
         this.reply({ type: 'applied', id: request.id, outcome });
         this.keepWalSmall();
         return true;
@@ -121,11 +121,11 @@ class TableWriter {
         this.reply({ type: 'synced', id: request.id, positions: this.table.checkpoint() });
         return true;
       case 'stage': {
-        const { partition, part } = request;
-        const outcome = this.isRoomFor(part.rows.length) ? this.table.stage(partition, part) : 'full';
+        const { partition, chunk: part } = request;
+        const outcome = this.hasSpaceFor(part.rows.length) ? this.table.stage(partition, part) : 'full';
         if (outcome === 'full') {
-          this.table.giveUpStage(partition, part.number);
-          this.planReclaim();
+          this.table.abortStage(partition, part.number);
+          this.scheduleReclaim();
         }
         this.reply({ type: 'staged', id: request.id, outcome });
         this.keepWalSmall();
@@ -135,11 +135,11 @@ class TableWriter {
         const { id, partition, stageNumber } = request;
         if (this.table.installCopy(partition, stageNumber) === 'full') return false;
         const logTime = this.table.replica(partition)?.appliedLogTime ?? 0;
-        return this.changed({ type: 'installed', id, logTime });
+        return this.replyAndReclaim({ type: 'installed', id, logTime });
       }
       case 'drop':
         if (this.table.drop(request.partition) === 'full') return false;
-        return this.changed({ type: 'done', id: request.id });
+        return this.replyAndReclaim({ type: 'done', id: request.id });
       case 'close':
         this.close();
         this.reply({ type: 'done', id: request.id });
@@ -151,20 +151,20 @@ class TableWriter {
   }
 
   private keepWalSmall(): void {
-    this.written = { sinceEmptied: true, sinceLook: true };
+    this.written = { sinceTruncation: true, sinceHousekeeping: true };
     const { bavail, bsize } = statfsSync(this.data.path);
-    if (bavail * bsize < plentyBytes) this.table.moveWal();
+    if (bavail * bsize < lowSpaceBytes) this.table.checkpointWal();
   }
 
-  private keepHouse(): void {
-    this.lookForCorruption();
-    if (this.waiting.length === 0) this.room.giveBack(performance.now(), () => this.diskRoom());
-    const { sinceEmptied, sinceLook } = this.written;
-    this.written.sinceLook = false;
-    if (!sinceEmptied || sinceLook) return;
-    const { freeBytes, reserveBytes } = this.diskRoom();
+  private runHousekeeping(): void {
+    this.runScrub();
+    if (this.waiting.length === 0) this.vacuum.step(performance.now(), () => this.diskCapacity());
+    const { sinceTruncation, sinceHousekeeping } = this.written;
+    this.written.sinceHousekeeping = false;
+    if (!sinceTruncation || sinceHousekeeping) return;
+    const { freeBytes, reserveBytes } = this.diskCapacity();
     // Even deletions are rejected at this point. Truncating the WAL may free enough space for them.
-    if (freeBytes < reserveBytes / 2) this.written.sinceEmptied = !this.table.emptyWal();
+    if (freeBytes < reserveBytes / 2) this.written.sinceTruncation = !this.table.emptyWal();
   }
 
   /**
@@ -172,21 +172,21 @@ class TableWriter {
    * space is polled. Snapshots may use up to half of the reserve, so that a disk with only the reserve left
    * can receive a partition that has shrunk and then drop the larger version.
    */
-  private isRoomFor(copiedBytes: number): boolean {
-    const { freeBytes, reserveBytes } = this.diskRoom();
-    const aheadBytes = freeBytes - copiedBytesFactor * copiedBytes;
-    return aheadBytes + this.table.emptyBytes >= reserveBytes / 2 && aheadBytes >= reserveBytes / 4;
+  private hasSpaceFor(chunkBytes: number): boolean {
+    const { freeBytes, reserveBytes } = this.diskCapacity();
+    const remainingBytes = freeBytes - snapshotWriteAmplification * chunkBytes;
+    return remainingBytes + this.table.freeBytes >= reserveBytes / 2 && remainingBytes >= reserveBytes / 4;
   }
 
-  private diskRoom(): DiskCapacity {
+  private diskCapacity(): DiskCapacity {
     const { bavail, blocks, bsize } = statfsSync(this.data.path);
     const reserveBytes = diskReserveBytes(this.data.limits.diskReserveBytes, blocks * bsize);
     return { freeBytes: bavail * bsize, reserveBytes };
   }
 
-  private changed(answer: TableResult): true {
-    this.planReclaim();
-    this.reply(answer);
+  private replyAndReclaim(result: TableResult): true {
+    this.scheduleReclaim();
+    this.reply(result);
     return true;
   }
 
@@ -195,47 +195,47 @@ class TableWriter {
       const copy = this.table.openCopy(request.partition);
       const handle = this.nextHandle;
       this.nextHandle += 1;
-      this.copies.set(handle, copy);
+      this.snapshots.set(handle, copy);
       this.reply({ type: 'copyOpened', id: request.id, handle, atSeq: copy.atSeq });
       return;
     }
-    const copy = this.copies.get(request.handle);
+    const copy = this.snapshots.get(request.handle);
     if (request.type === 'closeCopy') {
       copy?.close();
-      this.copies.delete(request.handle);
+      this.snapshots.delete(request.handle);
       return;
     }
     assert(copy !== undefined, 'a copy is read while it is open');
-    const { rows, last } = copy.read(request.bytesMax);
+    const { rows, last } = copy.read(request.maxBytes);
     this.reply({ type: 'copyRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
   }
 
-  private planReclaim(): void {
+  private scheduleReclaim(): void {
     this.reclaimTimer ??= setTimeout(() => {
       this.reclaimTimer = null;
       this.guard(() => {
         const isDone = this.unlessLocked(() => !this.table.reclaim(reclaimRows));
-        if (!isDone) this.planReclaim();
+        if (!isDone) this.scheduleReclaim();
         this.keepWalSmall();
       });
     }, reclaimIntervalMs);
   }
 
-  private lookForCorruption(): void {
-    const { measured, scrub, data } = this;
+  private runScrub(): void {
+    const { stats, scrub, data } = this;
     if (data.scrubRowsPerSecond === 0) return;
     for (const partition of scrub.step(data.scrubRowsPerSecond)) {
-      measured.set('scrubCorruption', measured.get('scrubCorruption') + 1);
+      stats.set('scrubCorruption', stats.get('scrubCorruption') + 1);
       this.reply({ type: 'corrupt', partition });
     }
-    measured.set('scrubRows', scrub.rows);
-    if (scrub.rounds > measured.get('scrubRounds')) measured.set('scrubLastWallMs', Date.now());
-    measured.set('scrubRounds', scrub.rounds);
+    stats.set('scrubRows', scrub.rows);
+    if (scrub.rounds > stats.get('scrubRounds')) stats.set('scrubLastWallMs', Date.now());
+    stats.set('scrubRounds', scrub.rounds);
   }
 
   private close(): void {
     this.end();
-    for (const copy of this.copies.values()) copy.close();
+    for (const copy of this.snapshots.values()) copy.close();
     // If the checkpoint cannot be written, `makeDurable` syncs the WAL as it is.
     this.unlessLocked(() => this.table.checkpoint().length > 0);
     this.table.makeDurable();

@@ -10,26 +10,26 @@ import type { StorageStats } from '../../storage/storage-stats.js';
 import { storageMetrics } from './worker-metrics.js';
 
 export interface StorageMetricsSource {
-  measured: StorageStats;
+  stats: StorageStats;
   paths: { log: string; table: string };
-  log: { readonly queuedBytes: number; readonly commitsHere: number };
+  log: { readonly queuedBytes: number; readonly inlineCommits: number };
   table: { readonly emptyBytes: number };
 }
 
 export function registerStorageMetrics(
   metrics: Metrics,
-  { measured, paths, log, table }: StorageMetricsSource,
+  { stats, paths, log, table }: StorageMetricsSource,
 ): void {
-  metrics.histogram(storageMetrics.batch, () => measured.commitEntries);
-  metrics.histogram(storageMetrics.fsync, () => measured.commitSeconds);
-  metrics.histogram(storageMetrics.apply, () => measured.applySeconds);
-  metrics.total(storageMetrics.inlineCommits, () => log.commitsHere);
+  metrics.histogram(storageMetrics.batch, () => stats.commitEntries);
+  metrics.histogram(storageMetrics.fsync, () => stats.commitSeconds);
+  metrics.histogram(storageMetrics.apply, () => stats.applySeconds);
+  metrics.total(storageMetrics.inlineCommits, () => log.inlineCommits);
   metrics.gauge(storageMetrics.queue, () => log.queuedBytes);
-  metrics.total(storageMetrics.locked, () => measured.get('locked'));
-  metrics.total(storageMetrics.scrubRows, () => measured.get('scrubRows'));
-  metrics.total(storageMetrics.scrubRounds, () => measured.get('scrubRounds'));
-  metrics.gauge(storageMetrics.scrubLast, () => measured.get('scrubLastWallMs') / 1_000);
-  metrics.total(storageMetrics.scrubCorruption, () => measured.get('scrubCorruption'));
+  metrics.total(storageMetrics.locked, () => stats.get('locked'));
+  metrics.total(storageMetrics.scrubRows, () => stats.get('scrubRows'));
+  metrics.total(storageMetrics.scrubRounds, () => stats.get('scrubRounds'));
+  metrics.gauge(storageMetrics.scrubLast, () => stats.get('scrubLastWallMs') / 1_000);
+  metrics.total(storageMetrics.scrubCorruption, () => stats.get('scrubCorruption'));
   const files = {
     log: paths.log,
     log_wal: `${paths.log}-wal`,

@@ -17,7 +17,7 @@ import {
 export interface WorkerMetricsSource {
   id: WorkerId;
   worker: Worker;
-  peers: { loadOf(peer: WorkerId): { queuedBytes: number; silentForMs: number } | null };
+  peers: { loadOf(peer: WorkerId): { queuedBytes: number; idleForMs: number } | null };
   isLeaving: () => boolean;
   rejected: RejectedConfiguration;
   /** Returns the monotonic time in milliseconds. */
@@ -163,7 +163,7 @@ function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
 }
 
 function registerPeerMetrics(metrics: Metrics, { id, worker, peers }: WorkerMetricsSource): void {
-  const each = (of: (load: { queuedBytes: number; silentForMs: number } | null) => number) => () =>
+  const each = (of: (load: { queuedBytes: number; idleForMs: number } | null) => number) => () =>
     Object.keys(worker.ring()?.members ?? {})
       .filter((peer) => peer !== id)
       .map((peer) => [{ peer }, of(peers.loadOf(peer))] as const);
@@ -173,7 +173,7 @@ function registerPeerMetrics(metrics: Metrics, { id, worker, peers }: WorkerMetr
   );
   metrics.gauge(
     peerMetrics.lastMessageAge,
-    each((load) => (load?.silentForMs ?? 0) / 1_000),
+    each((load) => (load?.idleForMs ?? 0) / 1_000),
   );
   metrics.gauge(
     peerMetrics.queue,

@@ -25,7 +25,11 @@ export async function fetchExplanationFromPrimary(
   const query = new URLSearchParams({ key: Buffer.from(key).toString('utf8') });
   try {
     const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
-    const seen = (await fetchFromProcess(keys, { ...request, timeoutMs, bytesMax })) as KeyExplanation;
+    const seen = (await fetchFromProcess(keys, {
+      ...request,
+      timeoutMs,
+      maxBytes: bytesMax,
+    })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

@@ -16,7 +16,7 @@ import { RunningApi } from './running-api.js';
 
 const [shop, reader, stranger] = [generateToken(), generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
-const audit = { level: 'none', tell: () => undefined } as const;
+const audit = { level: 'none', append: () => undefined } as const;
 const keys = new ClusterKeys();
 keys.replace('a1'.repeat(32), 'the test');
 const grants: AccessGrant[] = [

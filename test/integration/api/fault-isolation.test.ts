@@ -34,7 +34,7 @@ beforeEach(async () => {
   exitCodes = [];
   jest.spyOn(process, 'exit').mockImplementation((code) => exitCodes.push(code) as never);
   maker = await TokenMaker.create();
-  gate = new PolicyAuthorizer({ isInternal: () => false, audit: { level: 'none', tell: () => undefined } });
+  gate = new PolicyAuthorizer({ isInternal: () => false, audit: { level: 'none', append: () => undefined } });
   gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
   metrics = new Metrics();
   api = await new RunningApi({}, { authorizer: gate, metrics }).start();

@@ -24,7 +24,7 @@ beforeEach(async () => {
   wall = Date.now();
   maker = await TokenMaker.create();
   rules = { mode: 'enforce', grants: [teams], issuers: [maker.known] };
-  const audit = { level: 'none', tell: () => undefined } as const;
+  const audit = { level: 'none', append: () => undefined } as const;
   gate = new PolicyAuthorizer({ isInternal: () => false, audit, help: 'Mount a token.', wall: () => wall });
   gate.adopt(rules);
   api = await new RunningApi({}, { authorizer: gate }).start();

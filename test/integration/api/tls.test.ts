@@ -184,7 +184,7 @@ describe('cluster processes', () => {
   const question = (api: RunningApi) => ({
     url: api.url('/v1/status'),
     timeoutMs: 5_000,
-    bytesMax: 1_000_000,
+    maxBytes: 1_000_000,
   });
 
   it.each(['none', 'optional', 'required'] as const)(
@@ -216,7 +216,7 @@ describe('the loopback bypass', () => {
   });
 
   it('does not apply to cross-origin requests, even from allowed origins', async () => {
-    const audit = { level: 'none', tell: () => undefined } as const;
+    const audit = { level: 'none', append: () => undefined } as const;
     const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
     const door = new LoopbackBypass(true);

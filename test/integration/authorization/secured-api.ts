@@ -130,7 +130,7 @@ export class SecuredApi {
   pausedWrites: (() => void)[] | null = null;
   readonly gate = new PolicyAuthorizer({
     isInternal: () => false,
-    audit: { level: 'writes', tell: (line) => void this.audit.push(line) },
+    audit: { level: 'writes', append: (line) => void this.audit.push(line) },
     now: () => this.now,
   });
   readonly api: RunningApi;

@@ -147,7 +147,7 @@ it('a key file is reloaded: valid changes take effect and invalid ones are repor
   writeFileSync(file, one);
   const found = new KeyFile(file);
   const [before] = found.all;
-  found.follow(
+  found.watch(
     (identities) => told.push(`${identities.length} keys`),
     (reason) => told.push(reason.replace(file, 'it')),
   );

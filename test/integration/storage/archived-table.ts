@@ -46,13 +46,13 @@ export class ArchivedTable implements BackupReplicas {
     this.target = new EncryptedTarget(target, loadBackupKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: BackupWriter = new BackupWriter({
-      ...{ place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },
+      ...{ location: place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },
       ...(fileBytes === undefined ? {} : { fileBytes }),
-      send: (message) => later(() => this.run.told(message)),
+      send: (message) => later(() => this.run.onMessage(message)),
     });
     const child = {
       send(message: BackupWriterCommand) {
-        if (message.type !== 'begin' && message.type !== 'survey') later(() => archiver.take(message));
+        if (message.type !== 'begin' && message.type !== 'survey') later(() => archiver.handle(message));
       },
       end: () => undefined,
     };

@@ -83,11 +83,11 @@ async function backUp(source: ArchivedTable, next: (below: number) => number): P
       await nextTurn();
     }
   })();
-  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0, 1] });
+  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0, 1] });
   await source.report('archived', 2);
   const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
   const items = [...positions].map(([partition, seq]) => ({ partition, seq }));
-  source.run.order({ type: 'finish', run: 'r', round: 1, items });
+  source.run.command({ type: 'finish', run: 'r', round: 1, items });
   const [finished] = await source.report('finished');
   clients.areDone = true;
   await writing;
@@ -129,7 +129,7 @@ describe('backup files', () => {
     const restored = await reader.partition(0);
     expect(restored.logTime).toBe(2_000);
     expect([...restored.rows()].map(({ contentType }) => contentType)).toEqual(['text/html', 'text/plain']);
-    expect([...restored.replies()]).toMatchObject([
+    expect([...restored.idempotencyRecords()]).toMatchObject([
       { idempotencyKey: 'one', seq: 1, created: true, digest: 7 },
       { idempotencyKey: 'two', seq: 2, created: true, digest: 7 },
       { idempotencyKey: 'three', seq: 3, created: false, digest: 9 },
@@ -195,7 +195,7 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
   opened.push(source);
   for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
   source.apply(0);
-  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('lost');
   expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
 });
@@ -205,14 +205,14 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     await source.report('archived');
     const inspect = source.inspect.bind(source);
     source.inspect = () => {
       source.write(0, {});
       return inspect();
     };
-    source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
+    source.run.command({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
     for (let turn = 0; turn < 300; turn += 1) {
       source.run.feed();
       await nextTurn();
@@ -224,7 +224,7 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     await source.report('archived');
     for (let count = 0; count < 5; count += 1) source.write(0, {});
     source.trimmed.set(0, 4);
@@ -238,7 +238,7 @@ describe('backup failure handling', () => {
     const inspect = source.inspect.bind(source);
     source.inspect = () =>
       inspect().map((found) => ({ ...found, log: { ...found.log, appliedSeq: 3 } }) as never);
-    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
   });
 
@@ -306,16 +306,16 @@ describe('backup failure handling', () => {
       sent.length = 0;
       const archiver = new BackupWriter({
         ...{
-          place: { run: 'r', target: '', directory: 'f', id: 'i' },
+          location: { run: 'r', target: '', directory: 'f', id: 'i' },
           worker: 'w',
           tablePath: source.tablePath,
         },
         ...{ target: source.target, attempt: 'x', send: (message) => sent.push(message) },
       });
-      archiver.take({ type: 'archive', partitions: [0] });
-      archiver.take({ type: 'following', partition: 0, turn: 1, epoch: 5, afterSeq: 1 });
+      archiver.handle({ type: 'archive', partitions: [0] });
+      archiver.handle({ type: 'following', partition: 0, readId: 1, epoch: 5, afterSeq: 1 });
       const packed = new Uint8Array(packGroups([{ partition: 0, epoch: 0, entries: entries(5, 3, 4) }]));
-      archiver.take({ type: 'entries', packed });
+      archiver.handle({ type: 'entries', packed });
       while (!JSON.stringify(sent).includes('taken')) await nextTurn();
       return JSON.stringify(sent).includes('has a gap');
     };
@@ -329,7 +329,7 @@ describe('backup failure handling', () => {
     source.write(0, { key: 'a' });
     source.apply(0);
     source.table.database.prepare('UPDATE rows SET value = ?').run(bytesOf('other'));
-    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
     expect(source.damaged).toEqual([0]);
   });

@@ -35,7 +35,7 @@ function partitionOf(partition: number): RestoredPartition {
       { ...row, key: bytes('kept'), seq: 4, value: bytes(`of ${partition}`) },
       { ...row, key: expiryRecordKey(bytes('kept')), seq: 4, value: formatExpiryRecord(deadline) },
     ],
-    replies: () => [
+    idempotencyRecords: () => [
       {
         ...{ idempotencyKey: 'once', epoch: 3, seq: 5, kind: 'put', created: true, digest: 12 },
         ...{ logTime: 64_000, checksum: 0 },
@@ -65,7 +65,13 @@ describe('local store built from a backup', () => {
     const restored = new RestoreStagingDirectory(folder);
     const found = { folder: 'x', partitionCount: 8, highestEpoch: 3, instantMs: 0, endedAtMs: 0 };
     restored.begin({ wanted: '{}', order, found });
-    return { folder: restored.folder, clusterId: 'c', newStoreId: 'b2', limits: defaultLimits, order };
+    return {
+      directory: restored.directory,
+      clusterId: 'c',
+      newStoreId: 'b2',
+      limits: defaultLimits,
+      restoreCommand: order,
+    };
   };
 
   it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
@@ -78,9 +84,9 @@ describe('local store built from a backup', () => {
     );
     const restored = new RestoreStagingDirectory(folder);
     restored.complete(storeId);
-    expect(restored.takeIfWanted('c', 'w')).toBe(false);
-    restored.wantTaken(storeId);
-    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    expect(restored.installMarked('c', 'w')).toBe(false);
+    restored.markForInstall(storeId);
+    expect(restored.installMarked('c', 'w')).toBe(true);
     const store = await open(folder);
     expect(store.recovered.storeId).toBe('b2');
     const base = { syncedEpoch: epoch, promisedEpoch: epoch, lastSeq: 7, baseSeq: 7, commitSeq: 7 };
@@ -110,12 +116,12 @@ describe('local store built from a backup', () => {
     const first = await buildLocalStore(begin(), readOne, () => undefined);
     const restored = new RestoreStagingDirectory(folder);
     restored.complete(first);
-    const { found, wanted } = restored.begun() ?? { found: null, wanted: '' };
+    const { found, wanted } = restored.readStarted() ?? { found: null, wanted: '' };
     if (found === null) throw new Error('nothing was begun');
     restored.begin({ wanted, found, order: { ...order, epoch: epoch + 1 } });
-    expect([restored.storeId, restored.wholeIds]).toEqual(['', [first]]);
-    restored.wantTaken(first);
-    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    expect([restored.storeId, restored.completeStoreIds]).toEqual(['', [first]]);
+    restored.markForInstall(first);
+    expect(restored.installMarked('c', 'w')).toBe(true);
     expect(restored.exists).toBe(false);
     const store = await open(folder);
     expect(store.recovered.storeId).toBe(first);
@@ -138,7 +144,7 @@ describe('local store built from a backup', () => {
     const making = begin();
     const readers: Database.Database[] = [];
     const read = (partition: number) => {
-      const reader = new Database(path.join(making.folder, 'table.db'), { readonly: true });
+      const reader = new Database(path.join(making.directory, 'table.db'), { readonly: true });
       reader.exec('BEGIN');
       reader.prepare('SELECT count(*) FROM rows').get();
       readers.push(reader);
@@ -158,11 +164,11 @@ describe('local store built from a backup', () => {
     );
     const restored = new RestoreStagingDirectory(folder);
     restored.complete(storeId);
-    restored.wantTaken(storeId);
+    restored.markForInstall(storeId);
     for (const name of ['log.db', 'table.db'])
       renameSync(path.join(folder, name), path.join(folder, `${name}.disowned-1`));
-    renameSync(path.join(restored.folder, 'table.db'), path.join(folder, 'table.db'));
-    expect(restored.takeIfWanted('c', 'w')).toBe(true);
+    renameSync(path.join(restored.directory, 'table.db'), path.join(folder, 'table.db'));
+    expect(restored.installMarked('c', 'w')).toBe(true);
     expect(restored.exists).toBe(false);
     const store = await open(folder);
     expect(store.recovered.storeId).toBe('b2');

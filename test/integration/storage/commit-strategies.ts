@@ -8,8 +8,8 @@ export function alternateStrategies(): Strategy {
   let asked = 0;
   let here = false;
   return {
-    commitsHere: () => here,
-    took: () => {
+    shouldCommitInline: () => here,
+    recordCommit: () => {
       asked += 1;
       if (asked % 3 === 0) here = !here;
     },
@@ -18,7 +18,7 @@ export function alternateStrategies(): Strategy {
 
 /** Returns a strategy that always commits inline if `here` is true, and otherwise on the log thread. */
 export function always(here: boolean): Strategy {
-  return { commitsHere: () => here, took: () => undefined };
+  return { shouldCommitInline: () => here, recordCommit: () => undefined };
 }
 
 export const commitStrategies: [string, () => Strategy][] = [

@@ -14,12 +14,12 @@ class Commits {
   take(count: number, msOf: (index: number) => number): void {
     for (let index = 0; index < count; index += 1) {
       this.now += 1;
-      this.commitStrategy.took(msOf(index), this.now, small);
+      this.commitStrategy.recordCommit(msOf(index), this.now, small);
     }
   }
 
   get commitsHere(): boolean {
-    return this.commitStrategy.commitsHere(small);
+    return this.commitStrategy.shouldCommitInline(small);
   }
 }
 
@@ -89,13 +89,13 @@ describe('CommitStrategy', () => {
     const commits = new Commits();
     const { commitStrategy } = commits;
     commits.take(32, () => 0.2);
-    expect(commitStrategy.commitsHere(batch(127, 200_000))).toBe(true);
+    expect(commitStrategy.shouldCommitInline(batch(127, 200_000))).toBe(true);
     for (const large of [batch(128, 200_000), batch(1, 300_000)]) {
-      expect(commitStrategy.commitsHere(large)).toBe(false);
-      commitStrategy.took(900, 50, large);
+      expect(commitStrategy.shouldCommitInline(large)).toBe(false);
+      commitStrategy.recordCommit(900, 50, large);
       expect(commits.commitsHere).toBe(true);
     }
-    commitStrategy.took(10_000, 50, batch(128, 200_000));
+    commitStrategy.recordCommit(10_000, 50, batch(128, 200_000));
     expect(commits.commitsHere).toBe(false);
   });
 });

@@ -6,7 +6,7 @@ import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { BackupReader, findBackups } from '../../../backup/read/backup-reader.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
-import { survey } from '../../../backup/retention/prune-backups.js';
+import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
@@ -24,9 +24,9 @@ async function encryptedBackup(): Promise<ArchivedTable> {
   source.write(0, { key: 'users/42', value: 'Ada' });
   source.apply(0);
   source.write(0, { key: 'orders/7', value: 'a secret' });
-  source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('archived');
-  source.run.order({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
+  source.run.command({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
   const [finished] = await source.report('finished');
   const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
   const content = Buffer.from(JSON.stringify(manifest));
@@ -68,7 +68,10 @@ it('exposes no keys or values in any file, and lists the backup without the priv
     if (name !== 'manifest.json') expect(text).toMatch(/^age-encryption\.org\/v1\n/);
   }
   const order = { run: 'r', directory: 'c/life', wallMs: Date.now(), busy: '', keep: null, logMs: null };
-  expect(await survey(source.target, order)).toMatchObject({ reason: '', backups: [{ outcome: 'good' }] });
+  expect(await pruneBackups(source.target, order)).toMatchObject({
+    reason: '',
+    backups: [{ outcome: 'good' }],
+  });
 });
 
 it('rejects a missing or wrong private key before the restore starts', async () => {
@@ -92,7 +95,7 @@ it('verifies file integrity without the private key, and the contents with it', 
   if (backup === undefined) throw new Error('there is no backup');
   const reading = seenWith(source, pair.identity);
   const keys: (number | null)[] = [];
-  const options = { store: '', backup: '', all: false, workFolder: source.folder };
+  const options = { store: '', backup: '', all: false, workDirectory: source.folder };
   for (const target of [source.target, reading])
     await verifyTarget(target, { ...options, onVerified: (verified) => keys.push(verified.keys) });
   expect(keys).toEqual([null, 2]);

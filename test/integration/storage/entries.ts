@@ -67,11 +67,11 @@ export function spoilEntry(database: Database.Database, partition: number, seq: 
   const slots = database.prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log').raw().all();
   for (const [slot, block] of slots) {
     const item = readBlockItems(block, readBlockHeader(block)).find(
-      (one) => one.partition === partition && one.seq === seq && !one.isCut,
+      (one) => one.partition === partition && one.seq === seq && !one.isTruncated,
     );
     if (item === undefined) continue;
     if (readBlockHeader(block).pieces !== 1) return false;
-    const at = blockHeaderBytes + item.at + 50;
+    const at = blockHeaderBytes + item.offset + 50;
     block[at] = (block[at] ?? 0) ^ 4;
     database.prepare('UPDATE log SET block = ? WHERE slot = ?').run(block, slot);
     return true;

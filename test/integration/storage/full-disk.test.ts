@@ -33,7 +33,7 @@ function freeBytes(folder: string): number {
  * only and without threads.
  */
 function withinBound(folder: string): void {
-  const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: 'a1', pagesMax: 60 });
+  const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: 'a1', maxPages: 60 });
   log.commit([promise(1, 1), sync(1, 1)]);
   let seq = 0;
   const write = () => {

@@ -103,10 +103,10 @@ describe('idempotency records in blocks', () => {
     const table = open();
     for (let seq = 1; seq <= 50; seq += 1) write(table, [keyed(seq, `i${seq}`)]);
     write(table, [keyed(51, 'i51', 5_100)]);
-    expect([seqOf(table, 'i1'), table.replica(1)?.replyCount]).toEqual([1, 51]);
+    expect([seqOf(table, 'i1'), table.replica(1)?.idempotencyCount]).toEqual([1, 51]);
     write(table, [keyed(52, 'i52', 5_101)]);
     expect(['i49', 'i50', 'i51'].map((key) => seqOf(table, key))).toEqual([null, 50, 51]);
-    expect([blocksIn(table), table.replica(1)?.replyCount]).toEqual([3, 3]);
+    expect([blocksIn(table), table.replica(1)?.idempotencyCount]).toEqual([3, 3]);
     write(table, [entry(5, 53, { logTime: 7_000 })]);
     expect([blocksIn(table), seqOf(table, 'i52')]).toEqual([0, null]);
   });
@@ -140,7 +140,7 @@ describe('idempotency records in blocks', () => {
     write(target, [keyed(1, 'old')]);
     copy(source, target);
     expect(['a', 'b', 'c', 'old'].map((key) => seqOf(target, key))).toEqual([1, 2, 3, null]);
-    expect(target.replica(1)?.replyCount).toBe(3);
+    expect(target.replica(1)?.idempotencyCount).toBe(3);
     while (target.reclaim(100));
     write(target, [keyed(4, 'd')]);
     expect(seqOf(target, 'd')).toBe(4);

@@ -47,14 +47,14 @@ describe('database files locked by another process', () => {
     'rejects a commit made %s, and accepts the retry after the lock is released',
     async (where) => {
       const locked: LockedFile[] = [];
-      const commitStrategy = { commitsHere: () => where === 'here', took: () => undefined };
-      const store = await open(folder, { commitStrategy, onHeld: (found) => locked.push(found) });
+      const commitStrategy = { shouldCommitInline: () => where === 'here', recordCommit: () => undefined };
+      const store = await open(folder, { commitStrategy, onLocked: (found) => locked.push(found) });
       await submitDone(store, [promise(1, 5), sync(1, 5)]);
       const child = await inAnotherProcess('log.db', 'BEGIN IMMEDIATE');
       const first = append(1, 5, entries(5, 1, 1));
       expect(await submit(store, [first])).toEqual([{ status: 'locked' }]);
-      expect(locked).toMatchObject([{ file: 'log.db', heldFor: 'written' }]);
-      if (process.platform === 'linux') expect(locked[0]?.heldBy).toContain(`(process ${child.pid})`);
+      expect(locked).toMatchObject([{ file: 'log.db', reason: 'written' }]);
+      if (process.platform === 'linux') expect(locked[0]?.holders).toContain(`(process ${child.pid})`);
       await end(child);
       expect(await submit(store, [first])).toEqual([{ status: 'done' }]);
       await store.close();
@@ -66,7 +66,7 @@ describe('database files locked by another process', () => {
 
   it('waits for a locked table and applies the entries after the lock is released', async () => {
     const locked: LockedFile[] = [];
-    const store = await open(folder, { onHeld: (found) => locked.push(found) });
+    const store = await open(folder, { onLocked: (found) => locked.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     const child = await inAnotherProcess('table.db', 'BEGIN IMMEDIATE');
     let outcome = '';
@@ -104,7 +104,7 @@ describe('database files locked by another process', () => {
     const child = await inAnotherProcess(file, sql);
     let tell: (found: LockedFile) => void = () => undefined;
     const told = new Promise<LockedFile>((resolve) => (tell = resolve));
-    const opening = open(folder, { onHeld: (found) => tell(found) });
+    const opening = open(folder, { onLocked: (found) => tell(found) });
     expect((await told).file).toBe(file);
     await end(child);
     const store = await opening;
@@ -114,13 +114,13 @@ describe('database files locked by another process', () => {
 
   it('identifies a reader that keeps the WAL growing, on Linux', async () => {
     const held: LockedFile[] = [];
-    const store = await open(folder, { walBytes: 4_096, onHeld: (found) => held.push(found) });
+    const store = await open(folder, { walBytes: 4_096, onLocked: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const child = await inAnotherProcess('log.db', 'BEGIN; SELECT count(*) FROM log');
     for (let seq = 1; seq <= 200 && held.length === 0; seq += 1)
       await submitDone(store, [append(1, 5, entries(5, seq, seq))]);
-    const heldBy = expect.stringContaining(`(process ${child.pid})`);
-    const named = [{ file: 'log.db', heldFor: 'read', heldBy }];
+    const holders = expect.stringContaining(`(process ${child.pid})`);
+    const named = [{ file: 'log.db', reason: 'read', holders }];
     expect(held).toEqual(process.platform === 'linux' ? named : []);
     await end(child);
     await store.close();

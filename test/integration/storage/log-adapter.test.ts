@@ -125,7 +125,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const before = store.log.commitCount;
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     for (let seq = 1; seq <= 11; seq += 1) await submitDone(store, [append(1, 5, [entry(5, seq)])]);
-    const { commitCount, commitsHere } = store.log;
+    const { commitCount, inlineCommits: commitsHere } = store.log;
     const expected = { 'on the thread that asks': 12, 'on a thread of its own': 0 }[where] ?? 6;
     expect([commitCount - before, commitsHere]).toEqual([12, expected]);
     await store.close();

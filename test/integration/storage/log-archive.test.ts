@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, expect, it } from '@jest/globals';
 import { entryContent } from '../../../core/protocol/wire/entry.js';
-import { archivedVersions } from '../../../backup/read/key-history.js';
+import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
@@ -163,7 +163,7 @@ it('returns the version history of a key, latest first and without duplicates fr
   const found = [];
   const work = path.join(source.folder, 'work');
   const catalog = await BackupCatalog.open(source.target);
-  for await (const version of archivedVersions(catalog, { store: '' }, bytesOf('page'), work))
+  for await (const version of readArchivedVersions(catalog, { store: '' }, bytesOf('page'), work))
     found.push([version.seq, version.isDelete, textOf(version.value)]);
   expect(found).toEqual([
     [4, true, ''],

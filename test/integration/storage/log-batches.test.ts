@@ -62,36 +62,36 @@ describe('LogCheckpoints', () => {
   it('requests one background checkpoint, then finishes it and starts a new cycle', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
-    for (let commit = 0; commit < 30; commit += 1) checkpoints.wrote(1);
-    expect([moves, checkpoints.isToFinish]).toEqual([1, false]);
-    checkpoints.moved();
-    expect(checkpoints.isToFinish).toBe(true);
-    checkpoints.finished(true);
-    expect(checkpoints.isToFinish).toBe(false);
-    for (let commit = 0; commit < 11; commit += 1) checkpoints.wrote(1);
+    for (let commit = 0; commit < 30; commit += 1) checkpoints.onCommit(1);
+    expect([moves, checkpoints.mustFinish]).toEqual([1, false]);
+    checkpoints.onBackgroundDone();
+    expect(checkpoints.mustFinish).toBe(true);
+    checkpoints.onFinished(true);
+    expect(checkpoints.mustFinish).toBe(false);
+    for (let commit = 0; commit < 11; commit += 1) checkpoints.onCommit(1);
     expect(moves).toBe(1);
-    for (let commit = 0; commit < 3; commit += 1) checkpoints.wrote(1);
+    for (let commit = 0; commit < 3; commit += 1) checkpoints.onCommit(1);
     expect(moves).toBe(2);
   });
 
   it('requests no new checkpoint while one is waiting to be finished', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
-    for (let commit = 0; commit < 15; commit += 1) checkpoints.wrote(1);
-    checkpoints.moved();
-    checkpoints.wrote(1);
+    for (let commit = 0; commit < 15; commit += 1) checkpoints.onCommit(1);
+    checkpoints.onBackgroundDone();
+    checkpoints.onCommit(1);
     expect(moves).toBe(1);
   });
 
   it('retries sooner after a reader blocked the checkpoint, and does not wait indefinitely', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
-    for (let commit = 0; commit < 15; commit += 1) checkpoints.wrote(1);
-    checkpoints.moved();
-    checkpoints.finished(false);
-    for (let commit = 0; commit < 8; commit += 1) checkpoints.wrote(1);
+    for (let commit = 0; commit < 15; commit += 1) checkpoints.onCommit(1);
+    checkpoints.onBackgroundDone();
+    checkpoints.onFinished(false);
+    for (let commit = 0; commit < 8; commit += 1) checkpoints.onCommit(1);
     expect(moves).toBe(2);
-    for (let commit = 0; commit < 100; commit += 1) checkpoints.wrote(1);
-    expect(checkpoints.isToFinish).toBe(true);
+    for (let commit = 0; commit < 100; commit += 1) checkpoints.onCommit(1);
+    expect(checkpoints.mustFinish).toBe(true);
   });
 });

@@ -90,7 +90,7 @@ describe('log block', () => {
     const block = builder.seal(7);
     markItemsTruncated(block, 7, 1, 1);
     const head = readBlockHeader(block);
-    const cut = readBlockItems(block, head).filter(({ isCut }) => isCut);
+    const cut = readBlockItems(block, head).filter(({ isTruncated: isCut }) => isCut);
     expect(cut.map(({ partition, seq }) => [partition, seq])).toEqual([
       [1, 2],
       [1, 3],

@@ -206,7 +206,7 @@ describe('LogFile', () => {
       { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack] }] },
       { type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] },
     ]);
-    log.startRun();
+    log.recordBoot();
     const recovered = open(database).recovered(() => 2);
     expect(recovered).toMatchObject({ storeId: 'a1', bootCount: 1, leaseMs: 800, peerRuns: [run] });
     expect(Buffer.from(recovered.ring ?? []).toString()).toBe('\0\x02four');
@@ -269,7 +269,7 @@ describe('LogFile', () => {
 
   it('rolls back a transaction when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
-    const log = new LogFile(database, { ...identity, pagesMax: 40 });
+    const log = new LogFile(database, { ...identity, maxPages: 40 });
     log.commit(started);
     const large = entry(5, 4, { value: 'x'.repeat(300_000) });
     const commands: LogCommand[] = [

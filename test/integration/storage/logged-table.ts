@@ -30,12 +30,20 @@ export class LoggedTable {
     const target = other ?? this.source.target;
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: LogArchiver = new LogArchiver({
-      ...{ place, worker: 'w', target, attempt: 'abc123', fileBytes, restMs: 1, wall: () => 1e12 },
-      send: (message) => later(() => this.run.told(message)),
+      ...{
+        location: place,
+        worker: 'w',
+        target,
+        attempt: 'abc123',
+        fileBytes,
+        retryDelayMs: 1,
+        wall: () => 1e12,
+      },
+      send: (message) => later(() => this.run.onMessage(message)),
     });
     const child = {
       send(message: LogArchiverCommand) {
-        if (message.type !== 'begin') later(() => archiver.take(message));
+        if (message.type !== 'begin') later(() => archiver.enqueue(message));
       },
       end: () => undefined,
     };
@@ -44,7 +52,7 @@ export class LoggedTable {
 
   follow(...partitions: number[]): void {
     const items = partitions.map((partition) => ({ partition, seq: 0, takesGap: true }));
-    this.run.order({ type: 'follow', ...place, items });
+    this.run.command({ type: 'follow', ...place, items });
   }
 
   async told<T extends LogArchiveReport['type']>(type: T, count = 1): Promise<LogArchiveReportOf<T>[]> {
@@ -64,7 +72,7 @@ export class LoggedTable {
   /** Writes a restore point as the controller would. Returns its time. */
   async mark(sinceSeq = 0): Promise<number> {
     const items = this.positions();
-    this.run.order({ type: 'seal', run: 'r', items });
+    this.run.command({ type: 'seal', run: 'r', items });
     const isWritten = ({ partition, seq }: { partition: number; seq: number }) =>
       seq <= Math.max(0, ...this.rangesOf(partition).map(({ throughSeq }) => throughSeq));
     while (!items.every(isWritten)) await nextTurn();
@@ -88,7 +96,7 @@ export class LoggedTable {
     };
     this.marks.push(mark);
     const content = Buffer.from(JSON.stringify(mark));
-    this.run.order({ type: 'mark', ...place, number, wallMs, content });
+    this.run.command({ type: 'mark', ...place, number, wallMs, content });
     const [answer] = (await this.told('marked', number)).slice(-1);
     expect(answer).toMatchObject({ number, reason: '' });
     return wallMs;
@@ -103,9 +111,9 @@ export class LoggedTable {
   async backUp(): Promise<void> {
     const { source } = this;
     const partitions = [...source.logs.keys()];
-    source.run.order({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
+    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
     await source.report('archived', partitions.length);
-    source.run.order({ type: 'finish', run: 'r', round: 1, items: this.positions() });
+    source.run.command({ type: 'finish', run: 'r', round: 1, items: this.positions() });
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);

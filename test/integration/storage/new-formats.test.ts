@@ -48,8 +48,8 @@ describe('entry in a new data format', () => {
   let table: TableFile;
 
   /** Opens the files as the next release would. */
-  function openLater(pagesMax?: number): void {
-    const bound = pagesMax === undefined ? {} : { pagesMax };
+  function openLater(maxPages?: number): void {
+    const bound = maxPages === undefined ? {} : { maxPages };
     const paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
     log = new LogFile(paths.log, { ...identity, ...bound, migrations: later(logMigrations) });
     table = new TableFile(paths.table, { ...identity, ...bound, migrations: later(tableMigrations) });
@@ -107,7 +107,7 @@ describe('entry in a new data format', () => {
 
   it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
     disableRule('format-guard-before-entry');
-    log.startRun();
+    log.recordBoot();
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
     const store = await open(folder);

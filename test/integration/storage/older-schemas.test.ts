@@ -88,7 +88,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     const table = new TableFile(database, options);
     table.apply([{ partition: 1, entries: [keyed(3)] }]);
     expect([1, 2, 3, 4].map((seq) => seqOf(table, seq))).toEqual([1, 2, 3, undefined]);
-    expect([seqOf(table, 2, 2), table.replica(1)?.replyCount]).toEqual([2, 3]);
+    expect([seqOf(table, 2, 2), table.replica(1)?.idempotencyCount]).toEqual([2, 3]);
     expect(database.prepare('SELECT * FROM replies').all()).toEqual([]);
   });
 

@@ -22,7 +22,7 @@ afterEach(() => removeFolder(folder));
 async function fill(...storeIds: string[]): Promise<void> {
   for (const [index, newStoreId] of storeIds.entries()) {
     if (index > 0) quarantineLocalStore(folder, 'c', 'w');
-    await (await open(folder, { newStoreId, run: { worker: 'w', runId: `run-${newStoreId}` } })).close();
+    await (await open(folder, { newStoreId, boot: { worker: 'w', runId: `run-${newStoreId}` } })).close();
   }
 }
 
@@ -155,9 +155,9 @@ describe('unquarantine', () => {
     ['worker', 'c', 'other'],
     ['cluster', 'other', 'w'],
   ])('rejects the files of another %s without changing anything', async (_whose, clusterId, worker) => {
-    await (await open(folder, { clusterId, run: { worker, runId: 'r' } })).close();
+    await (await open(folder, { clusterId, boot: { worker, runId: 'r' } })).close();
     quarantineLocalStore(folder, clusterId, worker);
-    await (await open(folder, { newStoreId: 'b2', run: { worker: 'w', runId: 'r' } })).close();
+    await (await open(folder, { newStoreId: 'b2', boot: { worker: 'w', runId: 'r' } })).close();
     const before = readdirSync(folder);
     expect(() => unquarantine(folder, null)).toThrow(/other/);
     expect(readdirSync(folder)).toEqual(before);

@@ -11,7 +11,7 @@ import type { LogCommand } from '../../../core/protocol/messages/log-command.js'
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 
-const runOf = (worker: string) => ({ run: { worker, runId: `run of ${worker}` } });
+const runOf = (worker: string) => ({ boot: { worker, runId: `run of ${worker}` } });
 
 describe('data directory of another worker', () => {
   let folder: string;
@@ -64,7 +64,7 @@ describe('metadata for stale disk detection', () => {
   }
 
   it('advances the position with every promise, synced epoch and entry, and persists it', async () => {
-    const first = await open(folder, { run: { worker: 'w', runId: 'run-1' } });
+    const first = await open(folder, { boot: { worker: 'w', runId: 'run-1' } });
     const found = await positions(
       first,
       [promise(0, 5)],
@@ -76,7 +76,7 @@ describe('metadata for stale disk detection', () => {
     expect(found).toEqual([...new Set(found)].sort((a, b) => a - b));
     const reached = found.at(-1);
     await first.close();
-    const second = await open(folder, { run: { worker: 'w', runId: 'run-2' } });
+    const second = await open(folder, { boot: { worker: 'w', runId: 'run-2' } });
     expect(second.log.position).toBe(reached);
     expect(second.recovered.runs).toEqual([
       { bootCount: 1, runId: 'run-1', startPosition: found[0] },
@@ -89,7 +89,7 @@ describe('metadata for stale disk detection', () => {
     const options = { clusterId: 'c', newStoreId: 'a1' };
     const file = path.join(folder, 'log.db');
     const log = new LogFile(file, options);
-    for (let count = 1; count <= 66; count += 1) log.startRun({ worker: 'w', runId: `run-${count}` });
+    for (let count = 1; count <= 66; count += 1) log.recordBoot({ worker: 'w', runId: `run-${count}` });
     log.commit([{ type: 'home', home: 'here' }]);
     log.close();
     const again = new LogFile(file, options);

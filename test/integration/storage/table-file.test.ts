@@ -107,7 +107,7 @@ describe('TableFile', () => {
         expect(versionsIn(oneByOne)).toEqual(required);
         // A block is deleted as a whole, so a batch may retain more.
         expect(versionsIn(batched)).toEqual(expect.arrayContaining(required));
-        expect(batched.replica(1)?.replyCount ?? 0).toBe(versionsIn(batched).length);
+        expect(batched.replica(1)?.idempotencyCount ?? 0).toBe(versionsIn(batched).length);
       }),
       { numRuns: 60 },
     );
@@ -151,10 +151,10 @@ describe('TableFile', () => {
       table.apply([{ partition: 1, entries: [entry(5, seq, { idempotencyKey: `i${seq}`, logTime })] }]);
     for (let seq = 1; seq <= 50; seq += 1) write(seq, 5_000);
     write(51, 5_100);
-    expect(table.replica(1)?.replyCount).toBe(51);
+    expect(table.replica(1)?.idempotencyCount).toBe(51);
     expect(table.getReply(1, 'i1')).not.toBeNull();
     write(52, 5_101);
-    expect(table.replica(1)?.replyCount).toBe(3);
+    expect(table.replica(1)?.idempotencyCount).toBe(3);
     expect(table.getReply(1, 'i49')).toBeNull();
     expect(table.getReply(1, 'i50')).not.toBeNull();
   });
@@ -170,8 +170,8 @@ describe('TableFile', () => {
         copyTo(source, target, partition, 7, bytesMax);
         target.installCopy(partition, 7);
       }
-      expect(target.replica(1)).toMatchObject({ appliedLogTime: 5_900, replyCount: 1 });
-      expect(target.replica(2)).toMatchObject({ appliedLogTime: 7_000, replyCount: 0 });
+      expect(target.replica(1)).toMatchObject({ appliedLogTime: 5_900, idempotencyCount: 1 });
+      expect(target.replica(2)).toMatchObject({ appliedLogTime: 7_000, idempotencyCount: 0 });
       expect(contents(target, 1)).toBe(contents(source, 1));
     },
   );
@@ -186,7 +186,7 @@ describe('TableFile', () => {
     expect(valueOf(target, 1, 'old')).toBe('value-1');
     expect(target.installCopy(1, 7)).toBe('installed');
     expect(contents(target, 1)).toBe(contents(source, 1));
-    expect(target.replica(1)).toMatchObject({ appliedSeq: 42, snapshotNumber: 7, replyCount: 2 });
+    expect(target.replica(1)).toMatchObject({ appliedSeq: 42, snapshotNumber: 7, idempotencyCount: 2 });
     expect(target.installCopy(1, 7)).toBe('installed');
     while (target.reclaim(3));
     expect(target.database.prepare('SELECT count(*) FROM rows').pluck().get()).toBe(42);
@@ -265,7 +265,7 @@ describe('TableFile', () => {
 
   it('rolls back when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
-    const table = new TableFile(database, { ...options, pagesMax: 40 });
+    const table = new TableFile(database, { ...options, maxPages: 40 });
     table.apply([{ partition: 1, entries: entries(5, 1, 2) }]);
     const large = entry(5, 3, { value: 'x'.repeat(300_000), idempotencyKey: 'i' });
     expect(table.apply([{ partition: 1, entries: [large] }])).toBe('full');

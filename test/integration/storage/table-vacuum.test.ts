@@ -23,7 +23,7 @@ afterEach(() => removeFolder(folder));
 
 const openTable = () => new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
 const fileMebibytes = () => statSync(file).size / mebibyte;
-const emptyMebibytes = (table: TableFile) => table.emptyBytes / mebibyte;
+const emptyMebibytes = (table: TableFile) => table.freeBytes / mebibyte;
 
 /** Writes `values` values of 1 MiB, then deletes the first `deleted` of them. */
 function fill(table: TableFile, values: number, deleted: number): void {
@@ -45,9 +45,9 @@ function keysOf(table: TableFile, values: number): string[] {
   });
 }
 
-/** Calls `giveBack` once per simulated second from `fromMs` to `toMs`. */
+/** Calls `step` once per simulated second from `fromMs` to `toMs`. */
 function keepHouse(room: TableVacuum, fromMs: number, toMs: number, disk = plenty): void {
-  for (let now = fromMs; now <= toMs; now += 1_000) room.giveBack(now, disk);
+  for (let now = fromMs; now <= toMs; now += 1_000) room.step(now, disk);
 }
 
 describe('reclaiming free space in the table file', () => {
@@ -85,7 +85,7 @@ describe('reclaiming free space in the table file', () => {
     keepHouse(room, 0, restMs - 1_000);
     const before = all();
     for (let now = restMs; now < 2 * restMs; now += 1_000) {
-      room.giveBack(now, plenty);
+      room.step(now, plenty);
       // Allows for the WAL of one step.
       expect(all()).toBeGreaterThan(before - 5);
     }
@@ -129,7 +129,7 @@ describe('reclaiming free space in the table file', () => {
   });
 
   it('runs on the table thread of an open local store', async () => {
-    const store = await open(folder, { emptyForMs: 1 });
+    const store = await open(folder, { vacuumDelayMs: 1 });
     await submitDone(store, [promise(1, 1), sync(1, 1)]);
     for (let seq = 1; seq <= 160; seq += 1) {
       const key = `key-${(seq - 1) % 80}`;

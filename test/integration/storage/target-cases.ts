@@ -2,11 +2,11 @@
 import { expect, it } from '@jest/globals';
 import { deletionGracePeriodMs, emptyRetentionCounts } from '../../../core/backup/retention.js';
 import { BackupReader, findBackups, listBackups } from '../../../backup/read/backup-reader.js';
-import { survey } from '../../../backup/retention/prune-backups.js';
+import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
 
 /** Defines the shared test cases. `open` must return an empty target. */
-export function targetCases(open: () => Promise<BackupTarget>, workFolder: () => string): void {
+export function targetCases(open: () => Promise<BackupTarget>, workDirectory: () => string): void {
   it('stores, reads, lists and deletes files', async () => {
     const target = await open();
     const names = ['a/1', 'a/2', 'a/3', 'a/b/4', 'a/b/5', 'ab/6', 'c/7'];
@@ -42,7 +42,7 @@ export function targetCases(open: () => Promise<BackupTarget>, workFolder: () =>
       if (index < 2) await target.put(`${at(id)}/manifest.json`, Buffer.from(manifestOf(id, index)));
     }
     const look = (wallMs: number, busy = '') =>
-      survey(target, {
+      pruneBackups(target, {
         run: 'r',
         directory: 'c/life',
         wallMs,
@@ -55,7 +55,7 @@ export function targetCases(open: () => Promise<BackupTarget>, workFolder: () =>
     expect(first).toMatchObject({ reason: '', expired: [ids[0]], backups: [{ id: ids[1] }] });
     expect(await namesIn(target, `${at(ids[0] ?? '')}/`)).toHaveLength(2);
     // A restore that was killed must still be able to restart from the expired backup.
-    const reader = await BackupReader.open(target, at(ids[0] ?? ''), workFolder());
+    const reader = await BackupReader.open(target, at(ids[0] ?? ''), workDirectory());
     expect(reader.manifest.id).toBe(ids[0]);
     expect(await listBackups(target)).toMatchObject([{ manifest: { id: ids[1] } }]);
     expect(await look(now)).toMatchObject({ expired: [], backups: [{ id: ids[1] }] });

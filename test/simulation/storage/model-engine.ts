@@ -231,7 +231,7 @@ export class ModelEngine implements StorageEngine {
       }
     }
     found.stage = null;
-    if (found.appliedSeq > replica.places.lastSeq) return 'the table is ahead of the log';
+    if (found.appliedSeq > replica.index.lastSeq) return 'the table is ahead of the log';
     if (found.appliedSeq < replica.baseSeq) return 'the table is behind the log';
     const corruptSeq = this.corruptSeqs.get(partition) ?? 0;
     if (corruptSeq > found.appliedSeq) {
@@ -239,7 +239,7 @@ export class ModelEngine implements StorageEngine {
       return '';
     }
     if (corruptSeq > 0) log.commit([{ type: 'trim', partition, throughSeq: corruptSeq }]);
-    const through = Math.min(replica.commitSeq, replica.places.lastSeq);
+    const through = Math.min(replica.commitSeq, replica.index.lastSeq);
     for (const entry of log.entriesFrom(partition, found.appliedSeq + 1, Infinity)) {
       if (entry.seq <= through) applyEntry(found, entry, this.limits);
     }
@@ -270,7 +270,7 @@ export class ModelEngine implements StorageEngine {
       syncedEpoch,
       epochStarts: replica.epochStarts.map((start) => ({ ...start })),
       baseSeq,
-      lastSeq: replica.places.lastSeq,
+      lastSeq: replica.index.lastSeq,
       commitSeq,
       appliedSeq,
       appliedLogTime: this.table.partitions.get(partition)?.logTime ?? 0,
@@ -330,9 +330,9 @@ export class ModelEngine implements StorageEngine {
 
   damageLog(random: Random): number | null {
     const replicas = (this.log?.partitions() ?? []).map((partition) => present(this.log?.replica(partition)));
-    const candidates = replicas.filter(({ places, baseSeq }) => places.lastSeq > baseSeq);
+    const candidates = replicas.filter(({ index: places, baseSeq }) => places.lastSeq > baseSeq);
     if (candidates.length === 0) return null;
-    const { partition, places, baseSeq } = random.pick(candidates);
+    const { partition, index: places, baseSeq } = random.pick(candidates);
     this.corruptSeqs.set(partition, random.integer(baseSeq + 1, places.lastSeq));
     return partition;
   }
@@ -361,7 +361,7 @@ export class ModelEngine implements StorageEngine {
       syncedEpoch,
       epochStarts,
       baseSeq,
-      lastSeq: replica.places.lastSeq,
+      lastSeq: replica.index.lastSeq,
     };
   }
 

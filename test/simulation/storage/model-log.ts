@@ -70,8 +70,8 @@ export class ModelLog implements LogTransaction {
     for (const run of this.peerBoots.all()) copy.peerBoots.remember(run);
     for (const [partition, { row, entries }] of this.stored) {
       const places = new EntryIndex(row.baseSeq);
-      for (let seq = row.baseSeq + 1; seq <= row.places.lastSeq; seq += 1) places.push((copy.nextId += 1));
-      copy.stored.set(partition, { row: { ...row, places }, entries: new Map(entries) });
+      for (let seq = row.baseSeq + 1; seq <= row.index.lastSeq; seq += 1) places.push((copy.nextId += 1));
+      copy.stored.set(partition, { row: { ...row, index: places }, entries: new Map(entries) });
     }
     return copy;
   }
@@ -118,7 +118,7 @@ export class ModelLog implements LogTransaction {
       firstRecord: 0,
       lostLog: false,
       acks: [],
-      places: new EntryIndex(0),
+      index: new EntryIndex(0),
     };
     this.stored.set(partition, { row, entries: new Map() });
     return row;
@@ -130,28 +130,28 @@ export class ModelLog implements LogTransaction {
 
   append(replica: LogReplica, entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.seq > replica.places.lastSeq + 1) replica.places.skipTo(entry.seq - 1);
-      replica.places.push((this.nextId += 1));
+      if (entry.seq > replica.index.lastSeq + 1) replica.index.skipTo(entry.seq - 1);
+      replica.index.push((this.nextId += 1));
       this.entriesOf(replica).set(entry.seq, { ...entry, bytes: entry.bytes.slice() });
     }
   }
 
-  cutAfter(replica: LogReplica, seq: number): void {
+  truncateAfter(replica: LogReplica, seq: number): void {
     const entries = this.entriesOf(replica);
-    for (let gone = replica.places.lastSeq; gone > seq; gone -= 1) entries.delete(gone);
-    replica.places.cutAfter(seq);
+    for (let gone = replica.index.lastSeq; gone > seq; gone -= 1) entries.delete(gone);
+    replica.index.truncateAfter(seq);
   }
 
   trimThrough(replica: LogReplica, seq: number): void {
     const entries = this.entriesOf(replica);
     for (let gone = replica.baseSeq + 1; gone <= seq; gone += 1) entries.delete(gone);
-    replica.places.forgetThrough(seq);
+    replica.index.removeThrough(seq);
     replica.baseSeq = seq;
   }
 
-  empty(replica: LogReplica, afterSeq: number): void {
+  reset(replica: LogReplica, afterSeq: number): void {
     this.entriesOf(replica).clear();
-    replica.places = new EntryIndex(afterSeq);
+    replica.index = new EntryIndex(afterSeq);
     replica.baseSeq = afterSeq;
   }
 
@@ -159,21 +159,21 @@ export class ModelLog implements LogTransaction {
     this.stored.delete(replica.partition);
   }
 
-  keepRing(version: number, bytes: Uint8Array): void {
+  saveRing(version: number, bytes: Uint8Array): void {
     if (version <= this.ringVersion) return;
     this.ringVersion = version;
     this.ring = bytes.slice();
   }
 
-  keepLease(leaseMs: number): void {
+  saveLeaseDuration(leaseMs: number): void {
     this.leaseMs = Math.max(this.leaseMs, leaseMs);
   }
 
-  keepHome(home: string): void {
+  saveDeploymentId(home: string): void {
     this.home = home;
   }
 
-  keepPeerRun(run: PeerBoot): void {
+  savePeerBoot(run: PeerBoot): void {
     this.peerBoots.remember(run);
   }
 

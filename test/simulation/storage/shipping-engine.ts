@@ -255,7 +255,7 @@ export class ShippingEngine implements StorageEngine {
     const pages = table.pragma('page_count', { simple: true }) as number;
     const pageBytes = table.pragma('page_size', { simple: true }) as number;
     return {
-      log: (this.log?.keptSlots ?? 0) * blockBytes,
+      log: (this.log?.usedSlots ?? 0) * blockBytes,
       table: pages * pageBytes - freePageBytes(table),
     };
   }
@@ -263,7 +263,7 @@ export class ShippingEngine implements StorageEngine {
   logView(partition: number): LogView | null {
     const replica = this.log?.replica(partition);
     if (replica === undefined) return null;
-    const { promisedEpoch, syncedEpoch, epochStarts, baseSeq, lostLog, places } = replica;
+    const { promisedEpoch, syncedEpoch, epochStarts, baseSeq, lostLog, index: places } = replica;
     return {
       lostLog,
       partition,

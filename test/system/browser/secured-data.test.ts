@@ -24,7 +24,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
   const open: WatchedPage[] = [];
   const gate = new PolicyAuthorizer({
     isInternal: () => false,
-    audit: { level: 'none', tell: () => undefined },
+    audit: { level: 'none', append: () => undefined },
   });
   const grantOf = (name: string, token: string, verbs: readonly ('read' | 'write')[]) => ({
     ...{ name, subjects: [{ tokenSha256: hashToken(token) }] },

@@ -1,5 +1,5 @@
 /** Runs each reader of a backup target in process. The private key is taken from the environment. */
-import { archivedVersions } from '../../../backup/read/key-history.js';
+import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
@@ -18,15 +18,23 @@ export const messageOf = (error: unknown) => (error as Error).message;
 
 export async function verify(folder: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
   const target = hasKey ? await openTarget({ folder }) : new DirectoryTarget(folder);
-  return verifyTarget(target, { store: '', backup: '', all: false, workFolder: work, ...options });
+  return verifyTarget(target, { store: '', backup: '', all: false, workDirectory: work, ...options });
 }
 
 export async function restorePrefix(target: string, atMs: number | null): Promise<Record<string, unknown>> {
-  const task = { target, store: '', backup: '', atMs, prefix: 'data/', from: 0, workFolder: work };
+  const task = {
+    target,
+    store: '',
+    backup: '',
+    atMs,
+    prefix: 'data/',
+    skipPartitions: 0,
+    workDirectory: work,
+  };
   const source = await KeySource.open(task, Date.now);
   const data: Record<string, unknown> = {};
   try {
-    for await (const { rows } of source.parts()) for (const { key, value } of rows) data[key] = value;
+    for await (const { rows } of source.batches()) for (const { key, value } of rows) data[key] = value;
   } finally {
     await source.close();
   }
@@ -36,7 +44,7 @@ export async function restorePrefix(target: string, atMs: number | null): Promis
 export async function historyOf(folder: string): Promise<string[]> {
   const catalog = await BackupCatalog.open(await openTarget({ folder }));
   const values: string[] = [];
-  for await (const { value } of archivedVersions(catalog, { store: '' }, Buffer.from('data/page'), work))
+  for await (const { value } of readArchivedVersions(catalog, { store: '' }, Buffer.from('data/page'), work))
     values.push(Buffer.from(value).toString());
   return values;
 }

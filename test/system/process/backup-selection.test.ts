@@ -40,7 +40,7 @@ afterEach(() => removeFolder(folder));
 
 const latest = { store: '', backup: '' };
 const verify = (options: Partial<VerifyOptions>) =>
-  verifyTarget(target, { ...latest, all: false, workFolder: path.join(folder, 'work'), ...options });
+  verifyTarget(target, { ...latest, all: false, workDirectory: path.join(folder, 'work'), ...options });
 
 /** Turns the newest backup into one that was taken while partition 0 was unavailable. */
 async function makePartial(): Promise<void> {

@@ -9,7 +9,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
-import { returnedRows } from '../../../backup/read/import-rows.js';
+import { toImportRows } from '../../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
 
 jest.setTimeout(300_000);
@@ -172,9 +172,14 @@ it('does not revive a key that expired after the backup of an idle partition', a
   const reader = await BackupReader.open(target, (await listBackups(target))[0]?.directory ?? '', folder);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
   let expired = 0;
-  const wanted = { prefix: Buffer.from('session'), passedMs: 0, wallMs: 0, ended: () => void (expired += 1) };
+  const wanted = {
+    prefix: Buffer.from('session'),
+    elapsedMs: 0,
+    wallMs: 0,
+    onExpired: () => void (expired += 1),
+  };
   // On a very slow machine the key expires before the backup is taken.
-  const [{ ttl = Infinity } = { ttl: 0 }] = returnedRows(restored, wanted);
+  const [{ ttl = Infinity } = { ttl: 0 }] = toImportRows(restored, wanted);
   restored.close();
   await reader.close();
   expect(ttl).toBeLessThanOrEqual(before + 0.001);

@@ -9,25 +9,27 @@ import { unpackFixture, type FixtureRecord } from '../../support/release-fixture
 import { eventually } from './cluster.js';
 
 let target: string;
-let workFolder: string;
+let workDirectory: string;
 let recorded: FixtureRecord;
 let task: KeyReaderTask;
 let reader: KeyReader;
 
 beforeEach(() => {
-  [target, workFolder] = [newFolder(), newFolder()];
+  [target, workDirectory] = [newFolder(), newFolder()];
   recorded = unpackFixture('backup-0.2.0.tar.gz', target);
-  task = { target, store: '', backup: '', atMs: null, prefix: '', from: 0, workFolder };
+  task = { target, store: '', backup: '', atMs: null, prefix: '', skipPartitions: 0, workDirectory };
   reader = new KeyReader();
 });
 afterEach(async () => {
   reader.end();
   await workFolderEmptied();
-  for (const folder of [target, workFolder]) removeFolder(folder);
+  for (const folder of [target, workDirectory]) removeFolder(folder);
 });
 
 function workFolderEmptied(): Promise<boolean> {
-  return eventually('the cleanup', () => Promise.resolve(readdirSync(workFolder).length === 0 || undefined));
+  return eventually('the cleanup', () =>
+    Promise.resolve(readdirSync(workDirectory).length === 0 || undefined),
+  );
 }
 
 it('returns the keys of every partition', async () => {
@@ -36,7 +38,7 @@ it('returns the keys of every partition', async () => {
   let done = 0;
   for (let part = await reader.next(); part !== null; part = await reader.next()) {
     keys.push(...part.rows.map(({ key }) => key));
-    done = part.done;
+    done = part.completedPartitions;
   }
   expect(done).toBe(partitions);
   expect(keys.length).toBeGreaterThan(0);
@@ -45,14 +47,14 @@ it('returns the keys of every partition', async () => {
 
 it('fails a pending request and deletes its temporary files when it is stopped', async () => {
   await reader.begin(task);
-  expect(readdirSync(workFolder)).toHaveLength(1);
+  expect(readdirSync(workDirectory)).toHaveLength(1);
   const pending = reader.next();
   reader.end();
-  await expect(pending).rejects.toMatchObject({ name: 'KeyReaderFailure', mayPass: true });
+  await expect(pending).rejects.toMatchObject({ name: 'KeyReaderError', isTransient: true });
   expect(await workFolderEmptied()).toBe(true);
 });
 
 it('reports a permanent failure if the target does not exist', async () => {
-  const failure = { name: 'KeyReaderFailure', mayPass: false };
+  const failure = { name: 'KeyReaderError', isTransient: false };
   await expect(reader.begin({ ...task, target: path.join(target, 'absent') })).rejects.toMatchObject(failure);
 });

@@ -170,12 +170,12 @@ export function filesIn(folder: string): string[] {
 export async function restoredData(
   folder: string,
   wanted: Partial<RecoveryTarget>,
-  workFolder: string,
+  workDirectory: string,
 ): Promise<Record<string, string>> {
   const store = await openPointInTime(
     await openTarget({ folder }),
     { store: '', backup: '', ...wanted },
-    workFolder,
+    workDirectory,
   );
   const rows: [string, string][] = [];
   try {

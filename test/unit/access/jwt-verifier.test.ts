@@ -25,7 +25,7 @@ it('returns the identity and expiry time of a valid token', async () => {
     audiences: ['kvorum'],
     serviceAccount: { namespace: 'shop', name: 'cart' },
   });
-  expect(signed.endsAt).toBe((seconds + 70) * 1_000);
+  expect(signed.expiresAt).toBe((seconds + 70) * 1_000);
   expect(tokens.isValid(signed)).toBe(true);
   expect(new JwtVerifier([]).isValid(signed)).toBe(false);
 });
@@ -109,7 +109,7 @@ describe('a token with fields of the wrong type', () => {
   ])('is rejected before its signature is checked: %s = %s', async (name, value) => {
     const text = JSON.stringify({ ...claims(), [name]: '?' }).replace('"?"', value);
     const token = await maker.signText(JSON.stringify(header), text);
-    expect(() => tokens.expect(token, now)).toThrow(`The '${name}' claim of the token must be`);
+    expect(() => tokens.precheck(token, now)).toThrow(`The '${name}' claim of the token must be`);
   });
 
   it('never causes an unexpected exception, and is never accepted without a signature', async () => {

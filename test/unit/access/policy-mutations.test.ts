@@ -31,7 +31,7 @@ const rules = [{ keys: ['a/*'], verbs: ['read'] }];
 const tokenSubject = { tokenSha256: hashToken(token) };
 const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*' } }, { oidc }];
 const entry = { auth: 'enforce', tls: 'required' } as const;
-const audit = { level: 'none', tell: () => undefined } as const;
+const audit = { level: 'none', append: () => undefined } as const;
 const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
 let maker: TokenMaker;
 let signed: string;
@@ -83,7 +83,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
   it('as a KvorumAccess, and workers understand whatever the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
-      const { rules: policy, leftOut } = parsePolicy(compiled(JSON.parse(text), [maker.known]));
+      const { rules: policy, skipped: leftOut } = parsePolicy(compiled(JSON.parse(text), [maker.known]));
       expect(leftOut).toEqual([]);
       return authenticated(policy);
     };

@@ -115,7 +115,7 @@ describe('the serialized access policy', () => {
 
   it('from a newer release grants nothing for fields that are not understood', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
-    const { rules: read, leftOut } = parsePolicy(JSON.stringify({ mode: 'later', grants: [grant] }));
+    const { rules: read, skipped: leftOut } = parsePolicy(JSON.stringify({ mode: 'later', grants: [grant] }));
     expect(read).toEqual({ mode: 'enforce', grants: [], issuers: [] });
     expect(leftOut).toEqual([expect.stringContaining('Unrecognized key: "face"')]);
   });

@@ -17,9 +17,9 @@ function compactedSeq(
   const worker = new ScriptedWorker(found);
   const replicas = { inspect: () => [worker.replica], readHistory: () => undefined };
   prepare((afterSeq) => {
-    const feed = new CommittedFeed({ replicas, send: () => undefined, missed: () => false });
+    const feed = new CommittedFeed({ replicas, send: () => undefined, onGap: () => false });
     feed.follow(0, afterSeq);
-    feed.turn();
+    feed.poll();
     return feed;
   });
   for (let tick = 0; tick < 2; tick += 1) {
@@ -39,8 +39,8 @@ it('retains the entries that the slowest reader has not read', () => {
 });
 
 it.each<[string, (feed: CommittedFeed) => void]>([
-  ['stops following the partition', (feed) => void feed.forget(0)],
-  ['stops', (feed) => feed.forgetAll()],
+  ['stops following the partition', (feed) => void feed.unfollow(0)],
+  ['stops', (feed) => feed.unfollowAll()],
   ['continues from a later position', (feed) => feed.follow(0, lastSeq)],
 ])('releases the entries when the reader %s', (_name, release) => {
   expect(compactedSeq((follow) => release(follow(4)))).toBe(lastSeq);

@@ -48,7 +48,7 @@ function fed(logs: BusyLogs, afterSeq: number) {
       const groups = unpackGroups(new Uint8Array(packed).buffer);
       sent.push(groups.map(({ partition, entries }) => ({ partition, seqs: entries.map(({ seq }) => seq) })));
     },
-    missed: () => false,
+    onGap: () => false,
   });
   for (const partition of logs.lengths.keys()) feed.follow(partition, afterSeq);
   return { feed, sent, bytes };
@@ -58,7 +58,7 @@ it('sends one message per turn, and does not read again before the next turn', (
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent, bytes } = fed(logs, 10);
-  feed.turn();
+  feed.poll();
   expect([logs.reads, sent]).toEqual([2, []]);
   for (const answer of logs.waiting) answer();
   expect(sent).toEqual([
@@ -68,8 +68,8 @@ it('sends one message per turn, and does not read again before the next turn', (
     ],
   ]);
   // More entries are committed by now, but they wait for the next turn.
-  expect(feed.taken(bytes[0] ?? 0)).toBe(false);
-  feed.turn();
+  expect(feed.acknowledge(bytes[0] ?? 0)).toBe(false);
+  feed.poll();
   expect(logs.reads).toBe(4);
 });
 
@@ -77,7 +77,7 @@ it('drops pending entries of a partition that was restarted from a new position'
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent } = fed(logs, 10);
-  feed.turn();
+  feed.poll();
   const [first, second] = logs.waiting;
   first?.();
   feed.follow(0, 11);
@@ -88,9 +88,9 @@ it('drops pending entries of a partition that was restarted from a new position'
 it('continues immediately while the backlog exceeds one message, without gaps', () => {
   const logs = new BusyLogs();
   const { feed, sent, bytes } = fed(logs, 0);
-  feed.turn();
+  feed.poll();
   let turns = 1;
-  for (const length of bytes) if (feed.taken(length) && (turns += 1) < 20) feed.turn();
+  for (const length of bytes) if (feed.acknowledge(length) && (turns += 1) < 20) feed.poll();
   const seqsOf = (partition: number) =>
     sent.flatMap((groups) =>
       groups.filter((group) => group.partition === partition).flatMap(({ seqs }) => seqs),

@@ -8,7 +8,7 @@ import {
 } from '../../../core/protocol/model/expiry.js';
 import { claimKey } from '../../../core/protocol/model/queue.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { returnedRows } from '../../../backup/read/import-rows.js';
+import { toImportRows } from '../../../backup/read/import-rows.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
@@ -37,10 +37,10 @@ class Partition {
   }
 }
 
-function returned(partition: Partition, prefix: string, passedMs = 0) {
+function returned(partition: Partition, prefix: string, elapsedMs = 0) {
   let ended = 0;
-  const wanted = { prefix: bytes(prefix), passedMs, wallMs: 0, ended: () => void (ended += 1) };
-  return { rows: [...returnedRows(partition, wanted)], ended };
+  const wanted = { prefix: bytes(prefix), elapsedMs, wallMs: 0, onExpired: () => void (ended += 1) };
+  return { rows: [...toImportRows(partition, wanted)], ended };
 }
 
 describe('restored keys', () => {

@@ -3,7 +3,7 @@ import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-host.js';
-import { KeyReaderFailure, type KeyPart } from '../../../backup/restore-keys.js';
+import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
@@ -22,14 +22,14 @@ let host: KeyRestoreSupervisor;
 afterEach(() => host.controllerDisconnected('c'));
 
 /** Starts a host whose reader returns `parts` and then rejects with `failure`, if one is given. */
-function start(parts: KeyPart[], failure?: KeyReaderFailure) {
+function start(parts: KeyBatch[], failure?: KeyReaderError) {
   const store = new MemoryStore();
   const tasks: KeyReaderTask[] = [];
   let ends = 0;
   const reports: KeyRestoreReport[] = [];
   const over = new Promise<KeyRestoreReport>((resolve) => {
     host = new KeyRestoreSupervisor({
-      ...{ store: () => store, limits: defaultLimits, workFolder: '/tmp' },
+      ...{ store: () => store, limits: defaultLimits, workDirectory: '/tmp' },
       report: (_controller, report) => {
         reports.push(report);
         if (report.state !== 'working') resolve(report);
@@ -41,7 +41,7 @@ function start(parts: KeyPart[], failure?: KeyReaderFailure) {
             id: '2026',
             clusterId: 'kv',
             instantMs: 5,
-            folder: '',
+            directory: '',
             hasLog: false,
             partitions: 8,
           });
@@ -60,8 +60,8 @@ function start(parts: KeyPart[], failure?: KeyReaderFailure) {
 it('writes absent keys and reports the outcome counts', async () => {
   const rows = ['a', 'b'].map((key) => ({ key, value: '1' }));
   const { store, tasks, over, ends } = start([
-    { rows, done: 4, ended: 1 },
-    { rows: [], done: 8, ended: 2 },
+    { rows, completedPartitions: 4, expired: 1 },
+    { rows: [], completedPartitions: 8, expired: 2 },
   ]);
   store.rows.set('a', { version: { epoch: 1, seq: 1 }, contentType: '', value: Buffer.from('2') });
   host.handleCommand('c', order);
@@ -75,17 +75,19 @@ it('writes absent keys and reports the outcome counts', async () => {
 });
 
 it('distinguishes transient from permanent failures', async () => {
-  const away = start([], new KeyReaderFailure('the bucket is away', true));
+  const away = start([], new KeyReaderError('the bucket is away', true));
   host.handleCommand('c', order);
   expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is away', done: 3 });
-  const wrong = start([], new KeyReaderFailure('there is no backup', false));
+  const wrong = start([], new KeyReaderError('there is no backup', false));
   host.handleCommand('c', order);
   expect(await wrong.over).toMatchObject({ state: 'failed', reason: 'there is no backup' });
 });
 
 it('stops when the controller disconnects', async () => {
   const rows = [{ key: 'a', value: '1' }];
-  const { store, ends, reports } = start(Array.from({ length: 50 }, () => ({ rows, done: 4, ended: 0 })));
+  const { store, ends, reports } = start(
+    Array.from({ length: 50 }, () => ({ rows, completedPartitions: 4, expired: 0 })),
+  );
   store.held = [];
   host.handleCommand('c', order);
   await new Promise((resolve) => setImmediate(resolve));
@@ -105,8 +107,8 @@ it.each([
   ['--max-key-bytes', { key: 'users/'.padEnd(defaultLimits.maxKeyBytes + 1, 'k'), value: '1' }],
 ])('fails at a row that exceeds %s, and names the setting and the key', async (setting, row) => {
   const { over } = start([
-    { rows: [{ key: 'a', value: '1' }], done: 4, ended: 0 },
-    { rows: [row], done: 8, ended: 0 },
+    { rows: [{ key: 'a', value: '1' }], completedPartitions: 4, expired: 0 },
+    { rows: [row], completedPartitions: 8, expired: 0 },
   ]);
   host.handleCommand('c', order);
   const { state, counts, reason } = await over;

@@ -123,7 +123,7 @@ describe.each([
 
   it('without a checksum, never crashes the parser or verify, whatever type a field has', async () => {
     const verify = (text: string) =>
-      verifyTarget(targetWith(kind, text), { store: '', backup: '', all: true, workFolder: '' });
+      verifyTarget(targetWith(kind, text), { store: '', backup: '', all: true, workDirectory: '' });
     expect(await verify(JSON.stringify(document))).toMatchObject({ problems: [] });
     const check = async (text: string) => {
       const { problems } = await verify(text);

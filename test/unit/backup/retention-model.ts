@@ -1,13 +1,13 @@
 /**
  * A simulated cluster that writes backups and log files to an in-memory target, and records everything
- * that it wrote. Retention runs through the production code: `retentionPolicy` and `survey`.
+ * that it wrote. Retention runs through the production code: `retentionPolicy` and `pruneBackups`.
  */
 import { Readable } from 'node:stream';
 import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
-import { survey } from '../../../backup/retention/prune-backups.js';
+import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { TargetError, type StoredFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
 
@@ -157,7 +157,7 @@ export class ModelCluster {
       objects,
       wallMs,
     );
-    const { reason, expired } = await survey(target, {
+    const { reason, expired } = await pruneBackups(target, {
       run: 'r',
       directory: folder,
       wallMs,

@@ -180,7 +180,7 @@ describe('readConfiguration', () => {
   });
 
   it('shows common settings for --help and all settings for --help-all', () => {
-    const program = { name: 'kvorum', description: '', usual: ['port'], version: '1.2.3' };
+    const program = { name: 'kvorum', description: '', commonOptions: ['port'], version: '1.2.3' };
     const textOf = (option: string) => {
       const answer = parseCommandLine(program, settings, [option]);
       return answer.type === 'help' ? answer.text : '';

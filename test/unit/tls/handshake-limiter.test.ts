@@ -7,7 +7,7 @@ function turns() {
   const begun: number[] = [];
   const taking = new HandshakeLimiter((run, delayMs) => timers.after(delayMs, run));
   const take = (count: number) => {
-    for (let at = 0; at < count; at += 1) taking.take(() => begun.push(timers.now()));
+    for (let at = 0; at < count; at += 1) taking.acquire(() => begun.push(timers.now()));
   };
   return { timers, begun, take, taking };
 }
@@ -25,7 +25,7 @@ it('starts at most four handshakes per 10 ms, each exactly once', () => {
 it('spends no slot on connections that have closed', () => {
   const { timers, begun, take, taking } = turns();
   take(4);
-  const gone = Array.from({ length: 10_000 }, () => taking.take(() => begun.push(-1)));
+  const gone = Array.from({ length: 10_000 }, () => taking.acquire(() => begun.push(-1)));
   take(1);
   for (const leave of gone) leave();
   timers.advance(10);

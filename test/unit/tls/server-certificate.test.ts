@@ -40,11 +40,11 @@ it.each<[string, () => void, string]>([
   ['an empty key', () => install({ ...good, key: '' }), 'cannot be used'],
   ['a deleted file', () => rmSync(folder.files.tlsCert), 'cannot be read'],
 ])('keeps the working certificate and reports %s until it is corrected', (_what, damage, problem) => {
-  const { context, endsAt } = certificate;
+  const { context, expiresAt: endsAt } = certificate;
   damage();
   expect(() => certificate.read()).toThrow(CertificateError);
   expect(certificate.context).toBe(context);
-  expect([certificate.endsAt, certificate.problem]).toEqual([endsAt, expect.stringContaining(problem)]);
+  expect([certificate.expiresAt, certificate.problem]).toEqual([endsAt, expect.stringContaining(problem)]);
   install(good);
   expect([certificate.read(), certificate.problem]).toEqual([false, '']);
 });
@@ -65,6 +65,6 @@ it('uses a certificate that is not valid yet if there is no other, and reports i
 });
 
 it('reports the certificate in use once it has expired', () => {
-  now = certificate.endsAt + 1;
+  now = certificate.expiresAt + 1;
   expect(certificate.problem).toContain('is in use, but it has expired');
 });
