@@ -118,7 +118,7 @@ export function validateWorkerSettings(values: WorkerSettingValues): string[] {
   ];
   const required = { '--id': values.id, '--cluster-id': values.clusterId, '--data-dir': values.dataDir };
   for (const [name, value] of Object.entries(required)) {
-    if (value === null) problems.push(`${name} must be given`);
+    if (value === null) problems.push(`${name} is required`);
   }
   if (values.port !== 0 && values.port === values.peerPort) {
     problems.push('--port and --peer-port must differ');
@@ -130,6 +130,7 @@ export function validateWorkerSettings(values: WorkerSettingValues): string[] {
 export function readWorkerConfiguration(): WorkerConfiguration {
   const { values, warnings } = readSettings(program, workerSettings, validateWorkerSettings);
   const { id, clusterId, dataDir } = values;
-  if (id === null || clusterId === null || dataDir === null) throw new Error('checked before');
+  if (id === null || clusterId === null || dataDir === null)
+    throw new Error('a required setting is missing after validation');
   return { id, clusterId, dataDir, values, limits: limitsFromSettings(values).limits, warnings };
 }

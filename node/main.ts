@@ -83,8 +83,8 @@ const finalIterations = 20;
 const idleTicks = 5;
 
 const fileLockMessages = {
-  written: 'another process has locked a file of this worker, which waits until that ends',
-  read: 'another process goes on reading a file of this worker: its write-ahead log grows until that ends',
+  written: 'a database file is locked by another process; waiting until it is released',
+  read: 'another process has a read transaction open on a database file; the write-ahead log grows until it closes',
 };
 
 const configuration = readWorkerConfiguration();
@@ -106,7 +106,7 @@ try {
   if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
   if (error instanceof ForeignStoreError || error instanceof ClusterKeyError)
     await exitWithStartupError(logger, error.message);
-  logger.error('the worker cannot start', errorLogFields(error));
+  logger.error('failed to start the worker', errorLogFields(error));
   process.exit(failureExitCode);
 }
 
@@ -307,28 +307,28 @@ async function openStore(
       endOfTurn: endOfTick.flush,
       afterTurn: endOfTick.last,
       onCorruption: (partition) => {
-        logger.error('damage found in the table', { event: 'corruption_detected', partition });
+        logger.error('corruption detected in the table', { event: 'corruption_detected', partition });
         onCorruption(partition);
       },
       onLocked: ({ reason, ...lock }) => logger.warn(fileLockMessages[reason], { ...lock }),
       onFailure: (error) => {
-        logger.error('the disk failed', errorLogFields(error));
+        logger.error('disk I/O failed', errorLogFields(error));
         process.exit(failureExitCode);
       },
     });
-  if (releaseDiskReserve(dataDir)) logger.warn('the disk is full: its reserve is used for this start');
+  if (releaseDiskReserve(dataDir)) logger.warn('disk is full; released the reserved space to start');
   runAndLogPendingUnquarantine(dataDir, logger);
   if (new RestoreStagingDirectory(dataDir).installMarked(clusterId, id))
-    logger.info('store from a backup taken');
+    logger.info('installed the local store that was restored from a backup');
   try {
     return await open();
   } catch (error) {
     if (!(error instanceof DataLossError)) throw error;
-    logger.error('the store has lost something and is put aside', {
+    logger.error('data loss detected in local store; quarantining its files', {
       event: 'corruption_detected',
       reason: error.message,
     });
-    logger.error('store put aside', {
+    logger.error('local store quarantined', {
       event: 'store_quarantined',
       files: quarantineLocalStore(dataDir, clusterId, id),
     });
@@ -339,18 +339,20 @@ async function openStore(
 /** Deletes quarantined files. On failure they are still reported, so the controller repeats the command. */
 async function deleteQuarantined(number: number): Promise<void> {
   await deleteQuarantinedStore(configuration.dataDir, number).catch((error: unknown) =>
-    logger.warn('files put aside are not deleted', { number, ...errorLogFields(error) }),
+    logger.warn('failed to delete quarantined files', { number, ...errorLogFields(error) }),
   );
 }
 
 /** Quarantines the local store and exits. The supervisor restarts the process. */
 async function quarantineAndExit(store: LocalStore, reason: string, kind: QuarantineKind): Promise<never> {
-  logger.error('the worker must end', { reason });
+  logger.error('the worker must restart', { reason });
   // The final checkpoint fails on a full disk. That is acceptable, because the files are needed only for
   // manual review.
-  await store.close().catch((error: unknown) => logger.warn('store not closed', errorLogFields(error)));
+  await store
+    .close()
+    .catch((error: unknown) => logger.warn('failed to close the local store', errorLogFields(error)));
   const { dataDir, clusterId } = configuration;
-  logger.error('store put aside', {
+  logger.error('local store quarantined', {
     event: 'store_quarantined',
     files: quarantineLocalStore(dataDir, clusterId, id, kind),
   });
@@ -365,7 +367,7 @@ function installShutdown(
 ): void {
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
   let handOver = true;
-  shutdown.addStep('hand primaries over', values.handoverTimeoutMs, async () => {
+  shutdown.addStep('hand over primaries', values.handoverTimeoutMs, async () => {
     onLeave();
     api.leave();
     worker.leave();
@@ -373,7 +375,7 @@ function installShutdown(
     // voter while its successor is selected.
     while (handOver && isPrimaryOfAny(worker.ring())) await pause(handoverPollMs);
   });
-  shutdown.addStep('go on answering', values.shutdownDelayMs + stepTimeoutMs, async () => {
+  shutdown.addStep('wait for load balancers', values.shutdownDelayMs + stepTimeoutMs, async () => {
     await pause(handOver ? values.shutdownDelayMs : 0);
     // If the process was starved of CPU, the timer above can fire before pending requests have been read.
     for (let turn = 0; turn < finalIterations; turn += 1) await pause(1);
@@ -381,7 +383,7 @@ function installShutdown(
   let apiClosed: Promise<void> | undefined;
   const closeApi = () => (apiClosed ??= api.close(responseTimeoutMs));
   shutdown.addStep('finish requests', responseTimeoutMs + stepTimeoutMs, closeApi);
-  shutdown.addStep('close streams', stepTimeoutMs, () => {
+  shutdown.addStep('close peer connections', stepTimeoutMs, () => {
     ticker.stop();
     worker.end();
     listener.close();
@@ -389,8 +391,8 @@ function installShutdown(
     controllers.close();
     restorer.close();
   });
-  shutdown.addStep('close the store', closeTimeoutMs, () => store.close());
-  if (tracer !== null) shutdown.addStep('send the last spans', stepTimeoutMs, () => tracer.close());
+  shutdown.addStep('close the local store', closeTimeoutMs, () => store.close());
+  if (tracer !== null) shutdown.addStep('flush traces', stepTimeoutMs, () => tracer.close());
   const stop = (reason: string) => void shutdown.stop(reason, 0);
   // The whole cluster is stopping, so no worker can take over.
   const stopAll = (reason: string) => {
@@ -400,7 +402,7 @@ function installShutdown(
   stopOnSignals((reason, launcherGone) => (launcherGone ? stopAll(reason) : stop(reason)));
   process.on('message', (message) => {
     if (message === 'close-api') void closeApi().then(() => process.send?.('api-closed', () => undefined));
-    if (message === 'stop-all') stopAll('the whole cluster stops');
+    if (message === 'stop-all') stopAll('the cluster is stopping');
   });
 }
 

@@ -10,8 +10,8 @@ const usage =
   "  DIR  the worker's data directory, such as kvorum-data/worker-2, or /data in a pod\n" +
   '  N    number in the names of the quarantined files (default: the highest)\n';
 const nextSteps =
-  'When the worker starts, the controller compares the store with what is known of it: if it fits, it takes ' +
-  'part again; if not, it has no vote, and is put aside again once the others hold everything.\n';
+  'When the worker starts, the controller checks the local store. If it is current, it rejoins the cluster. ' +
+  'Otherwise it cannot vote, and is quarantined again once other replicas have all of its data.\n';
 
 const [directory, number, ...rest] = process.argv.slice(2);
 const isNumber = number === undefined || /^[1-9]\d{0,8}$/.test(number);
@@ -28,15 +28,15 @@ function run(dataDir: string, wanted: number | null): string {
   try {
     const restored = unquarantine(dataDir, wanted);
     const [first] = restored.quarantinedFiles;
-    const before = first === undefined ? '' : `, and the one that was in use was put aside (${first})`;
-    return `The store that was put aside under the number ${restored.number} is back in ${dataDir}${before}.\n${nextSteps}`;
+    const before = first === undefined ? '' : ` and quarantined the store that was in use (${first})`;
+    return `Restored quarantined store ${restored.number} in ${dataDir}${before}.\n${nextSteps}`;
   } catch (error) {
     if (!(error instanceof DataDirectoryLockedError)) throw error;
     const requested = requestUnquarantine(dataDir, wanted);
     return (
-      `The worker is running, so nothing has changed yet: its next start takes the store back that was put ` +
-      `aside under the number ${requested}.\nRestart it now: kubectl delete pod NAME, or Ctrl-C and npm start. ` +
-      `${nextSteps}To call it off, delete ${dataDir}/take-back-${requested}.\n`
+      `The worker is running, so nothing has changed yet. Its next start restores quarantined ` +
+      `store ${requested}.\nRestart it now: kubectl delete pod NAME, or Ctrl-C and npm start. ` +
+      `${nextSteps}To cancel, delete ${dataDir}/take-back-${requested}.\n`
     );
   }
 }

@@ -29,7 +29,7 @@ export class CheckpointScheduler {
   /**
    * Starts a checkpoint if one is due. Called on every tick.
    *
-   * @param isFinishing - True while an applied batch is being released from memory. No checkpoint starts
+   * @param isFinishing - Whether an applied batch is being released from memory. No checkpoint starts
    *   then: its positions would be capped at the part released so far, and nothing would trigger another one.
    */
   tick(isFinishing: boolean, isDiskFull: boolean): void {

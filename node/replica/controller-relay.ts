@@ -49,7 +49,10 @@ export class ControllerRelay {
       this.onRequest(`${relayedPrefix}${peer} ${controller}`, decode(controlRequestCodec, payload));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.options.observe({ message: 'relayed request does not parse', fields: { reason: error.message } });
+      this.options.observe({
+        message: 'failed to decode a relayed request',
+        fields: { reason: error.message },
+      });
     }
   }
 }

@@ -50,7 +50,7 @@ export class KeyLookup {
 
   /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
   row(partition: number, operation: ReadOperation): Row | null | 'corrupt' {
-    const { consistency, atLeast: minVersion } = operation;
+    const { consistency, minVersion } = operation;
     if (consistency === 'linearizable' && minVersion === null) {
       const known = this.machine.known(partition, operation, true);
       if (known !== undefined && (known.row !== null || known.version === null)) return known.row;

@@ -368,7 +368,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
 const corrupt: NotApplied = {
   type: 'notApplied',
   reason: 'moved',
-  detail: 'a row of this replica is damaged',
+  detail: 'a row of this replica is corrupt',
 };
 const malformed: NotApplied = {
   type: 'notApplied',
@@ -379,12 +379,12 @@ const malformed: NotApplied = {
 const longQueue: NotApplied = {
   type: 'notApplied',
   reason: 'unavailable',
-  detail: 'many jobs of the queue are held, and it takes a moment to find one that is not',
+  detail: 'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
 };
 /** The outcome of all requests after `end`, when the local store may already be closed. */
 const shuttingDown: NotApplied = {
   type: 'notApplied',
   reason: 'unavailable',
-  detail: 'this worker is ending',
+  detail: 'this worker is shutting down',
 };
-const notEmpty = { failed: 'It holds a ring, or data.', found: null, made: null };
+const notEmpty = { failed: 'The worker already has a ring or data.', found: null, made: null };

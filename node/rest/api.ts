@@ -105,7 +105,7 @@ export function createApi(options: ApiOptions): Api {
       droppedConnections.add({ action });
       if (clock.now() - lastConnectionWarningAt < connectionWarningIntervalMs) return;
       lastConnectionWarningAt = clock.now();
-      logger.warn('clients have too many connections', { action, most: httpLimits.connectionsMax });
+      logger.warn('client connection limit reached', { action, limit: httpLimits.connectionsMax });
     },
   });
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);

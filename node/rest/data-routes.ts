@@ -102,7 +102,10 @@ export class ServedRoute {
   /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
   accept(head: RequestHead, target: SplitTarget): ApiRequest {
     if (!this.methods.includes(head.method))
-      throw new KvorumError('method-not-allowed', `This path takes ${this.allow}, not ${head.method}.`);
+      throw new KvorumError(
+        'method-not-allowed',
+        `This path does not support ${head.method}. Use ${this.allow}.`,
+      );
     const apiRequest = this.endpoint.accept(head, target);
     if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw this.endpoint.bodyTooLarge();
     return apiRequest;

@@ -23,16 +23,15 @@ export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: str
   listItem.lastIndex = 0;
   while (listItem.lastIndex < value.length) {
     const match = listItem.exec(value);
-    if (match === null)
-      throw malformed(name, 'it is neither * nor a list of entity tags like "486597520-17"');
+    if (match === null) throw malformed(name, 'must be * or a list of entity tags such as "486597520-17"');
     const tag = match[2];
     if (tag === undefined) continue;
     tags += 1;
-    if (tags > tagsMax) throw malformed(name, `it lists more than ${tagsMax} entity tags`);
+    if (tags > tagsMax) throw malformed(name, `must not list more than ${tagsMax} entity tags`);
     const version = match[1] !== undefined && name === 'If-Match' ? null : parseVersion(tag);
     if (version !== null) versions.push(version);
   }
-  if (tags === 0) throw malformed(name, 'it is empty');
+  if (tags === 0) throw malformed(name, 'must not be empty');
   return { versions };
 }
 
@@ -43,7 +42,7 @@ function malformed(name: string, reason: string): KvorumError {
 /** Returns the precondition of a write. Throws `malformed-header` if both headers are present. */
 export function writePrecondition(ifMatch: string | null, ifNoneMatch: string | null): Precondition {
   if (ifMatch !== null && ifNoneMatch !== null)
-    throw new KvorumError('malformed-header', 'If-Match and If-None-Match exclude each other on a write');
+    throw new KvorumError('malformed-header', 'If-Match and If-None-Match cannot be combined on a write');
   if (ifMatch !== null) return { type: 'ifMatch', ...parseTagCondition('If-Match', ifMatch) };
   if (ifNoneMatch !== null)
     return { type: 'ifNoneMatch', ...parseTagCondition('If-None-Match', ifNoneMatch) };

@@ -72,11 +72,10 @@ export function parseRequestKey(
 ): Buffer {
   const inQuery = parameters.size === 0 ? undefined : parameters.get('key');
   if (path.length >= prefix.length) {
-    if (inQuery !== undefined)
-      throw malformedKey('it stands in the path and in ?key=, one of them is enough');
+    if (inQuery !== undefined) throw malformedKey('specify it in the path or in ?key=, not in both');
     return parseKey(path, maxKeyBytes, prefix);
   }
-  if (inQuery === undefined) throw malformedKey('there is none, neither in the path nor in ?key=');
+  if (inQuery === undefined) throw malformedKey('it is missing; specify it in the path or in ?key=');
   if (inQuery === '') throw malformedKey('it is empty');
   return validateKey(Buffer.from(inQuery), maxKeyBytes);
 }
@@ -104,7 +103,7 @@ export function validateKey(key: Buffer, maxKeyBytes: number): Buffer {
 }
 
 function malformedKey(reason: string): KvorumError {
-  return new KvorumError('malformed-key', `The key is refused: ${reason}.`);
+  return new KvorumError('malformed-key', `Invalid key: ${reason}.`);
 }
 
 /** Decodes query parameters. Throws if any is unknown (listing all of those), repeated or malformed. */
@@ -144,7 +143,8 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   }
   if (unknown.length > 0) {
     const names = unknown.map((name) => JSON.stringify(name)).join(', ');
-    const allowed = known.length === 0 ? 'this request takes none' : `known are ${known.join(', ')}`;
+    const allowed =
+      known.length === 0 ? 'this request accepts no parameters' : `valid parameters are ${known.join(', ')}`;
     throw new KvorumError(
       'unknown-parameter',
       `Nothing was applied: unknown query parameters: ${names}; ${allowed}`,

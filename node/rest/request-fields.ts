@@ -8,7 +8,10 @@ const printable = /^[\x20-\x7e]+$/;
 export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 255): string {
   if (idempotencyKey === null) return '';
   if (idempotencyKey.length <= lengthMax && printable.test(idempotencyKey)) return idempotencyKey;
-  throw new KvorumError('malformed-header', `Idempotency-Key: 1 to ${lengthMax} printable ASCII characters`);
+  throw new KvorumError(
+    'malformed-header',
+    `Idempotency-Key must be 1 to ${lengthMax} printable ASCII characters`,
+  );
 }
 
 /** Throws `malformed-header` if a write has a condition that it would otherwise ignore. */

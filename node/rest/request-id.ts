@@ -28,7 +28,7 @@ export function sanitizeRequestId(sent: string | null): string {
 export class FailureLog {
   private since = -Infinity;
   private lines = 0;
-  private untold = 0;
+  private suppressed = 0;
 
   constructor(
     private readonly logger: Pick<Logger, 'warn'>,
@@ -43,11 +43,11 @@ export class FailureLog {
     }
     this.lines += 1;
     if (this.lines > linesPerSecond) {
-      this.untold += 1;
+      this.suppressed += 1;
       return;
     }
-    const fields = this.untold === 0 ? { ...failed } : { ...failed, untold: this.untold };
-    this.untold = 0;
+    const fields = this.suppressed === 0 ? { ...failed } : { ...failed, suppressed: this.suppressed };
+    this.suppressed = 0;
     this.logger.warn('request failed', { event: 'request_failed', ...fields });
   }
 }

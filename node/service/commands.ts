@@ -1,7 +1,7 @@
 /** The registry of operations. Each key is the `type` of the operation's command. */
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Operation, Tagged } from './operation.js';
-import { enqueue } from './operations/append.js';
+import { enqueue } from './operations/enqueue.js';
 import { batch } from './operations/batch.js';
 import { claim } from './operations/claim.js';
 import { deleteRange } from './operations/delete-range.js';
@@ -19,7 +19,7 @@ import { renew } from './operations/renew.js';
 import { transaction } from './operations/transaction.js';
 
 const operations = {
-  append: enqueue,
+  enqueue,
   batch,
   claim,
   delete: deleteKey,

@@ -9,7 +9,7 @@ export function quoted(name: string): string {
   return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
 }
 
-/** Returns the message for an issue whose schema has none. It completes a sentence about the field. */
+/** Returns the message for an issue whose schema has none. It follows the name of the field. */
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.code === 'unrecognized_keys') {
     const allowed = Object.keys((issue.inst as z.ZodObject).shape).join(', ');

@@ -23,7 +23,7 @@ export interface WaitRequest<Result> {
 export class KeyWait<Result extends object> implements WatchSink {
   private readonly startedAt: number;
   private attemptedAt = 0;
-  /** Null while an attempt is in flight. */
+  /** Null if an attempt is in flight. */
   private result: Result | null = null;
   private hasChanged = false;
   private isLast = false;

@@ -19,7 +19,7 @@ import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {
-  /** True while authentication is disabled. */
+  /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: Tagged): void;
@@ -84,7 +84,7 @@ export class KvService {
     };
   }
 
-  /** Returns the authorizer, or null while authentication is disabled. */
+  /** Returns the authorizer, or null if authentication is disabled. */
   private get authorizer(): Authorizer | null {
     const { authorizer } = this.options;
     return authorizer === null || authorizer.isOpen ? null : authorizer;

@@ -67,7 +67,7 @@ export function historyOf(calls: readonly LoadCall[]): HistoryCall[] {
   return calls.map((call, id): HistoryCall => {
     const shared = { id, key: call.key, partition: 0, invokedAt: call.startMs };
     if (call.kind === 'read') {
-      const read = { kind: 'read', consistency: 'linearizable', atLeast: null } as const;
+      const read = { kind: 'read', consistency: 'linearizable', minVersion: null } as const;
       return { ...shared, ...read, returnedAt: call.endMs, result: readResult(call) };
     }
     const result = writeResult(call);

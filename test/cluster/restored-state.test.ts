@@ -22,7 +22,7 @@ function refused(key: string, value: string, from: number): HistoryCall {
 
 function read(key: string, value: string, at: number, seq: number): HistoryCall {
   return {
-    ...{ id: (id += 1), kind: 'read', key, partition: 0, consistency: 'linearizable', atLeast: null },
+    ...{ id: (id += 1), kind: 'read', key, partition: 0, consistency: 'linearizable', minVersion: null },
     ...{ invokedAt: at, returnedAt: at + 5, result: { type: 'found', version: { epoch: 1, seq }, value } },
   };
 }

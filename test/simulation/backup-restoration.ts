@@ -156,7 +156,8 @@ export class BackupRestoration extends Restoration {
     if ('version' in copy.result) copy.result.version = renew(copy.result.version);
     if (copy.result.type === 'preconditionFailed' && copy.result.current !== null)
       copy.result.current = renew(copy.result.current);
-    if (copy.kind === 'read') return { ...copy, atLeast: copy.atLeast === null ? null : renew(copy.atLeast) };
+    if (copy.kind === 'read')
+      return { ...copy, minVersion: copy.minVersion === null ? null : renew(copy.minVersion) };
     const { type, versions } = copy.precondition;
     return { ...copy, precondition: { type, versions: versions?.map(renew) ?? null } };
   }

@@ -114,7 +114,7 @@ export class SimulatedClient {
       text: key,
       key: keyBytes(key),
       consistency: relaxed < 0.15 ? 'eventual' : 'linearizable',
-      atLeast: relaxed > 0.9 ? version : null,
+      minVersion: relaxed > 0.9 ? version : null,
       headOnly: false,
     };
   }
@@ -180,7 +180,7 @@ export class SimulatedClient {
             const returnedAt = this.world.scheduler.now;
             const { consistency } = query;
             const call = { id: this.world.nextId(), key, partition, invokedAt, returnedAt, consistency };
-            this.record({ ...call, kind: 'read', atLeast: null, result: seen }, true);
+            this.record({ ...call, kind: 'read', minVersion: null, result: seen }, true);
           }
         }
         done();
@@ -197,7 +197,7 @@ export class SimulatedClient {
       partition: partitionOf(operation.key, this.world.profile.partitions),
       kind: 'read',
       consistency: operation.consistency,
-      atLeast: operation.atLeast,
+      minVersion: operation.minVersion,
       invokedAt: this.world.scheduler.now,
       returnedAt: Infinity,
       result: { type: 'failed' },

@@ -260,7 +260,7 @@ class SeedRun {
         text,
         key: keyBytes(text),
         consistency: 'linearizable' as const,
-        atLeast: null,
+        minVersion: null,
         headOnly: false,
       };
       reader?.read(operation, (call) => {

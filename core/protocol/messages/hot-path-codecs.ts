@@ -158,7 +158,7 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
     writeForwardHead(writer, message);
     keyCodec.write(writer, message.key);
     consistencyCodec.write(writer, message.consistency);
-    optionalVersionCodec.write(writer, message.atLeast);
+    optionalVersionCodec.write(writer, message.minVersion);
     boolean.write(writer, message.headOnly);
     u32.write(writer, message.deadlineMs);
   },
@@ -169,7 +169,7 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
     epoch: positionCodec.read(reader),
     key: keyCodec.read(reader),
     consistency: consistencyCodec.read(reader),
-    atLeast: optionalVersionCodec.read(reader),
+    minVersion: optionalVersionCodec.read(reader),
     headOnly: boolean.read(reader),
     deadlineMs: u32.read(reader),
   }),

@@ -195,7 +195,7 @@ const forwardRead = struct({
   epoch: positionCodec,
   key: keyCodec,
   consistency: consistencyCodec,
-  atLeast: optionalVersionCodec,
+  minVersion: optionalVersionCodec,
   headOnly: boolean,
   deadlineMs: u32,
 });

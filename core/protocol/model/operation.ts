@@ -130,7 +130,7 @@ export interface ReadOperation {
   key: Uint8Array;
   consistency: Consistency;
   /** If set, any replica that has committed this version may serve the read. */
-  atLeast: Version | null;
+  minVersion: Version | null;
   /** True if the value is not needed (HEAD). */
   headOnly: boolean;
   /** Cached `keyText` of the key, set on the first lookup. */

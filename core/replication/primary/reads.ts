@@ -61,11 +61,11 @@ export class ReadHandler {
    * locally committed state. Returns false if this replica cannot serve the read.
    */
   readAsReplica(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): boolean {
-    const { atLeast, consistency } = operation;
-    if (atLeast === null && consistency !== 'eventual') return false;
+    const { minVersion, consistency } = operation;
+    if (minVersion === null && consistency !== 'eventual') return false;
     if (!this.answersAsReplica(replica)) return false;
     const throughSeq = replica.log.durableCommitSeq;
-    if (atLeast !== null && throughSeq < atLeast.seq) return false;
+    if (minVersion !== null && throughSeq < minVersion.seq) return false;
     const seq = this.committedEntry(replica, operationKeyString(operation), throughSeq);
     const newest = seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation));
     const outcome = readOutcome(replica, newest, this.staleMs(replica));

@@ -93,11 +93,15 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
           store: store(),
           clock: new SystemClock(),
           limits,
-          onConflict: existing,
+          onConflict: existing === 'keep' ? 'skip' : 'overwrite',
           isDryRun,
         });
         const ownerless = await writer.write(rows.map((row) => toImportRow(row, limits)));
-        return { counts: { ...writer.counts, ownerless: ownerless.length }, samples: writer.samples };
+        const { counts, samples } = writer;
+        return {
+          counts: { ...counts, equal: counts.unchanged, kept: counts.skipped, ownerless: ownerless.length },
+          samples: { ...samples, kept: samples.skipped },
+        };
       },
       onProgress({ counts, samples }, done) {
         const encode = (keys: readonly string[]) =>

@@ -94,7 +94,7 @@ export class Coordinator {
     const deadline = this.deadline();
     const mayHaveWaited = this.stallDetector.hasJustResumed(deadline - this.options.limits.requestDeadlineMs);
     if (mayHaveWaited && isRuleEnabled('no-writes-after-long-pause')) {
-      const detail = 'this worker stood still, and the write may be older than the store remembers';
+      const detail = 'this worker has just resumed from a long pause, so the write may be outdated';
       return done({ type: 'notApplied', reason: 'unavailable', detail });
     }
     this.begin(createWriteRequest(operation, deadline, done));
@@ -138,7 +138,7 @@ export class Coordinator {
     for (const request of this.retryQueue.waitingForCapacity(peer)) this.retry(request);
     for (const request of this.outbound.takeAllOf(peer)) {
       this.counts.forwardFailures += 1;
-      const detail = `the connection to ${peer} ended before it answered`;
+      const detail = `the connection to ${peer} closed before it responded`;
       if (request.kind === 'write') this.onWriteOutcome(request, { type: 'unknown', reason: detail }, 0);
       else this.retryQueue.pause(request, 'unavailable', detail, 0);
     }
@@ -200,7 +200,7 @@ export class Coordinator {
     const { partition } = request;
     const record = ring.partitions[partition];
     if (record === undefined)
-      return this.retryQueue.pause(request, 'unavailable', `no partition ${partition}`, 0);
+      return this.retryQueue.pause(request, 'unavailable', `partition ${partition} is not in the ring`, 0);
     const route = allowsAnyVoter(request)
       ? routeToVoter(this.options, partition, record, request.attempts)
       : routeToPrimary(this.options, partition, record);
@@ -292,7 +292,7 @@ export class Coordinator {
 
   private retry(request: Request): void {
     this.retryQueue.delete(request);
-    assert(request.stage.type !== 'finished', 'what was answered is not tried again');
+    assert(request.stage.type !== 'finished', 'a finished request must not be retried');
     this.counts.retried += 1;
     this.attempt(request);
   }
@@ -321,7 +321,7 @@ export class Coordinator {
   }
 
   private finish(request: Request): void {
-    assert(request.stage.type !== 'finished', 'a request is answered once');
+    assert(request.stage.type !== 'finished', 'a request must finish only once');
     this.outbound.remove(request);
     this.retryQueue.delete(request);
     request.stage = { type: 'finished' };

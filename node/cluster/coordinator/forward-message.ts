@@ -67,15 +67,15 @@ export function toForwardReadMessage(
     epoch: header.epoch,
     key: operation.key,
     consistency: operation.consistency,
-    atLeast: operation.atLeast,
+    minVersion: operation.minVersion,
     headOnly: operation.headOnly,
     deadlineMs: header.deadlineMs,
   };
 }
 
 export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
-  const { key, consistency, atLeast: minVersion, headOnly } = message;
-  return { key, consistency, atLeast: minVersion, headOnly };
+  const { key, consistency, minVersion, headOnly } = message;
+  return { key, consistency, minVersion, headOnly };
 }
 
 export function toWriteReply(
@@ -109,7 +109,8 @@ export function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: 
   const { version, created, replayed, acks, reason, detail } = message;
   switch (message.result) {
     case 'applied':
-      if (version === null) return { type: 'unknown', reason: 'the primary confirmed without a version' };
+      if (version === null)
+        return { type: 'unknown', reason: 'the primary acknowledged the write without a version' };
       return { type: 'applied', version, partition, created, replayed, acks };
     case 'preconditionFailed':
       return { type: 'preconditionFailed', current: version };
@@ -120,7 +121,7 @@ export function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: 
     case 'unknown':
       return { type: 'unknown', reason: detail };
     case 'unchanged':
-      return { type: 'unknown', reason: 'a plain write is answered as a transaction' };
+      return { type: 'unknown', reason: 'the primary sent a transaction result for a plain write' };
   }
 }
 
@@ -175,7 +176,11 @@ export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: nu
     case 'found':
       if (version !== null)
         return { type: 'found', row: { version, contentType, value }, valueBytes, partition, staleMs };
-      return { type: 'notApplied', reason: 'unavailable', detail: 'a replica answered without a version' };
+      return {
+        type: 'notApplied',
+        reason: 'unavailable',
+        detail: 'a replica returned a value without a version',
+      };
     case 'missing':
       return { type: 'missing', partition, staleMs };
     case 'notApplied':

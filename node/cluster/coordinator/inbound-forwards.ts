@@ -158,7 +158,7 @@ export class InboundForwards {
   ): NotApplied | null {
     const { local, maxRequests, maxRequestBytes } = this.options;
     if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
-      return notApplied('overloaded', 'the primary has too many forwarded requests in work');
+      return notApplied('overloaded', 'the primary has too many forwarded requests in flight');
     const ring = local.ring();
     if (ring === null) return notApplied('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
@@ -170,7 +170,7 @@ export class InboundForwards {
   }
 }
 
-const sendQueueFull = notApplied('overloaded', 'too many values wait to be sent by the primary');
+const sendQueueFull = notApplied('overloaded', 'the send queue of the primary is full');
 
 function notApplied(reason: NotApplied['reason'], detail: string): NotApplied {
   return { type: 'notApplied', reason, detail };

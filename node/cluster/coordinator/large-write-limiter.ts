@@ -157,5 +157,5 @@ export class LargeWriteLimiter {
 const overloaded: WriteOutcome = {
   type: 'notApplied',
   reason: 'overloaded',
-  detail: 'more large values arrive than the disks take',
+  detail: 'large values are arriving faster than the disks can store them',
 };

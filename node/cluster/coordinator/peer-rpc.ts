@@ -14,7 +14,7 @@ import type { Clock } from '../../ports.js';
 export type RpcFailure = 'late' | 'gone' | 'overloaded' | 'unsupported';
 /** The reason for an error message, to follow the peer's name. */
 export const rpcFailureMessages: Record<RpcFailure, string> = {
-  late: 'has not answered in time',
+  late: 'did not respond in time',
   gone: 'cannot be reached',
   overloaded: 'is overloaded',
   unsupported: 'does not support this request',

@@ -60,7 +60,7 @@ export interface ReadRequest extends RequestState {
 export type Request = WriteRequest | ReadRequest;
 
 const notTried: Stage = { type: 'waiting', retryAt: 0, ringVersion: 0 };
-const notTriedYet = 'not tried yet';
+const notTriedYet = 'not attempted yet';
 const noAttempts: readonly number[] = [];
 
 export function createWriteRequest(
@@ -126,7 +126,7 @@ export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boole
 export function allowsAnyVoter(request: Request): boolean {
   return (
     request.kind === 'read' &&
-    (request.operation.consistency === 'eventual' || request.operation.atLeast !== null)
+    (request.operation.consistency === 'eventual' || request.operation.minVersion !== null)
   );
 }
 
@@ -145,17 +145,17 @@ export function isRetryable(reason: NotAppliedReason): boolean {
 export function adjustForUnknownAttempt(outcome: WriteOutcome): WriteOutcome {
   if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;
   if (outcome.type === 'notApplied' && outcome.reason === 'idempotencyConflict') return outcome;
-  return { type: 'unknown', reason: 'an earlier attempt was handed out and its outcome was not learnt' };
+  return { type: 'unknown', reason: 'the outcome of an earlier attempt is unknown' };
 }
 
 /** Returns the outcome of a write that has reached its deadline. */
 export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteOutcome {
   if (request.stage.type !== 'waiting')
-    return { type: 'unknown', reason: `handed to a replica, no answer within ${deadlineMs} ms` };
+    return { type: 'unknown', reason: `sent to a replica, which did not respond within ${deadlineMs} ms` };
   if (request.mayBeApplied)
     return {
       type: 'unknown',
-      reason: `an attempt was handed out; its outcome was not learnt: ${request.detail}`,
+      reason: `the outcome of an earlier attempt is unknown: ${request.detail}`,
     };
   return { type: 'notApplied', reason: request.reason, detail: request.detail };
 }
@@ -163,6 +163,6 @@ export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteO
 export function readTimedOut(request: ReadRequest, deadlineMs: number): ReadOutcome {
   if (request.stage.type === 'waiting')
     return { type: 'notApplied', reason: request.reason, detail: request.detail };
-  const detail = `no replica answered within ${deadlineMs} ms`;
+  const detail = `no replica responded within ${deadlineMs} ms`;
   return { type: 'notApplied', reason: 'unavailable', detail };
 }

@@ -36,7 +36,7 @@ export class RetryQueue {
    */
   pauseUntilWritable(request: Request, peer: WorkerId, send: () => void): void {
     const stage = { type: 'waiting', retryAt: Infinity, ringVersion: 0, blockedOnPeer: peer } as const;
-    Object.assign(request, { stage, reason: 'overloaded', detail: `too much waits to be sent to ${peer}` });
+    Object.assign(request, { stage, reason: 'overloaded', detail: `the send queue to ${peer} is full` });
     this.requests.add(request);
     this.options.whenWritable?.(peer, () => {
       if (request.stage !== stage) return;

@@ -31,7 +31,8 @@ export function scanHistory(local: LocalReplicas, request: HistoryRequest, done:
   if (throughSeq > 0) return new BackwardScan(local, request, throughSeq, done).step();
   // Start at the commit position, to cover every write acknowledged before this request.
   local.readChanges(partition, epoch, { after: null, bytesMax: 0 }, (latest) => {
-    if (latest.type !== 'found') return done(rejected(latest.type === 'gone' ? 'it is gone' : latest.detail));
+    if (latest.type !== 'found')
+      return done(rejected(latest.type === 'gone' ? 'the log has been compacted' : latest.detail));
     new BackwardScan(local, request, latest.through.seq, done).step();
   });
 }
@@ -55,7 +56,7 @@ function readVersion(
     // The version either does not exist or has not reached this replica. Only a confirmed primary can decide.
     local.readChanges(partition, request.epoch, { after: null, bytesMax: 0 }, (latest) => {
       const isUnknown = latest.type === 'found' && latest.through.seq < seq;
-      done(isUnknown ? emptyResponse : rejected('this replica has not come so far'));
+      done(isUnknown ? emptyResponse : rejected('this replica has not received that version yet'));
     });
   });
 }

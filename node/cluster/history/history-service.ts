@@ -72,9 +72,13 @@ export class HistoryService {
   /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     if (this.open.size >= maxInFlight)
-      return done({ type: 'notApplied', reason: 'overloaded', detail: 'too many read the history' });
+      return done({
+        type: 'notApplied',
+        reason: 'overloaded',
+        detail: 'this worker has too many history reads in flight',
+      });
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
-    const pending = { query, deadline, retryAt: Infinity, detail: 'not asked yet', done };
+    const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
     this.open.add(pending);
     this.attempt(pending);
   }
@@ -132,7 +136,7 @@ export class HistoryService {
         return;
       }
       if (response?.state === 'gone') round.gone += 1;
-      else pending.detail = response?.detail ?? `${worker} has not answered in time`;
+      else pending.detail = response?.detail ?? `${worker} did not respond in time`;
       this.queryNext(pending, round, at + 1);
     };
     if (worker === id) {

@@ -36,7 +36,7 @@ export class TcpControllers implements Controllers {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       const fields = { controller, type: report.type, reason: error.message };
-      this.logger.error('report cannot be encoded', fields);
+      this.logger.error('failed to encode a report', fields);
     }
   }
 
@@ -47,7 +47,7 @@ export class TcpControllers implements Controllers {
 
   accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
     const { id } = hello;
-    this.streams.get(id)?.close('replaced', `by run ${hello.runId}`);
+    this.streams.get(id)?.close('replaced', `by boot ${hello.runId}`);
     this.streams.set(id, stream);
     stream.idleTimeoutMs *= idleTimeoutFactor;
     stream.handler = {

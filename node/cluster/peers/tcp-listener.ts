@@ -42,6 +42,6 @@ export class TcpListener {
 
   private onClose(hello: Hello, { reason, detail }: StreamClosure): void {
     this.options.metrics.countClosed(reason);
-    this.options.logger.info('stream closed', { peer: hello.id, role: hello.role, reason, detail });
+    this.options.logger.info('peer connection closed', { peer: hello.id, role: hello.role, reason, detail });
   }
 }

@@ -76,7 +76,7 @@ export class TcpPeers implements Peers {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       const fields = { peer, type: message.type, reason: error.message };
-      this.options.logger.error('message cannot be encoded', fields);
+      this.options.logger.error('failed to encode a peer message', fields);
     }
   }
 
@@ -114,7 +114,7 @@ export class TcpPeers implements Peers {
   /** Registers an incoming or outgoing connection after its handshake. */
   accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
     const { id, storeId, bootCount, runId } = hello;
-    this.streams.get(id)?.stream.close('replaced', `by run ${runId}`);
+    this.streams.get(id)?.stream.close('replaced', `by boot ${runId}`);
     const peer: PeerStream = { stream, boot: { id, storeId, bootCount, runId }, pid: hello.pid };
     this.streams.set(id, peer);
     stream.keepaliveFrame = aliveFrame;

@@ -62,5 +62,5 @@ export function getAuthorizationHeader(request: Request): string | null {
   // `request.headers` would silently keep only the first of several.
   const [authorization = null, ...others] = request.headersDistinct.authorization ?? [];
   if (others.length === 0) return authorization;
-  throw new KvorumError('malformed-header', 'Authorization is given more than once');
+  throw new KvorumError('malformed-header', 'The Authorization header is repeated.');
 }

@@ -105,10 +105,11 @@ export class Authenticator {
     last: AuthenticatedClient | null,
     address: string,
   ): AuthenticatedClient {
-    if (authorization === null) throw this.unauthenticatedError(`Send 'Authorization: Bearer' and a token.`);
+    if (authorization === null)
+      throw this.unauthenticatedError(`Send a token in the header 'Authorization: Bearer TOKEN'.`);
     const token = parseBearerToken(authorization);
     if (token === '')
-      throw this.unauthenticatedError(`What 'Authorization' says is not 'Bearer' and a token.`);
+      throw this.unauthenticatedError(`The Authorization header must have the form 'Bearer TOKEN'.`);
     const hash = hashToken(token);
     const cached = this.clients.get(hash);
     if (cached !== undefined && this.isCurrent(cached)) return cached;
@@ -183,8 +184,8 @@ export class Authenticator {
   private clientForToken(tokenSha256: string): AuthenticatedClient {
     const client = this.clientOf({ tokenSha256 }, tokenSha256, null);
     if (client.access.length === 0)
-      throw this.unauthenticatedError(`Nobody is known by ${tokenName(tokenSha256)}.`);
-    return { ...client, subject: `${client.access.join(' and ')}, by ${tokenName(tokenSha256)}` };
+      throw this.unauthenticatedError(`The access policy does not contain ${tokenName(tokenSha256)}.`);
+    return { ...client, subject: `${client.access.join(' and ')} via ${tokenName(tokenSha256)}` };
   }
 
   /**
@@ -236,7 +237,7 @@ export class Authenticator {
 
   private internalClient(): AuthenticatedClient {
     return {
-      ...createBuiltInClient({ subject: 'a process of this cluster', access: [], rules: monitorRules }),
+      ...createBuiltInClient({ subject: 'a cluster process', access: [], rules: monitorRules }),
       generation: this.generation,
     };
   }
@@ -266,7 +267,7 @@ function parseBearerToken(authorization: string): string {
 /** Returns the audit log name of an unauthenticated client. */
 export function unauthenticatedSubject(authorization: string | null): string {
   const token = parseBearerToken(authorization ?? '');
-  return token === '' ? 'nobody' : tokenName(hashToken(token));
+  return token === '' ? 'anonymous' : tokenName(hashToken(token));
 }
 
 /** Names a token by a hash prefix that is long enough to find it in the policy. */

@@ -16,7 +16,7 @@ export interface ClientIdentity {
 
 /** Identity of all clients when authentication is disabled. */
 export const anonymousIdentity: ClientIdentity = {
-  subject: 'everybody',
+  subject: 'anonymous',
   access: [],
   rules: [{ keys: ['*'], verbs: accessVerbs }],
 };
@@ -36,7 +36,7 @@ export interface AuthenticatedClient extends ClientIdentity {
 
 /** Identity of a client that uses the loopback authentication bypass without a token. */
 export const loopbackIdentity: ClientIdentity = {
-  subject: 'somebody whom Kubernetes lets into the pod',
+  subject: 'a loopback client in the pod',
   access: [],
   rules: [{ keys: ['*'], verbs: accessVerbs }],
 };
@@ -118,6 +118,6 @@ export interface RequestAuthorizer {
 /** Thrown while a token's signature is being verified. Repeat the check after `verification` resolves. */
 export class VerificationPendingError extends KvorumError {
   constructor(readonly verification: Promise<void>) {
-    super('unauthenticated', 'Nothing was applied. Your token has not been checked yet: ask again.');
+    super('unauthenticated', 'Nothing was applied. The token is still being verified. Retry the request.');
   }
 }

@@ -37,8 +37,8 @@ export interface AuthorizerDependencies {
 }
 
 const clusterHelp =
-  "In a pod, mount a serviceAccountToken for the audience 'kvorum' and send what is in it; elsewhere " +
-  "'kubectl create token ACCOUNT --audience kvorum' makes one.";
+  "In a pod, mount a serviceAccountToken with the audience 'kvorum'. Elsewhere, create a token with " +
+  "'kubectl create token ACCOUNT --audience kvorum'.";
 
 export function createAuthorizer(
   settings: AuthorizerSettings,
@@ -75,7 +75,7 @@ function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger):
     // A worker that has never loaded a valid document stays unready, so that clients try another one.
     if (grants.length > 0 || !authorizer.isPolicyMissing) authorizer.adopt(compileFilePolicy(grants));
     const inEffect = grants.map(({ name }) => name).join();
-    if (problem === '') logger.info('who may do what has changed', { grants: inEffect });
+    if (problem === '') logger.info('access policy loaded', { grants: inEffect });
     else
       logger.error('access policy rejected', { event: 'access_policy_rejected', reason: problem, inEffect });
   });
@@ -95,15 +95,15 @@ function followCluster(
   let current = '';
   const isNew = policyFile.stored === null && policyFile.rejectedCount === 0;
   if (!mustWait && isNew) authorizer.adopt({ mode: 'disabled', grants: [], issuers: [] });
-  else logger.info('nobody is let in until another process has said who may do what');
+  else logger.info('access policy not loaded; rejecting client requests');
   policyFile.adopt = ({ version, body }) => {
     const { rules, skipped: leftOut } = parsePolicy(policyText(body));
     tls.mode = rules.tls ?? tls.mode;
     authorizer.adopt(rules);
-    logger.info('who may do what has changed', { version, mode: rules.mode, grants: rules.grants.length });
+    logger.info('access policy loaded', { version, mode: rules.mode, grants: rules.grants.length });
     const problems = [...(rules.rejected === undefined ? [] : [rules.rejected]), ...leftOut];
     for (const reason of problems)
-      logger.warn('access policy rejected in part', { event: 'access_policy_rejected', reason });
+      logger.warn('access policy partially rejected', { event: 'access_policy_rejected', reason });
     current = problems[0] ?? '';
   };
   return () => policyFile.problem || current;

@@ -32,9 +32,9 @@ export function formatPermission(permission: RequiredPermission): string {
   const quoted = (text: string) => JSON.stringify(text.slice(0, maxQuotedLength));
   if (key !== undefined) return `${permission.verb} ${quoted(key)}`;
   if (prefix === '') return `${permission.verb} all keys`;
-  if (prefix !== undefined) return `${permission.verb} all keys that begin with ${quoted(prefix)}`;
-  if (from === undefined) return 'look at the store as a whole (view)';
-  return `${permission.verb} all keys from ${quoted(from)} ${to === undefined ? 'on' : `to ${quoted(to)}`}`;
+  if (prefix !== undefined) return `${permission.verb} all keys with the prefix ${quoted(prefix)}`;
+  if (from === undefined) return 'view the cluster status';
+  return `${permission.verb} all keys from ${quoted(from)} ${to === undefined ? 'onward' : `to ${quoted(to)}`}`;
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -41,7 +41,7 @@ export interface PolicyAuthorizerOptions {
 }
 
 const defaultHelp =
-  "'kvorum token new' makes one, and whoever runs the store adds its hash to the file given with --access-policy-file.";
+  "Create a token with 'kvorum token new', and have an administrator add its hash to the --access-policy-file.";
 
 /** How often an import checks whether the audit log has caught up. */
 const auditPollMs = 50;
@@ -100,7 +100,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     if (permission === null) return;
     const error = new KvorumError(
       'forbidden',
-      `You are ${client.subject}, who may not ${formatPermission(permission)}.`,
+      `Permission denied: ${client.subject} may not ${formatPermission(permission)}.`,
     );
     const isPermissive = this.mode === 'permissive';
     this.auditor.denied(client.subject, auth, apiRequest, {
@@ -192,7 +192,10 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   }: AuthContext): AuthenticatedClient {
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)
-      throw new KvorumError('policy-not-loaded', 'Nothing was applied: the log of the worker says why.');
+      throw new KvorumError(
+        'policy-not-loaded',
+        'Nothing was applied: this worker has no access policy. See its log for the reason.',
+      );
     return this.authenticator.identify(authorization, authCache, address);
   }
 

@@ -17,7 +17,10 @@ export class VerificationLimiter {
   /** Consumes one verification. Throws `overloaded` if the limit is reached or the address is blocked. */
   acquire(address: string): void {
     if (this.started >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
-      throw new KvorumError('overloaded', 'Nothing was applied: too many tokens are new here.');
+      throw new KvorumError(
+        'overloaded',
+        'Nothing was applied: too many new tokens are being verified. Retry later.',
+      );
     this.started += 1;
   }
 

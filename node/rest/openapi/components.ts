@@ -6,34 +6,33 @@ import { keySchema } from './schema-builders.js';
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
 const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';
 const etag = {
-  description: 'The version of the value: `"epoch-seq"`. Never the same for two values of a key.',
+  description: 'The version of the value, as `"epoch-seq"`. It is unique among the values of a key.',
   schema: { type: 'string', pattern: etagPattern },
 };
 export const requiredEtag = { ...etag, required: true };
 export const replayedHeader = {
-  description: 'Present if the answer is that of an earlier request with the same Idempotency-Key.',
+  description: 'Present if this is the stored response to an earlier request with the same Idempotency-Key.',
   schema: { type: 'string', enum: ['true'] },
 };
 export const staleHeader = {
-  description: 'On reads that any replica may answer: how old the answer may be, in milliseconds.',
+  description: 'For reads that any replica may serve: the maximum age of the result, in milliseconds.',
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
 export const waitedHeader = {
-  description: 'With `wait`: how many seconds had passed when the store was asked for this answer.',
+  description: 'With `wait`: the seconds between the arrival of the request and its last attempt.',
   schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
 };
 export const expiresInHeader = {
-  description: 'With `includeTtl=true`, of a key that ends by itself: the seconds that it has.',
+  description: 'With `includeTtl=true`: the remaining TTL in seconds, if the key has one.',
   schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
 };
 const requestIdSent = {
-  description:
-    'Names the request in the log of the worker; replies to requests that came with one have it too.',
+  description: 'Identifies the request in the worker log. Also returned for any request that sent one.',
   schema: { type: 'string', minLength: 1, maxLength: 128 },
 };
 const retryAfter = {
   required: true,
-  description: 'Seconds.',
+  description: 'Seconds to wait before retrying.',
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
 
@@ -101,14 +100,15 @@ const key = { name: 'key', required: true, schema: keySchema };
 export const queryKey = {
   ...key,
   in: 'query',
-  description: '1 to 1,024 bytes of UTF-8 without NUL. Taken literally; `+` is a space, as in all queries.',
+  description:
+    '1 to 1,024 bytes of UTF-8 without NUL. The key is not normalized. As in any query, `+` is a space.',
 };
 export const pathKey = {
   ...key,
   in: 'path',
   description:
-    'The same key in the path, where `/` and `+` may stand for themselves. ' +
-    'Many programs fold `..` and `//` there before they send it.',
+    'The key. `/` and `+` need no percent-encoding. ' +
+    'Many HTTP clients normalize `..` and `//` in a path; use `?key=` for such keys.',
 };
 const entityTag = '(W/)?"[!#-~]*"';
 const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
@@ -116,12 +116,12 @@ const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityT
 export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
 export const ifMatch = headerParameter(
   'If-Match',
-  'Only if the key is in one of these versions, or, with *, exists.',
+  'Requires the key to have one of these versions, or with `*` to exist.',
   entityTags,
 );
 export const ifNoneMatch = headerParameter(
   'If-None-Match',
-  'Only if the key is in none of these versions, or, with *, absent.',
+  'Requires the key to have none of these versions, or with `*` to be absent.',
   entityTags,
 );
 export const idempotencyKey = headerParameter(
@@ -131,15 +131,23 @@ export const idempotencyKey = headerParameter(
 );
 export const requestId = headerParameter(
   'X-Request-Id',
-  '1 to 128 visible ASCII characters: the name of the request.',
+  'A request ID of 1 to 128 visible ASCII characters, for correlation with logs.',
 );
 export const readParameters = [
-  queryParameter('consistency', '`eventual`: any replica may answer, from committed data.', {
-    type: 'string',
-    enum: ['linearizable', 'eventual'],
-    default: 'linearizable',
-  }),
-  queryParameter('minVersion', 'A version: any replica may answer that has got that far.', versionParameter),
+  queryParameter(
+    'consistency',
+    'With `eventual`, any replica may respond with committed, possibly stale data.',
+    {
+      type: 'string',
+      enum: ['linearizable', 'eventual'],
+      default: 'linearizable',
+    },
+  ),
+  queryParameter(
+    'minVersion',
+    'Allows any replica that has reached this version to respond.',
+    versionParameter,
+  ),
   ifMatch,
   ifNoneMatch,
   requestId,

@@ -30,7 +30,7 @@ function valueResponses(content: object | null): Record<string, object> {
   const headers = { ETag: requiredEtag, ...times };
   return {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
-    '304': { description: 'The key is in the version that If-None-Match names.', headers },
+    '304': { description: 'The version of the key matches `If-None-Match`.', headers },
     ...readErrorCodes,
     ...errorResponses('history-compacted'),
   };
@@ -45,28 +45,24 @@ const timeToLive = queryParameter(
     pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
   },
 );
-const owner = queryParameter('owner', 'Another key of the same {tag}: this one ends with it.', {
+const owner = queryParameter('owner', 'Another key with the same {tag}. This key expires together with it.', {
   ...keySchema,
   pattern: tagPattern,
 });
-const pastVersion = queryParameter(
-  'version',
-  'The value that the key had in this version.',
-  versionParameter,
-);
-const includeTtl = queryParameter('includeTtl', 'With the header `Kvorum-Expires-In`.', {
+const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
+const includeTtl = queryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.', {
   type: 'boolean',
   default: false,
 });
 const seconds = { type: 'integer', minimum: 0, maximum: 60 };
 const waitForLock = queryParameter(
   'wait',
-  'With `ttl` and `If-None-Match: *`: so many seconds for the key to be free.',
+  'With `ttl` and `If-None-Match: *`: seconds to wait for the key to be absent.',
   seconds,
 );
 const waitForChange = queryParameter(
   'wait',
-  'Seconds to wait for a version that `If-None-Match` does not name; without it, for any value.',
+  'Seconds to wait for a version that is not in `If-None-Match`, or without that header, for the key to exist.',
   seconds,
 );
 const flag = { type: 'boolean', default: false };
@@ -84,13 +80,16 @@ const writeResponse = (description: string) => ({
 
 const postOperation = (idSuffix: string) => ({
   operationId: `incrementValue${idSuffix}`,
-  summary:
-    'Adds to a whole number, which is 0 where the key is absent; renews a value that ends, or a claim; appends a job',
+  summary: 'Increments a counter, renews a TTL or a claim, enqueues a job, or releases a claim',
   parameters: [
-    queryParameter('increment', 'What is added; may be negative.', safeInteger),
-    queryParameter('min', 'Nothing is applied if the number would be less.', safeInteger),
-    queryParameter('max', 'Nothing is applied if it would be more.', safeInteger),
-    queryParameter('ttl', 'Seconds after which the number ends, if this makes it.', ttlSeconds),
+    queryParameter(
+      'increment',
+      'The amount to add, which may be negative. An absent key counts as 0.',
+      safeInteger,
+    ),
+    queryParameter('min', 'Rejects the increment if the result would be lower.', safeInteger),
+    queryParameter('max', 'Rejects the increment if the result would be higher.', safeInteger),
+    queryParameter('ttl', 'The TTL in seconds, if the increment creates the counter.', ttlSeconds),
     queryParameter(
       'renew',
       'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
@@ -98,7 +97,7 @@ const postOperation = (idSuffix: string) => ({
     ),
     queryParameter(
       'enqueue',
-      'Instead: the body is a job of the queue that the key names, as `{jobs}/`.',
+      'Instead of `increment`: adds the body as a job to the queue `key`, such as `{jobs}/`.',
       flag,
     ),
     queryParameter('delay', 'With `enqueue`: seconds before the job can be claimed.', {
@@ -108,8 +107,8 @@ const postOperation = (idSuffix: string) => ({
     }),
     queryParameter(
       'release',
-      'Instead: ends the claim on a job. It is retried after this many seconds, or after its exponential `backoff`; ' +
-        'after its last attempt it is dead-lettered. `cancel` retries it at once and does not count the attempt.',
+      'Instead of `increment`: releases the claim on a job. It is retried after this many seconds, or after its exponential `backoff`; ' +
+        'after its last attempt it is dead-lettered. `cancel` retries it immediately and does not count the attempt.',
       { type: 'string', pattern: '^(backoff|cancel|[0-9]+([.][0-9]+)?)?$' },
     ),
     queryParameter('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
@@ -122,11 +121,15 @@ const postOperation = (idSuffix: string) => ({
     idempotencyKey,
     requestId,
   ],
-  requestBody: { required: false, description: 'The job that is appended, as it is.', content: rawContent },
+  requestBody: {
+    required: false,
+    description: 'With `enqueue`: the raw payload of the job.',
+    content: rawContent,
+  },
   responses: {
-    '201': writeResponse('Appended, under the key that it tells.'),
+    '201': writeResponse('The job was enqueued under the returned key.'),
     '200': {
-      description: 'The new number; or what the value has.',
+      description: 'The result of the increment, renewal or release.',
       headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
       content: { 'application/json': { schema: { $ref: '#/components/schemas/IncrementResult' } } },
     },
@@ -150,18 +153,18 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
   },
   head: {
     operationId: `headValue${idSuffix}`,
-    summary: 'The headers of a value, without its length',
+    summary: 'Reads the headers of a value',
     parameters: [...readParameters, waitForChange, includeTtl, pastVersion],
     responses: valueResponses(null),
   },
   put: {
     operationId: `putValue${idSuffix}`,
-    summary: 'Stores the body under the key',
+    summary: 'Writes a value',
     parameters: [timeToLive, owner, waitForLock, ifMatch, ifNoneMatch, idempotencyKey, requestId],
-    requestBody: { required: true, description: 'The value, as it is.', content: rawContent },
+    requestBody: { required: true, description: 'The raw value.', content: rawContent },
     responses: {
-      '200': writeResponse('Replaced.'),
-      '201': writeResponse('Created.'),
+      '200': writeResponse('The value was replaced.'),
+      '201': writeResponse('The key was created.'),
       ...writeErrorCodes,
       ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
       ...errorResponses('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
@@ -170,15 +173,15 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
   post: postOperation(idSuffix),
   delete: {
     operationId: `deleteValue${idSuffix}`,
-    summary: 'Removes the key',
+    summary: 'Deletes a key',
     parameters: [ifMatch, ifNoneMatch, idempotencyKey, requestId],
     responses: {
       '204': {
-        description: 'Removed.',
+        description: 'The key was deleted.',
         headers: {
           'Kvorum-Version': {
             required: true,
-            description: 'The version of the removal, for `minVersion`.',
+            description: 'The version of the deletion, for `minVersion`.',
             schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
           },
           'Idempotency-Replayed': replayedHeader,

@@ -23,8 +23,8 @@ const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
 
 const range = [
   queryParameter('prefix', 'Selects the keys with this prefix.', prefixSchema),
-  queryParameter('start', 'Instead of `prefix`: the first key that counts.', prefixSchema),
-  queryParameter('end', 'The first key behind the range.', keySchema),
+  queryParameter('start', 'Instead of `prefix`: the inclusive start of the range.', prefixSchema),
+  queryParameter('end', 'The exclusive end of the range.', keySchema),
 ];
 /** A batch response: either per-operation results, or an error for the entire request. */
 const results = (description: string) => ({
@@ -35,7 +35,7 @@ const results = (description: string) => ({
 export const batchOperations = {
   post: {
     operationId: 'batch',
-    summary: 'Up to 1,000 operations at once, each for itself',
+    summary: 'Executes up to 1,000 independent operations',
     parameters: [
       { ...idempotencyKey, schema: { ...idempotencyKey.schema, maxLength: batchKeyLengthMax } },
       requestId,
@@ -47,10 +47,13 @@ export const batchOperations = {
         ...(['malformed-request', 'origin-not-allowed', 'method-not-allowed', 'request-timeout'] as const),
         ...(['value-too-large', 'body-too-large', 'uri-too-long', 'headers-too-large'] as const),
       ),
-      '200': { description: 'Every operation has its answer.', content: json('BatchResults') },
-      '429': results('Some were refused: send the same batch again.'),
-      '503': results('Some could not be performed: send the same batch again.'),
-      '504': results('The outcome of some is unknown.'),
+      '200': {
+        description: 'All operations completed. Each has its own status.',
+        content: json('BatchResults'),
+      },
+      '429': results('Some operations were rejected. Retry the same batch.'),
+      '503': results('Some operations could not be executed. Retry the same batch.'),
+      '504': results('The outcome of some operations is unknown.'),
       '507': results('A disk is full.'),
     },
   },
@@ -59,25 +62,29 @@ export const batchOperations = {
 export const listOperations = {
   get: {
     operationId: 'listKeys',
-    summary: 'The keys of a range, a page at a time',
+    summary: 'Lists the keys in a range, with pagination',
     parameters: [
       ...range,
-      queryParameter('after', 'The last key of the page before.', keySchema),
-      queryParameter('limit', 'Keys on a page.', {
+      queryParameter('after', 'The `nextAfter` of the previous page.', keySchema),
+      queryParameter('limit', 'The maximum number of keys per page.', {
         type: 'integer',
         minimum: 1,
         maximum: 1_000,
         default: 1_000,
       }),
-      queryParameter('reverse', 'From the last key to the first.', flag),
-      queryParameter('delimiter', 'One level: keys that have this further on count as one row, `prefix`.', {
-        ...keySchema,
-        maxLength: delimiterBytesMax,
-      }),
-      queryParameter('values', 'With their values, up to 8 MiB.', flag),
-      queryParameter('includeTtl', 'With the seconds that keys have which end by themselves.', flag),
-      queryParameter('count', 'How many there are, and nothing else.', flag),
-      queryParameter('consistency', '`eventual`: any replica may answer.', {
+      queryParameter('reverse', 'Lists in descending order.', flag),
+      queryParameter(
+        'delimiter',
+        'Groups keys that contain the delimiter after the prefix into one `prefix` row.',
+        {
+          ...keySchema,
+          maxLength: delimiterBytesMax,
+        },
+      ),
+      queryParameter('values', 'Includes the values, up to 8 MiB per page.', flag),
+      queryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.', flag),
+      queryParameter('count', 'Returns only the number of keys.', flag),
+      queryParameter('consistency', 'With `eventual`, any replica may respond.', {
         ...text,
         enum: ['linearizable', 'eventual'],
         default: 'linearizable',
@@ -88,16 +95,16 @@ export const listOperations = {
   },
   delete: {
     operationId: 'deleteKeys',
-    summary: 'Deletes the keys of a range, for about five seconds at a time',
+    summary: 'Deletes the keys in a range, for up to about five seconds per request',
     parameters: [
       ...range,
-      queryParameter('all', 'Needed where the range is everything.', flag),
-      queryParameter('dryRun', 'Only tells how many there are, as `count`.', flag),
+      queryParameter('all', 'Required to delete all keys.', flag),
+      queryParameter('dryRun', 'Returns the number of keys as `count`, without deleting them.', flag),
       requestId,
     ],
     responses: {
       '200': {
-        description: 'How many were deleted, and whether that is all.',
+        description: 'The number of deleted keys, and whether the deletion is complete.',
         content: json('DeleteRangeResult'),
       },
       ...readErrorCodes,
@@ -109,10 +116,10 @@ export const listOperations = {
 export const historyOperations = {
   get: {
     operationId: 'getHistory',
-    summary: 'The versions that a key had, the newest first, as far as the history reaches back',
+    summary: 'Lists the retained versions of a key, latest first',
     parameters: [
       queryKey,
-      queryParameter('limit', 'Versions in one answer.', {
+      queryParameter('limit', 'The maximum number of versions per page.', {
         type: 'integer',
         minimum: 1,
         maximum: 1_000,
@@ -122,7 +129,7 @@ export const historyOperations = {
         ...text,
         pattern: '^[1-9][0-9]{0,14}$',
       }),
-      queryParameter('values', 'With their values.', flag),
+      queryParameter('values', 'Includes the values.', flag),
       queryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
       requestId,
     ],
@@ -159,12 +166,12 @@ export const exportOperations = {
 export const transactionOperations = {
   post: {
     operationId: 'transact',
-    summary: 'Operations on keys of one {tag}: all of them or none',
+    summary: 'Executes an atomic transaction on keys that share a {tag}',
     parameters: [idempotencyKey, requestId],
     requestBody: { required: true, content: json('Transaction') },
     responses: {
       '200': {
-        description: 'All is applied, and what was asked for is read.',
+        description: 'The transaction was committed.',
         headers: { 'Idempotency-Replayed': replayedHeader },
         content: json('TransactionResult'),
       },
@@ -184,7 +191,7 @@ export const transactionOperations = {
 export const watchOperations = {
   get: {
     operationId: 'watch',
-    summary: 'Changes as they are committed',
+    summary: 'Watches keys for committed changes',
     parameters: [
       queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', {
         type: 'array',
@@ -196,23 +203,31 @@ export const watchOperations = {
         maxItems: 64,
         items: prefixSchema,
       }),
-      queryParameter('values', 'With their values.', flag),
-      queryParameter('initial', 'First the state, as events, then `synced`. Not with `wait`.', flag),
+      queryParameter('values', 'Includes the values.', flag),
+      queryParameter(
+        'initial',
+        'Sends the existing keys first, followed by `synced`. Cannot be combined with `wait`.',
+        flag,
+      ),
       queryParameter('since', 'The cursor from which to resume.', {
         ...text,
         pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
       }),
-      queryParameter('wait', 'Instead of a stream, one answer: after the first change, or so many seconds.', {
+      queryParameter('wait', 'Long-polls instead of streaming: the maximum seconds to wait for a change.', {
         type: 'integer',
         minimum: 0,
         maximum: 60,
       }),
-      headerParameter('Last-Event-ID', 'The newest `id` of a stream that broke: goes before `since`.'),
+      headerParameter(
+        'Last-Event-ID',
+        'The last `id` of an interrupted stream. Takes precedence over `since`.',
+      ),
       requestId,
     ],
     responses: {
       '200': {
-        description: 'Server-sent events `put`, `delete`, `synced`, `reset` and `gap`; or one answer.',
+        description:
+          'Server-sent events `put`, `delete`, `synced`, `reset` and `gap`. With `wait`, a JSON response.',
         content: { 'text/event-stream': { schema: text }, ...json('Changes') },
       },
       ...readErrorCodes,
@@ -223,15 +238,15 @@ export const watchOperations = {
 
 const importOperation = (operationId: string) => ({
   operationId,
-  summary: 'Stores what an export has given',
+  summary: 'Imports keys from an export file',
   parameters: [
-    queryParameter('partial', 'The file need not have the last line of an export.', flag),
+    queryParameter('partial', 'Accepts a file without a trailer.', flag),
     queryParameter(
       'onConflict',
-      'Compares each row with what is there, and writes where there is no key; `replace`: also where it has another value.',
+      'Compares each row with the current value. `skip` writes only absent keys; `overwrite` also replaces different values.',
       { ...text, enum: ['skip', 'overwrite'] },
     ),
-    queryParameter('dryRun', 'With `onConflict`: only tells what would be written.', flag),
+    queryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.', flag),
     queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
@@ -244,7 +259,7 @@ const importOperation = (operationId: string) => ({
   ],
   requestBody: { required: true, content: lines },
   responses: {
-    '200': { description: 'All is stored.', content: json('ImportResult') },
+    '200': { description: 'The import completed.', content: json('ImportResult') },
     ...errorResponses(
       'invalid-import',
       'import-interrupted',

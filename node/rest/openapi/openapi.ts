@@ -21,7 +21,7 @@ const explanation = (parameter: object, idSuffix: string) => ({
   parameters: [parameter],
   ...statusOperation(
     `explainKey${idSuffix}`,
-    'Where a key lives, and whether it is safe',
+    'Returns the partition of a key and the state of its replicas',
     'Explanation',
     'malformed-key',
     'unavailable',
@@ -29,12 +29,17 @@ const explanation = (parameter: object, idSuffix: string) => ({
 });
 
 const activity = {
-  ...statusOperation('getActivity', 'This worker’s last minutes and its disk', 'Activity', 'malformed-query'),
+  ...statusOperation(
+    'getActivity',
+    'Returns the recent write latency and disk usage of this worker',
+    'Activity',
+    'malformed-query',
+  ),
   parameters: [
     {
       name: 'since',
       in: 'query',
-      description: 'The first slot of time that is wanted; all that are kept if it is left out.',
+      description: 'The first time slot to return. By default, all retained slots are returned.',
       schema: { type: 'integer', format: 'int64', minimum: 0 },
     },
   ],
@@ -89,34 +94,46 @@ export const openApiDocument = {
     '/v1/import': importOperations,
     '/v1/explain': explanation(queryKey, ''),
     '/v1/explain/{key}': explanation(pathKey, 'ByPath'),
-    '/v1/ring': statusOperation('getRing', 'The ring record that this worker holds', 'Ring', 'unavailable'),
-    '/v1/status': statusOperation('getStatus', 'The cluster as this worker sees it', 'Status'),
+    '/v1/ring': statusOperation(
+      'getRing',
+      'Returns the latest ring that this worker has',
+      'Ring',
+      'unavailable',
+    ),
+    '/v1/status': statusOperation('getStatus', 'Returns the cluster status as seen by this worker', 'Status'),
     '/v1/activity': activity,
-    '/v1/whoami': statusOperation('whoAmI', 'Whom the store takes you for, and what you may do', 'Identity'),
-    '/livez': statusOperation('getLiveness', 'The process is well', 'Probe', 'unavailable'),
-    '/readyz': statusOperation('getReadiness', 'The worker takes requests', 'Probe', 'unavailable'),
-    '/startupz': statusOperation('getStartup', 'The worker has started', 'Probe', 'unavailable'),
+    '/v1/whoami': statusOperation(
+      'whoAmI',
+      'Returns the authenticated identity and its permissions',
+      'Identity',
+    ),
+    '/livez': statusOperation('getLiveness', 'Liveness probe', 'Probe', 'unavailable'),
+    '/readyz': statusOperation('getReadiness', 'Readiness probe', 'Probe', 'unavailable'),
+    '/startupz': statusOperation('getStartup', 'Startup probe', 'Probe', 'unavailable'),
     '/metrics': {
       get: {
         operationId: 'getMetrics',
-        summary: 'Metrics for Prometheus',
+        summary: 'Returns Prometheus metrics',
         responses: {
-          '200': { description: 'Text format.', content: { 'text/plain': { schema: { type: 'string' } } } },
+          '200': {
+            description: 'The Prometheus text format.',
+            content: { 'text/plain': { schema: { type: 'string' } } },
+          },
           ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal'),
         },
       },
     },
     '/openapi.json': statusOperation(
       'getOpenApiDocument',
-      'This document, in OpenAPI 3.1',
+      'Returns this specification in OpenAPI 3.1',
       'OpenApiDocument',
     ),
     '/openapi-3.0.json': statusOperation(
       'getOpenApiDocument30',
-      'This document, in OpenAPI 3.0.3',
+      'Returns this specification in OpenAPI 3.0.3',
       'OpenApiDocument',
     ),
-    '/': statusOperation('getIndex', 'What there is', 'Index'),
+    '/': statusOperation('getIndex', 'Lists the main endpoints', 'Index'),
   }),
   components: {
     schemas,
@@ -125,7 +142,7 @@ export const openApiDocument = {
         type: 'http',
         scheme: 'bearer',
         description:
-          'Where the store has rules: `kv_` and 43 characters, or, on Kubernetes, the token of a ServiceAccount.',
+          'Required if authentication is enabled: a static token (`kv_` and 43 characters), or a JWT such as a ServiceAccount token.',
       },
     },
   },

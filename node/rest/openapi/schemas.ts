@@ -14,7 +14,10 @@ const attempt = {
   minimum: 1,
   description: 'The number of this delivery of the job.',
 } as const;
-const seconds = { type: 'number', description: 'Seconds until the key ends, unless it is renewed.' } as const;
+const seconds = {
+  type: 'number',
+  description: 'Seconds until the key expires, unless it is renewed.',
+} as const;
 const identity = { id: text, storeId: text };
 
 const transactionRow = object(
@@ -38,11 +41,11 @@ export const schemas = {
   BatchResults: object({
     results: {
       type: 'array',
-      description: 'One for each operation, in their order.',
+      description: 'One result per operation, in request order.',
       items: object(
         {
-          status: { type: 'integer', description: 'What a request of its own would be answered with.' },
-          version: { ...version, description: 'Of a 412: the current one.' },
+          status: { type: 'integer', description: 'The HTTP status of the equivalent single-key request.' },
+          version: { ...version, description: 'For status 412, the current version.' },
           ...valueForms,
           contentType: text,
           expiresIn: seconds,
@@ -69,11 +72,14 @@ export const schemas = {
     {
       keys: {
         type: 'array',
-        description: 'In the order of their bytes.',
+        description: 'The keys, in byte order.',
         items: object(
           {
             key: text,
-            prefix: { ...text, description: 'Instead of `key`: there are keys that begin so, a level down.' },
+            prefix: {
+              ...text,
+              description: 'Instead of `key`: a common prefix of keys grouped by `delimiter`.',
+            },
             ...valueForms,
             contentType: text,
             version,
@@ -86,7 +92,7 @@ export const schemas = {
         ...text,
         description: 'Present if more may follow. Pass it as `after` to get the next page.',
       },
-      count: { ...count, description: 'Instead of all else, where it was asked for.' },
+      count: { ...count, description: 'With `count=true`: the number of keys, and the only field.' },
     },
     ['keys', 'nextAfter', 'count'],
   ),
@@ -95,14 +101,14 @@ export const schemas = {
       key: text,
       versions: {
         type: 'array',
-        description: 'The newest first.',
+        description: 'The versions, latest first.',
         items: object(
           {
             version,
-            deleted: { type: 'boolean', description: 'It is the deletion of the key.' },
-            created: { type: 'boolean', description: 'The key was absent before.' },
+            deleted: { type: 'boolean', description: 'This version deleted the key.' },
+            created: { type: 'boolean', description: 'This version created the key.' },
             expiring: { type: 'boolean', description: 'With `includeTtl=true`: it had a TTL or an owner.' },
-            bytes: { ...count, description: 'Of the value.' },
+            bytes: { ...count, description: 'The size of the value.' },
             contentType: text,
             ...valueForms,
           },
@@ -119,8 +125,11 @@ export const schemas = {
   DeleteRangeResult: object(
     {
       deleted: count,
-      complete: { type: 'boolean', description: 'False: there are more, ask again.' },
-      count: { ...count, description: 'Instead of all else, of a dry run.' },
+      complete: {
+        type: 'boolean',
+        description: 'If false, repeat the request to delete the remaining keys.',
+      },
+      count: { ...count, description: 'With `dryRun=true`: the number of keys, and the only field.' },
     },
     ['deleted', 'complete', 'count'],
   ),
@@ -143,14 +152,14 @@ export const schemas = {
   ]),
   TransactionResult: object(
     {
-      version: { ...version, description: 'Of all keys that it changed.' },
+      version: { ...version, description: 'The new version of all written keys.' },
       incrementResults: {
         type: 'array',
         items: integer,
         description: 'The value after each increment, in order.',
       },
       enqueued: { type: 'array', items: text, description: 'The keys of the enqueued jobs, in order.' },
-      rows: { type: 'array', items: transactionRow, description: 'Of `read`.' },
+      rows: { type: 'array', items: transactionRow, description: 'The keys requested in `read`.' },
       truncated: {
         type: 'boolean',
         description: 'This is a retry, and the rows were too large to be stored.',
@@ -165,11 +174,12 @@ export const schemas = {
         ...['value', 'valueBase64', 'contentType', 'deleted'],
       ]),
     },
-    cursor: { ...text, description: 'For `since`.' },
+    cursor: { ...text, description: 'Pass it as `since` to continue.' },
   }),
   ...transferSchemas,
   Problem: {
-    description: 'RFC 9457. Switch on `type` or `code`, which never change; texts may.',
+    description:
+      'Problem details (RFC 9457). Switch on `type` or `code`, which are stable. The texts may change.',
     ...object(
       {
         type: { type: 'string', pattern: '^urn:kvorum:error:[a-z-]+$' },
@@ -178,28 +188,31 @@ export const schemas = {
         detail: text,
         code: {
           type: 'string',
-          description: 'Later releases may have more of them.',
+          description: 'The error code. Later releases may add codes.',
           'x-extensible-enum': Object.keys(errorKinds),
         },
         retryable: { type: 'boolean', description: 'The same request may succeed later.' },
-        applied: { ...oneOf('nothing', 'unknown'), description: 'What of the request was applied.' },
+        applied: {
+          ...oneOf('nothing', 'unknown'),
+          description: 'Whether the request may have been applied.',
+        },
         rows: {
           type: 'array',
           items: transactionRow,
-          description: 'Of a transaction: its keys as they are.',
+          description: 'For a rejected transaction, the current state of its keys.',
         },
       },
       ['rows'],
     ),
   },
   Identity: object({
-    subject: { ...text, description: 'Whom the store takes you for.' },
-    access: { type: 'array', items: text, description: 'Names of the documents that allow you something.' },
+    subject: { ...text, description: 'The authenticated identity.' },
+    access: { type: 'array', items: text, description: 'The names of the access policies that apply.' },
     rules: {
       type: 'array',
-      description: 'What you may do: all of them together.',
+      description: 'The rules that apply. Their permissions are combined.',
       items: object({
-        keys: { type: 'array', items: text, description: 'Keys; with `*` at the end, all that begin so.' },
+        keys: { type: 'array', items: text, description: 'Key patterns. A trailing `*` matches any suffix.' },
         verbs: { type: 'array', items: oneOf('read', 'write', 'delete', 'view') },
       }),
     },
@@ -211,7 +224,7 @@ export const schemas = {
     worker: text,
     keys: text,
     explain: text,
-    browse: { ...text, description: 'A page for people.' },
+    browse: { ...text, description: 'The path of the data browser.' },
     links: { type: 'array', items: text },
   }),
   Status: object(
@@ -224,7 +237,10 @@ export const schemas = {
           {
             id: text,
             url: text,
-            pid: { ...count, description: 'Of this worker and of those that are connected to it.' },
+            pid: {
+              ...count,
+              description: 'The process ID. Known only for this worker and its connected peers.',
+            },
             state: oneOf('ready', 'unreachable', 'draining'),
             zone: text,
             primaries: count,
@@ -240,20 +256,19 @@ export const schemas = {
         withoutQuorum: count,
         lowReplicationFactor: {
           ...count,
-          description: 'Kept by fewer than three workers, whatever was asked for.',
+          description: 'Partitions with fewer than three voters, regardless of the replication factor.',
         },
         moving: count,
       }),
       quarantine: {
-        description:
-          'Stores that lie beside the one in use on the disk of the worker that was asked, because they could not be believed.',
+        description: 'The quarantined local stores of the responding worker.',
         ...object({
           count: count,
           bytes: count,
           retainedCount: {
             ...count,
             description:
-              'Those among them that may hold what no other store has. Only a person deletes them.',
+              'Stores that may hold the only copy of some data. They are never deleted automatically.',
           },
           retainedBytes: count,
         }),
@@ -271,26 +286,26 @@ export const schemas = {
     {
       worker: text,
       bootId: { type: 'string', description: 'Changes each time the worker starts.' },
-      slotMs: { type: 'integer', description: 'The length of a slot of time.' },
+      slotMs: { type: 'integer', description: 'The length of a time slot in milliseconds.' },
       slots: {
         type: 'array',
         items: object({
           slot: { ...integer, description: 'The wall clock in milliseconds divided by `slotMs`.' },
           failed: {
             type: 'integer',
-            description: 'Requests of all kinds that were answered with 500 or more.',
+            description: 'The number of requests that failed with a 5xx status.',
           },
           counts: {
             type: 'array',
             description:
-              'Pairs: a bucket b, and how many writes took more than 2^((b-1)/4)/16 and at most 2^(b/4)/16 milliseconds.',
+              'Pairs of a bucket b and the number of writes that took more than 2^((b-1)/4)/16 and at most 2^(b/4)/16 milliseconds.',
             items: { type: 'array', items: count, minItems: 2, maxItems: 2 },
           },
         }),
       },
       disk: {
         ...object({ usedBytes: count, freeBytes: count }),
-        description: 'Of the worker’s folder; left out if it cannot be told now.',
+        description: 'Disk usage of the data directory. Omitted if it cannot be read.',
       },
     },
     ['disk'],
@@ -307,7 +322,7 @@ export const schemas = {
           id: text,
           url: text,
           reachable: { type: 'boolean' },
-          lag: { ...count, description: 'Entries that it lacks; left out if that is not known here.' },
+          lag: { ...count, description: 'The number of entries that the voter lacks. Omitted if unknown.' },
         },
         ['url', 'lag'],
       ),
@@ -316,12 +331,15 @@ export const schemas = {
     quorum: count,
     toleratesReplicaLoss: {
       type: 'boolean',
-      description: 'One more replica may be lost and the key can still be written.',
+      description: 'Whether the key remains writable after the loss of one more replica.',
     },
     reportedBy: text,
   }),
   Ring: object({
-    formatVersion: { ...count, description: 'What workers may write; it rises after an upgrade.' },
+    formatVersion: {
+      ...count,
+      description: 'The data format that workers may write. It increases after an upgrade.',
+    },
     clusterId: text,
     version: count,
     epochCounter: count,

@@ -31,7 +31,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
   constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'A claim takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(head: RequestHead, { query }: SplitTarget): ClaimCommand {

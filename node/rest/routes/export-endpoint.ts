@@ -36,7 +36,7 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
   ) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'GET takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(_head: RequestHead, target: SplitTarget): ExportRequest {

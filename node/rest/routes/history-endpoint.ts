@@ -25,14 +25,14 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
   constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
     const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
     const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
-    if (limit > limitMax) throw malformed(`limit is at most ${limitMax}`);
+    if (limit > limitMax) throw malformed(`limit must be at most ${limitMax}`);
     const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
     const historyQuery = {
       key,
@@ -86,7 +86,7 @@ function parsePositiveInteger(parameters: ReadonlyMap<string, string>, name: str
   const text = parameters.get(name);
   if (text === undefined) return null;
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
-  throw malformed(`${name} is a whole number above 0`);
+  throw malformed(`${name} must be a positive integer`);
 }
 
 function malformed(reason: string): KvorumError {

@@ -36,7 +36,7 @@ export class ImportLimiter {
 export class ImportSlot {
   private bytes = 0;
   private waitedMs = 0;
-  /** When the current wait for client data started. Null while the server is processing. */
+  /** When the current wait for client data started. Null if the server is processing. */
   private waitsSince: number | null = null;
   private wake: (error: ImportEvictedError) => void = () => undefined;
   private isEvicted = false;

@@ -46,7 +46,7 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
       if (error instanceof ImportEvictedError) {
         sendError(
           response,
-          file.failure('import-interrupted', 'The upload was too slow, and others were waiting'),
+          file.failure('import-interrupted', 'The upload was too slow while other imports were waiting'),
         );
         return;
       }
@@ -77,23 +77,22 @@ function parseOptions(request: Request): RequestOptions {
     ifNoneMatch: request.get('If-None-Match') ?? null,
   });
   const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
-  const onConflict = parameters.get('onConflict');
+  const onConflict = parameters.get('onConflict') ?? null;
   const missingOwner = parameters.get('missingOwner');
   const isDryRun = parseBooleanParameter(parameters, 'dryRun');
-  if (onConflict !== undefined && onConflict !== 'skip' && onConflict !== 'overwrite')
+  if (onConflict !== null && onConflict !== 'skip' && onConflict !== 'overwrite')
     throw new KvorumError('malformed-query', 'onConflict must be skip or overwrite');
-  const existing = onConflict === undefined ? null : onConflict === 'skip' ? 'keep' : 'replace';
-  if (isDryRun && existing === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
+
+  if (isDryRun && onConflict === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
   if (missingOwner !== undefined && missingOwner !== 'report')
     throw new KvorumError('malformed-query', 'missingOwner must be report');
   const isPartial = parseBooleanParameter(parameters, 'partial');
-  return { isPartial, onConflict: existing, isDryRun, reportsMissingOwners: missingOwner !== undefined };
+  return { isPartial, onConflict, isDryRun, reportsMissingOwners: missingOwner !== undefined };
 }
 
 function formatResult(result: ImportResult, { onConflict, reportsMissingOwners }: RequestOptions): object {
-  const { stored, counts, samples, ownerMissingLines } = result;
-  const { created, replaced, equal: unchanged, kept: skipped } = counts;
-  const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
+  const { stored, counts, samples: sampleKeys, ownerMissingLines } = result;
+  const { created, replaced, unchanged, skipped } = counts;
   const ownerMissing = ownerMissingLines.length;
   const notStored = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerMissing });
   return {

@@ -58,7 +58,7 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
         return service.execute(caller, command, getVersionResponse, respond);
       case 'increment':
         return service.execute(caller, command, incrementResponse, respond);
-      case 'append':
+      case 'enqueue':
         command.value = body;
         return service.execute(caller, command, enqueueResponse, respond);
       case 'release':

@@ -86,7 +86,7 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
       return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
     }
     case 'absent':
-      return problemResponse('key-not-found', 'Nothing was applied: there was nothing to delete.');
+      return problemResponse('key-not-found', 'Nothing was applied: the key does not exist.');
     case 'lockLost':
       return problemResponse('ttl-expired', lockLostMessage);
     case 'notApplied':
@@ -95,7 +95,7 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
       return problemResponse(
         'outcome-unknown',
         `The write may or may not have been applied: ${result.reason}. ` +
-          'Read the key, or repeat the request with a precondition or, if it had one, ' +
+          'Read the key, or retry the request with a precondition or, if it had one, ' +
           'with the same Idempotency-Key.',
       );
   }
@@ -137,7 +137,7 @@ export function getVersionResponse({ version }: GetVersionCommand, result: GetVe
   if (result.type !== 'noValue') return readResponse(result);
   const text = formatVersion(version);
   if (result.cause === 'compacted')
-    return problemResponse('history-compacted', `The history does not reach back to ${text}.`);
+    return problemResponse('history-compacted', `Version ${text} has been compacted.`);
   const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
   return problemResponse('key-not-found', `There is no value: ${text} ${reason}.`);
 }
@@ -152,13 +152,8 @@ function readResponse(result: ReadResult): HttpResponse {
     const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(version)}"\r\n${valueFields}`;
     return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
   }
-  if (result.type === 'missing')
-    return problemResponse('key-not-found', 'There is no value under this key.', headers);
+  if (result.type === 'missing') return problemResponse('key-not-found', 'The key does not exist.', headers);
   headers.unshift(...tagHeaders(result.current));
   if (result.type === 'notModified') return { status: 304, headers, body: '' };
-  return problemResponse(
-    'precondition-failed',
-    'The key is not in the version that If-Match asks for.',
-    headers,
-  );
+  return problemResponse('precondition-failed', 'The version of the key does not match If-Match.', headers);
 }

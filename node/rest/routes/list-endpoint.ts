@@ -25,7 +25,7 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
   constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
@@ -52,6 +52,6 @@ function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): Http
   const { failure } = result;
   if (failure.type === 'notApplied')
     return problemResponse(toErrorCode(failure.reason), `Nothing was deleted: ${failure.detail}.`);
-  const detail = `Some keys may or may not be deleted: ${failure.reason}. Repeat the request.`;
+  const detail = `Some keys may have been deleted: ${failure.reason}. Retry the request.`;
   return problemResponse('outcome-unknown', detail);
 }

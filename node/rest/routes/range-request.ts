@@ -38,11 +38,11 @@ function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Arr
   const start = parseBytes(parameters, 'start');
   const end = parseBytes(parameters, 'end');
   if (prefix !== null) {
-    if (start !== null || end !== null) throw malformed('prefix stands alone, or start and end do');
+    if (start !== null || end !== null) throw malformed('prefix cannot be combined with start or end');
     return { range: rangeOfPrefix(prefix), prefix };
   }
   const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
-  if (end !== null && Buffer.compare(range.start, end) >= 0) throw malformed('start comes before end');
+  if (end !== null && Buffer.compare(range.start, end) >= 0) throw malformed('start must sort before end');
   return { range, prefix: commonPrefix(range) };
 }
 
@@ -58,13 +58,13 @@ export function parseListQuery(parameters: Parameters): RangeQuery {
   const { range, prefix } = parseRange(parameters);
   const isReverse = parseBooleanParameter(parameters, 'reverse');
   const delimiter = parseBytes(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
-  if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter is not empty');
+  if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter must not be empty');
   const isCount = parseBooleanParameter(parameters, 'count');
   if (isCount && [...parameters.keys()].some((name) => pageOnlyParameters.has(name)))
-    throw malformed(`a count takes none of ${[...pageOnlyParameters].join(', ')}`);
+    throw malformed(`count cannot be combined with ${[...pageOnlyParameters].join(', ')}`);
   const consistency = parameters.get('consistency') ?? 'linearizable';
   if (consistency !== 'linearizable' && consistency !== 'eventual')
-    throw malformed('consistency is linearizable or eventual');
+    throw malformed('consistency must be linearizable or eventual');
   // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
   // key.
   const grouping = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
@@ -81,7 +81,11 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   if (isAll !== parseBooleanParameter(parameters, 'all'))
-    throw malformed(isAll ? 'this would delete every key: say all=true if it should' : 'all takes no range');
+    throw malformed(
+      isAll
+        ? 'this would delete every key; specify all=true to confirm'
+        : 'all cannot be combined with a range',
+    );
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
   return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), includeTtl: false };
 }
@@ -102,7 +106,7 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
     Buffer.compare(resumeAt, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
-  if (!inRange) throw malformed('after is no key of the range: it is the last one of the page before');
+  if (!inRange) throw malformed('after is outside the range; pass nextAfter of the previous page');
   return { ...query, range: remainingRange(range, isReverse ? after : resumeAt, isReverse) };
 }
 
@@ -110,7 +114,7 @@ function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpp
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
-  if (bytes.length > bytesMax) throw malformed(`${name} is at most ${bytesMax} bytes long`);
+  if (bytes.length > bytesMax) throw malformed(`${name} must be at most ${bytesMax} bytes long`);
   if (bytes.includes(0)) throw malformed(`${name} contains a zero byte`);
   return bytes;
 }
@@ -118,14 +122,15 @@ function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpp
 /** Parses a boolean parameter, which defaults to false. */
 export function parseBooleanParameter(parameters: Parameters, name: string): boolean {
   const text = parameters.get(name);
-  if (text !== undefined && text !== 'true' && text !== 'false') throw malformed(`${name} is true or false`);
+  if (text !== undefined && text !== 'true' && text !== 'false')
+    throw malformed(`${name} must be true or false`);
   return text === 'true';
 }
 
 function parseLimit(parameters: Parameters): number {
   const text = parameters.get('limit') ?? String(rowsMax);
   const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-  if (limit < 1 || limit > rowsMax) throw malformed(`limit is a number from 1 to ${rowsMax}`);
+  if (limit < 1 || limit > rowsMax) throw malformed(`limit must be an integer from 1 to ${rowsMax}`);
   return limit;
 }
 

@@ -20,7 +20,7 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
   constructor(private readonly service: KvService) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'A redrive takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(head: RequestHead, { query }: SplitTarget): RedriveCommand {

@@ -94,7 +94,7 @@ export function createStatusApp(options: StatusAppOptions): Express {
   app.use((request, _response, next) => {
     if (unthrottledPaths.has(request.path)) next();
     else if (!throttle.take(next))
-      throw new KvorumError('overloaded', 'Too many look at this worker at once.');
+      throw new KvorumError('overloaded', 'This worker has too many status requests in flight.');
   });
   app.use(async (request, _response, next) => {
     await options.authorizer?.awaitVerification(
@@ -178,8 +178,7 @@ function index(workerId: string): object {
 }
 
 function parseSlot(text = '0'): number {
-  if (!/^\d{1,15}$/.test(text))
-    throw new KvorumError('malformed-query', 'since is the number of a slot of time');
+  if (!/^\d{1,15}$/.test(text)) throw new KvorumError('malformed-query', 'since must be a time slot number');
   return Number(text);
 }
 

@@ -61,7 +61,7 @@ export const transactionSchema = strictRow(
   },
   { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },
 ).describe(
-  'Names at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
+  'Specifies at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
 );
 
 /** Returns the command that a body describes. Throws `KvorumError`. */
@@ -91,7 +91,7 @@ function toWrite(row: z.output<typeof write>, where: string, limits: Limits): Tr
   if (row.op === 'enqueue') {
     const { contentType = '', delay = 0 } = row;
     return {
-      type: 'append',
+      type: 'enqueue',
       key,
       value: fields.toValue(row, where, limits),
       contentType,

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import { problemDetails, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import type { EnqueueResult } from '../../service/operations/append.js';
+import type { EnqueueResult } from '../../service/operations/enqueue.js';
 import type { IncrementCommand, IncrementResult } from '../../service/operations/increment.js';
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
@@ -23,8 +23,8 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
     'malformed-body',
     'a transaction that deletes an owner cannot check, read or update its dependent keys; delete the owner separately',
   ],
-  tooLarge: ['body-too-large', 'the values that it reads are over 8 MiB'],
-  outOfBounds: ['out-of-bounds', 'the number would leave its bounds'],
+  tooLarge: ['body-too-large', 'the values that the transaction reads exceed 8 MiB'],
+  outOfBounds: ['out-of-bounds', 'the result would be out of bounds'],
 };
 
 /** Returns the JSON form of a row that a transaction has read. */
@@ -47,7 +47,7 @@ export function rejectionResponse(failure: TransactionFailure): HttpResponse {
   if (failure.type === 'unknown')
     return problemResponse(
       'outcome-unknown',
-      `It may or may not have been applied: ${failure.reason}. Repeat it with the same Idempotency-Key.`,
+      `It may or may not have been applied: ${failure.reason}. Retry with the same Idempotency-Key.`,
     );
   const [code, reason] = rejections[failure.cause];
   const detail = `Nothing was applied: ${reason}.`;

@@ -27,7 +27,7 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
   constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'count'> }) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'GET takes no body.');
+    return new KvorumError('unexpected-body', 'This request must not have a body.');
   }
 
   accept(head: RequestHead, { query }: SplitTarget): WatchCommand {

@@ -21,9 +21,8 @@ export function parseWatch(query: string, lastEventId: string | null): WatchComm
     ...(given.get('prefix') ?? []).map((text) => parseTarget(text, true)),
   ];
   if (watched.length === 0)
-    throw invalidWatchError('it names what to watch: key or prefix (an empty one is all)');
-  if (watched.length > watchedMax)
-    throw invalidWatchError(`it names at most ${watchedMax} keys and prefixes`);
+    throw invalidWatchError('specify key or prefix; use an empty prefix to watch all keys');
+  if (watched.length > watchedMax) throw invalidWatchError(`specify at most ${watchedMax} keys and prefixes`);
   const hasLastId = lastEventId !== null && lastEventId !== '';
   const since = hasLastId ? lastEventId : singleValue(given, 'since');
   return {
@@ -41,7 +40,7 @@ function parseTarget(text: string, isPrefix: boolean): WatchCommand['watched'][n
   const isMalformed =
     bytes.length > keyBytesUpperBound || bytes.includes(0) || (bytes.length === 0 && !isPrefix);
   if (isMalformed)
-    throw invalidWatchError(`a key has 1 to ${keyBytesUpperBound} bytes, and none that is zero`);
+    throw invalidWatchError(`a key must be 1 to ${keyBytesUpperBound} bytes long, without zero bytes`);
   return { text: toKeyString(bytes), isPrefix, bytes };
 }
 
@@ -53,7 +52,8 @@ function singleValue(given: ReadonlyMap<string, readonly string[]>, name: string
 
 function parseFlag(given: ReadonlyMap<string, readonly string[]>, name: string): boolean {
   const text = singleValue(given, name);
-  if (text !== '' && text !== 'true' && text !== 'false') throw invalidWatchError(`${name} is true or false`);
+  if (text !== '' && text !== 'true' && text !== 'false')
+    throw invalidWatchError(`${name} must be true or false`);
   return text === 'true';
 }
 
@@ -61,6 +61,6 @@ function parseFlag(given: ReadonlyMap<string, readonly string[]>, name: string):
 export function parseWaitMs(text: string): number {
   const seconds = /^\d{1,2}$/.test(text) ? Number(text) : Infinity;
   if (seconds > waitSecondsMax)
-    throw invalidWatchError(`wait is a number of seconds up to ${waitSecondsMax}`);
+    throw invalidWatchError(`wait must be a whole number of seconds up to ${waitSecondsMax}`);
   return seconds * 1_000;
 }

@@ -30,7 +30,7 @@ const headers = [
 
 export class WatchStream implements ChangeSink, ResponseBodySource {
   readonly isEndless = true;
-  /** False while the socket's buffer is full. */
+  /** False if the socket's buffer is full. */
   isWritable = true;
   private readonly watch: ChangeStream;
   private output: ResponseBodySink | null = null;

@@ -134,10 +134,10 @@ export class ChunkedBody implements Body {
   private pushLine(bytes: Buffer, from: number): number {
     const newline = bytes.indexOf(0x0a, from);
     const end = newline < 0 ? bytes.length : newline + 1;
-    if (this.line.length + end - from > lineBytesMax) throw malformed('a line in it is too long');
+    if (this.line.length + end - from > lineBytesMax) throw malformed('a line is too long');
     this.line += bytes.toString('latin1', from, end);
     if (newline >= 0) {
-      if (!this.line.endsWith('\r\n')) throw malformed('a line in it does not end in CRLF');
+      if (!this.line.endsWith('\r\n')) throw malformed('a line does not end in CRLF');
       const line = this.line.slice(0, -2);
       this.line = '';
       this.endLine(line);
@@ -147,11 +147,11 @@ export class ChunkedBody implements Body {
 
   private endLine(line: string): void {
     if (this.stage === 'endOfData') {
-      if (line !== '') throw malformed('a chunk is longer than it says');
+      if (line !== '') throw malformed('a chunk is longer than its declared size');
       this.stage = 'size';
     } else if (this.stage === 'size') {
       const match = chunkSize.exec(line);
-      if (match === null) throw malformed('a chunk has no proper size');
+      if (match === null) throw malformed('a chunk size is invalid');
       this.chunkBytesLeft = Number.parseInt(match[1] ?? '', 16);
       if (this.buffer.length + this.chunkBytesLeft > this.lengthMax) throw this.tooLarge();
       this.stage = this.chunkBytesLeft === 0 ? 'trailer' : 'data';

@@ -60,7 +60,7 @@ export class ClientTls {
   /** The error with which plaintext requests are rejected, or null if they are allowed. */
   get plaintextRejection(): KvorumError | null {
     if (this.mode !== 'required') return null;
-    return new KvorumError('tls-required', 'Nothing was applied: this store answers https:// alone.');
+    return new KvorumError('tls-required', 'Nothing was applied: this cluster requires TLS. Use https://.');
   }
 
   /** Records a plaintext request. Throws `tls-required` if plaintext is not allowed. */

@@ -144,7 +144,10 @@ export class Connection {
     if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
       this.rejectAndClose(
-        new KvorumError('malformed-request', 'Nothing was applied: the request ended before it was whole.'),
+        new KvorumError(
+          'malformed-request',
+          'Nothing was applied: the connection closed before the request was complete.',
+        ),
       );
   };
 
@@ -217,7 +220,7 @@ export class Connection {
   }
 
   private route(head: RequestHead, keepAlive: boolean, headLength: number): boolean {
-    if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'This is no proxy.');
+    if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'CONNECT is not supported.');
     this.request.enter(head);
     const target = splitTarget(head.target);
     const route = this.context.routes.find(target.path);
@@ -226,7 +229,8 @@ export class Connection {
       return false;
     }
     this.request.begin(head, route);
-    if (this.isOverLimit) throw new KvorumError('overloaded', 'Nothing was applied: too many clients.');
+    if (this.isOverLimit)
+      throw new KvorumError('overloaded', 'Nothing was applied: this worker has too many connections.');
     const rejection = this.context.guard.rejectionReason(head, this.request.isLoopback);
     if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
@@ -257,7 +261,7 @@ export class Connection {
   private beginBody(head: RequestHead, { endpoint }: ServedRoute): void {
     if (head.expect !== null) {
       if (head.expect.toLowerCase() !== '100-continue')
-        throw new KvorumError('expectation-failed', 'The only expectation known is 100-continue.');
+        throw new KvorumError('expectation-failed', 'Only Expect: 100-continue is supported.');
       if (this.unread.length === 0) this.socket.write(continueLine);
     }
     this.body.begin(head, endpoint);
@@ -326,7 +330,7 @@ export class Connection {
   private checkStreamAllowed(): KvorumError | null {
     const lost = this.request.reauthorize();
     if (lost !== null || !this.context.streams.isFull) return lost;
-    return new KvorumError('overloaded', 'Too many clients watch this worker already.');
+    return new KvorumError('overloaded', 'This worker has too many open streams.');
   }
 
   /** Continues after a response. `isFlushed` is false if the socket signaled backpressure. */

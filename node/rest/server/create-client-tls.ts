@@ -20,22 +20,27 @@ export function createClientTls(
   rejected.track('certificate', () => (tls.mode === 'none' ? '' : (certificate?.problem ?? '')));
   certificate?.watch({
     changed: (endsAt) =>
-      logger.info('certificate for clients', {
+      logger.info('serving certificate loaded', {
         event: 'certificate_loaded',
-        endsAt: new Date(endsAt).toISOString(),
+        expiresAt: new Date(endsAt).toISOString(),
       }),
     refused(reason) {
       const isFirst = certificate.context === null;
-      logger.warn(isFirst ? 'clients cannot use TLS yet' : 'certificate rejected; keeping the previous one', {
-        event: 'certificate_rejected',
-        reason,
-      });
+      logger.warn(
+        isFirst
+          ? 'certificate rejected; TLS is unavailable'
+          : 'certificate rejected; keeping the previous one',
+        {
+          event: 'certificate_rejected',
+          reason,
+        },
+      );
     },
   });
   setInterval(() => {
     const addresses = tls.takePlaintextAddresses();
     if (addresses.length > 0)
-      logger.warn('clients do not use TLS', { event: 'plaintext_clients', addresses: addresses.join() });
+      logger.warn('clients are using plaintext', { event: 'plaintext_clients', addresses: addresses.join() });
   }, plaintextWarningIntervalMs).unref();
   return tls;
 }

@@ -28,14 +28,15 @@ export function parseHead(text: string, fieldsMax: number): ParsedHead {
     const end = endOfLine(text, at);
     count += 1;
     if (count > fieldsMax)
-      throw new KvorumError('headers-too-large', `A request has at most ${fieldsMax} header fields.`);
+      throw new KvorumError('headers-too-large', `A request may have at most ${fieldsMax} header fields.`);
     parseField(parsed.head, fields, text.slice(at, end));
     at = end + 2;
   }
   // HTTP/1.1 requires Host, and duplicates could be interpreted differently by a proxy.
   if (fields.hosts > 1 || (fields.hosts === 0 && parsed.isVersion11))
     throw malformed('there must be exactly one Host');
-  if (parsed.head.isChunked && !parsed.isVersion11) throw malformed('HTTP/1.0 has no Transfer-Encoding');
+  if (parsed.head.isChunked && !parsed.isVersion11)
+    throw malformed('HTTP/1.0 does not support Transfer-Encoding');
   checkFraming(parsed.head);
   return { head: parsed.head, keepAlive: fields.keepAlive, isVersion11: parsed.isVersion11 };
 }
@@ -58,10 +59,10 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
   const target = line.slice(afterMethod + 1, afterTarget);
   const version = line.slice(afterTarget + 1);
   if (!token.test(method)) throw malformed('the method is not a token');
-  if (target === '' || notInTarget.test(target)) throw malformed('the target is empty or has a space in it');
+  if (target === '' || notInTarget.test(target)) throw malformed('the target is empty or contains a space');
   if (version !== 'HTTP/1.1' && version !== 'HTTP/1.0') {
     if (!/^HTTP\/\d\.\d$/.test(version)) throw malformed('the request line does not end in a version');
-    throw new KvorumError('http-version-not-supported', 'This server speaks HTTP/1.1.');
+    throw new KvorumError('http-version-not-supported', 'Only HTTP/1.0 and HTTP/1.1 are supported.');
   }
   const isVersion11 = version === 'HTTP/1.1';
   return { head: createRequestHead(method, target), isVersion11, keepAlive: isVersion11 };
@@ -70,7 +71,7 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
 function parseField(head: RequestHead, fields: ConnectionFields, line: string): void {
   const colon = line.indexOf(':');
   const name = line.slice(0, Math.max(0, colon));
-  if (!token.test(name)) throw malformed('a header field has no proper name');
+  if (!token.test(name)) throw malformed('a header field name is invalid');
   if (notInField.test(line)) throw malformed(`the field ${name} contains a control character`);
   const value = trimmed(line, colon + 1);
   if (name.length === 4 && name.toLowerCase() === 'host') {
@@ -112,13 +113,13 @@ export function looksMalformed(bytes: Buffer): boolean {
 }
 
 export function notHttpError(): KvorumError {
-  return new KvorumError('malformed-request', 'The request is not valid HTTP: lines end in CRLF.');
+  return new KvorumError('malformed-request', 'The request is not valid HTTP: lines must end in CRLF.');
 }
 
 /** Returns the error for an oversized head: 414 if the request line is too long, and otherwise 431. */
 export function headTooLargeError(unread: Buffer, headBytesMax: number): KvorumError {
   const lineEnd = unread.indexOf('\r\n');
   const isTarget = lineEnd < 0 || lineEnd > headBytesMax;
-  const detail = `Request line and header fields together are at most ${headBytesMax} bytes.`;
+  const detail = `The request line and header fields must not exceed ${headBytesMax} bytes.`;
   return new KvorumError(isTarget ? 'uri-too-long' : 'headers-too-large', detail);
 }

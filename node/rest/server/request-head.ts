@@ -123,19 +123,19 @@ function single(before: string | null, name: string, value: string): string {
 function parseLength(before: number | null, value: string): number {
   const length = /^\d{1,15}$/.test(value) ? Number(value) : -1;
   if (length < 0 || before !== null)
-    throw new KvorumError('malformed-request', 'Content-Length is not one whole number');
+    throw new KvorumError('malformed-request', 'Content-Length must be a single integer');
   return length;
 }
 
 /** Rejects a request with both Content-Length and Transfer-Encoding, which is a request smuggling vector. */
 export function checkFraming(head: RequestHead): void {
   if (head.isChunked && head.contentLength !== null)
-    throw new KvorumError('malformed-request', 'Content-Length and Transfer-Encoding exclude each other');
+    throw new KvorumError('malformed-request', 'Content-Length and Transfer-Encoding cannot be combined');
 }
 
 function addCoding(head: RequestHead, value: string): void {
   if (head.isChunked) throw new KvorumError('malformed-request', 'Transfer-Encoding is given more than once');
   if (value.toLowerCase() !== 'chunked')
-    throw new KvorumError('not-implemented', 'the only transfer coding implemented is chunked');
+    throw new KvorumError('not-implemented', 'Only the chunked transfer coding is supported.');
   head.isChunked = true;
 }

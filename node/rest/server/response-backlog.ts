@@ -23,7 +23,10 @@ export class ResponseBacklog {
     const bodyBytes = response.body.length;
     if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return response;
     if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
-    return problemResponse('overloaded', 'Too many clients are slow to take their replies.');
+    return problemResponse(
+      'overloaded',
+      'The response buffers are full because too many clients read slowly.',
+    );
   }
 
   /** Charges a socket's buffered bytes to the limit until they are flushed or the socket closes. */

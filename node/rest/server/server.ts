@@ -234,7 +234,10 @@ export class HttpServer {
     return {
       reserve: (bytes) => {
         if (this.buffered + bytes > this.options.httpLimits.bufferedBytesMax)
-          throw new KvorumError('overloaded', 'Nothing was applied: too many bodies are arriving at once.');
+          throw new KvorumError(
+            'overloaded',
+            'Nothing was applied: too many request bodies are being uploaded.',
+          );
         this.buffered += bytes;
       },
       release: (bytes) => {

@@ -20,31 +20,31 @@ import { ifAbsent, unconditional, type Put } from '../write.js';
 
 type Comparison =
   /** `write` is conditional on the version that was compared. */
-  | { outcome: 'created' | 'replaced' | 'equal' | 'kept'; write: Put | null }
+  | { outcome: 'created' | 'replaced' | 'unchanged' | 'skipped'; write: Put | null }
   /** The key could not be read. */
   | { detail: string };
 
-/** Compares the value and the content type, and with `replace` also the kind of expiry. */
+/** Compares the value and the content type, and with `overwrite` also the kind of expiry. */
 export function compareWithCurrentValue(
   store: Pick<KvBackend, 'read' | 'write'>,
   put: Put,
-  onConflict: 'keep' | 'replace',
+  onConflict: 'skip' | 'overwrite',
   done: (comparison: Comparison) => void,
 ): void {
   const { key } = put;
   const guarded = (condition: Put['condition']): Put => {
     return { ...put, condition: isRuleEnabled('key-restore-is-conditional') ? condition : unconditional };
   };
-  store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (found) => {
+  store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (found) => {
     if (found.type === 'notApplied') return done(found);
     if (found.type === 'missing') return done({ outcome: 'created', write: guarded(ifAbsent) });
     const { version, contentType, value } = found.row;
     const isEqual = contentType === put.contentType && Buffer.compare(value, put.value) === 0;
-    if (onConflict === 'keep') return done({ outcome: isEqual ? 'equal' : 'kept', write: null });
+    if (onConflict === 'skip') return done({ outcome: isEqual ? 'unchanged' : 'skipped', write: null });
     const versions = [{ ...version }];
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
-    if (key.length > expiringKeyBytesMax) return done({ outcome: 'equal', write: null });
+    if (key.length > expiringKeyBytesMax) return done({ outcome: 'unchanged', write: null });
     const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
     const transaction = { conditions: [], operations, reads: [expiryRecordKey(key)] };
     store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
@@ -52,7 +52,7 @@ export function compareWithCurrentValue(
       if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
       const deadline = record.version === null ? null : parseExpiryRecord(record.value);
       const current = matchesVersionList({ versions }, deadline?.version ?? null) ? deadline : null;
-      done(hasSameExpiry(put, current) ? { outcome: 'equal', write: null } : replaced);
+      done(hasSameExpiry(put, current) ? { outcome: 'unchanged', write: null } : replaced);
     });
   });
 }

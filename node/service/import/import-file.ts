@@ -117,8 +117,7 @@ export class ImportFile {
   /** Returns an error that states the progress of the import. */
   failure(code: ErrorCode, problem: string): ImportError {
     const { stored, uncertain } = this.writer;
-    if (stored + uncertain === 0)
-      return new ImportError(code, `${problem}. Nothing of it was stored.`, 'nothing');
+    if (stored + uncertain === 0) return new ImportError(code, `${problem}. No rows were stored.`, 'nothing');
     const isPrefix = stored === this.processedRows && this.startedLine === this.processedLine;
     const progress = isPrefix
       ? `The first ${stored} rows were stored (lines 1 to ${this.processedLine}).`
@@ -172,7 +171,7 @@ export class ImportFile {
     if (end !== true || typeof rows !== 'number')
       throw this.invalidLine('a trailer needs "end":true and "rows"');
     if (rows !== this.rows)
-      throw this.invalidLine(`the file has ${this.rows} rows, but its trailer says ${rows}`);
+      throw this.invalidLine(`the file has ${this.rows} rows, but its trailer declares ${rows}`);
     this.isComplete = true;
   }
 

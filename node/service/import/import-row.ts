@@ -52,7 +52,7 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const { expiresAt: expiresAtMs } = row;
   if (expiresAtMs === undefined) return { ...permanent, write: put };
   const { expiry } = put;
-  if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" exclude each other');
+  if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" cannot be combined');
   // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
   if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
     return { ...permanent, write: put, expiresAtMs };

@@ -15,22 +15,23 @@ import { ownerOfRow, type ImportRow } from './import-row.js';
 /**
  * - `written`: stored without a comparison.
  * - `created`, `replaced`: stored after a comparison.
- * - `equal`: the key already has the value.
- * - `kept`: the key has another value, which is kept.
+ * - `unchanged`: the key already has the value.
+ * - `skipped`: the key has another value, which is kept.
  * - `conflict`: the row's own condition does not hold.
  * - `expired`: the row's expiry time has passed.
  */
-export type RowOutcome = 'written' | 'created' | 'replaced' | 'equal' | 'kept' | 'conflict' | 'expired';
+export type RowOutcome =
+  'written' | 'created' | 'replaced' | 'unchanged' | 'skipped' | 'conflict' | 'expired';
 
 export interface RowWriterOptions {
   store: Pick<KvBackend, 'read' | 'write'>;
   clock: Clock;
   limits: Limits;
   /**
-   * Compares each row with the current value, and writes it only if the key has not changed since. `keep` writes
+   * Compares each row with the current value, and writes it only if the key has not changed since. `skip` writes
    * only absent keys. Null writes every row without a comparison.
    */
-  onConflict: 'keep' | 'replace' | null;
+  onConflict: 'skip' | 'overwrite' | null;
   /** Counts the outcomes without writing. Requires `onConflict`. */
   isDryRun: boolean;
 }
@@ -66,12 +67,17 @@ const samplesMax = 10;
 const concurrentDependentsMax = 32;
 
 export class RowWriter {
-  readonly counts: Record<RowOutcome, number> = {
-    ...{ written: 0, created: 0, replaced: 0 },
-    ...{ equal: 0, kept: 0, conflict: 0, expired: 0 },
+  readonly counts = {
+    written: 0,
+    created: 0,
+    replaced: 0,
+    unchanged: 0,
+    skipped: 0,
+    conflict: 0,
+    expired: 0,
   };
   /** The first keys of each outcome that indicates a difference. */
-  readonly samples = { created: [] as string[], replaced: [] as string[], kept: [] as string[] };
+  readonly samples = { created: [] as string[], replaced: [] as string[], skipped: [] as string[] };
   /** The number of rows that may have been stored when {@link write} gave up. */
   uncertain = 0;
 
@@ -137,7 +143,7 @@ export class RowWriter {
           else
             this.count(
               pending.row,
-              result.outcome === 'equal' ? (pending.uncertain ?? 'equal') : result.outcome,
+              result.outcome === 'unchanged' ? (pending.uncertain ?? 'unchanged') : result.outcome,
             );
           onItemDone();
         });
@@ -183,7 +189,7 @@ export class RowWriter {
 
   private count({ write }: ImportRow, outcome: RowOutcome): void {
     this.counts[outcome] += 1;
-    if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'kept') return;
+    if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'skipped') return;
     if (this.samples[outcome].length < samplesMax)
       this.samples[outcome].push(Buffer.from(write.key).toString());
   }

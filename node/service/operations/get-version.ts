@@ -43,7 +43,7 @@ function readIfCurrent(
   done: (result: GetVersionResult) => void,
 ): void {
   const { key, version } = command;
-  store.read({ key, consistency: 'linearizable', atLeast: null, headOnly: false }, (outcome) => {
+  store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
     const isCurrent =
       outcome.type === 'found' && matchesVersionList({ versions: [version] }, outcome.row.version);

@@ -83,7 +83,7 @@ export const get: Operation<GetCommand, GetResult> = {
 
 function read(command: GetCommand, { store }: OperationContext, done: (result: ReadResult) => void): void {
   const { key, consistency, minVersion, headOnly } = command;
-  const operation = { key, consistency, atLeast: minVersion, headOnly };
+  const operation = { key, consistency, minVersion, headOnly };
   if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
   else store.read(operation, (outcome) => done(applyConditions(command, outcome)));
 }

@@ -24,7 +24,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 import { checkPut, permissionsOfWrite, type Write } from '../write.js';
-import { operationsOfEnqueue, permissionsOfEnqueue, type Enqueue } from './append.js';
+import { operationsOfEnqueue, permissionsOfEnqueue, type Enqueue } from './enqueue.js';
 import {
   checkIncrement,
   operationsOfIncrement,
@@ -48,7 +48,7 @@ export interface TransactionCommand {
 interface Output {
   /** The new values of the increments, in order. */
   numbers: number[];
-  /** The keys of the appended jobs, in order. */
+  /** The keys of the enqueued jobs, in order. */
   enqueued: Uint8Array[];
   rows: TransactionRow[];
   /** True for a retry whose first result was too large to store: `rows`, and possibly `enqueued`, are empty. */
@@ -66,7 +66,7 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
     for (const [index, write] of command.writes.entries()) {
       if (write.type === 'put') checkPut(write, `do ${index}`);
       else if (write.type === 'increment') checkIncrement(write, `do ${index}`);
-      else if (write.type === 'append') checkQueue(write.key, 'key', `do ${index}`);
+      else if (write.type === 'enqueue') checkQueue(write.key, 'key', `do ${index}`);
     }
     checkKeys(command);
     checkCounts(command);
@@ -86,19 +86,19 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
 };
 
 function permissionsOf(write: TransactionWrite): RequiredPermission[] {
-  if (write.type === 'append') return permissionsOfEnqueue(write);
+  if (write.type === 'enqueue') return permissionsOfEnqueue(write);
   return write.type === 'increment' ? permissionsOfIncrement(write) : permissionsOfWrite(write);
 }
 
 function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
   if (write.type === 'put') return operationsOfPut(write, wallMs);
   if (write.type === 'delete') return [{ ...defaultOperationFields, type: 'delete', key: write.key }];
-  return write.type === 'append' ? operationsOfEnqueue(write) : operationsOfIncrement(write);
+  return write.type === 'enqueue' ? operationsOfEnqueue(write) : operationsOfIncrement(write);
 }
 
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
   const own = writes.flatMap((write) =>
-    write.type === 'append' ? [] : toTransactionConditions(write.key, write.condition),
+    write.type === 'enqueue' ? [] : toTransactionConditions(write.key, write.condition),
   );
   const all = writes.flatMap((write) => operationsOf(write, wallMs));
   // Dependents are attached last, so that the transaction can write their owner at any position.
@@ -113,7 +113,7 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
-  if (first === undefined) throw malformedBody('the body', 'it names no key');
+  if (first === undefined) throw malformedBody('the body', 'it must specify at least one key');
   const tag = hashTagOf(first);
   if (
     new Set(keys.map(toKeyString)).size > 1 &&
@@ -123,9 +123,9 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
       'hash-tag-mismatch',
       'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
     );
-  // The key of an append is a queue, and each append writes a new key.
-  const written = writes.filter(({ type }) => type !== 'append').map(({ key }) => toKeyString(key));
-  if (new Set(written).size < written.length) throw malformedBody('do', 'it names a key twice');
+  // The key of an enqueue is a queue, and each one writes a new key.
+  const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
+  if (new Set(written).size < written.length) throw malformedBody('do', 'a key must not be written twice');
 }
 
 /** Checks that the translated transaction and its result can be encoded. */

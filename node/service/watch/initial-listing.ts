@@ -34,7 +34,7 @@ type Filters = WatchScope['command']['watched'];
 function withoutOverlaps(filters: Filters): Filters {
   const covers = (outer: Filters[number], inner: Filters[number]) =>
     outer.isPrefix ? inner.text.startsWith(outer.text) : !inner.isPrefix && inner.text === outer.text;
-  // Of two identical filters, the first stays.
+  // If two filters are identical, the first is kept.
   return filters.filter(
     (filter, index) =>
       !filters.some((other, at) => covers(other, filter) && (at < index || !covers(filter, other))),

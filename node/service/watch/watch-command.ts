@@ -66,7 +66,7 @@ export function resolveWatch(
 }
 
 export function invalidWatchError(problem: string): KvorumError {
-  return new KvorumError('malformed-query', `The query is refused: ${problem}.`);
+  return new KvorumError('malformed-query', `Invalid query: ${problem}.`);
 }
 
 function positionsOf(cursor: string, ring: RingRecord, partitions: readonly number[]): Positions {
@@ -92,7 +92,9 @@ let all: readonly number[] = [];
 /** Returns the same array for every watch, which lets them share their positions and their cursor. */
 function allPartitions(count: number): readonly number[] {
   if (count > partitionsMax)
-    throw invalidWatchError(`this store has ${count} partitions: watch keys, or a prefix with a {tag}`);
+    throw invalidWatchError(
+      `this cluster has too many partitions (${count}) to watch them all; watch single keys or a prefix with a {tag}`,
+    );
   if (all.length !== count) all = Array.from({ length: count }, (_, partition) => partition);
   return all;
 }

@@ -104,10 +104,10 @@ export function createWorkerProbes(sources: StatusSources): Probes {
     live: () => null,
     started: () => null,
     ready() {
-      if (isLeaving()) return 'this worker is about to stop';
-      if (isPolicyMissing()) return 'this worker does not know who may do what: its log says why';
-      if (tls.isCertificateMissing) return 'this worker has no certificate to show yet: its log says why';
-      if (worker.ring() === null) return 'this worker has not heard of a ring yet';
+      if (isLeaving()) return 'this worker is shutting down';
+      if (isPolicyMissing()) return 'the access policy is not loaded; see the worker log';
+      if (tls.isCertificateMissing) return 'the serving certificate is not loaded; see the worker log';
+      if (worker.ring() === null) return 'this worker has not received a ring yet';
       return isIsolated(sources)
         ? 'this worker reaches neither a controller nor a quorum of any partition'
         : null;

@@ -55,7 +55,7 @@ describe('a worker with access control', () => {
       expect(response.headers.get('WWW-Authenticate')).toBe('Bearer');
       const problem = await problemIn('GET', kvPath, response);
       expect(problem).toMatchObject({ status: 401, code: 'unauthenticated', applied: 'nothing' });
-      expect(problem.detail).toContain(`'kvorum token new' makes one`);
+      expect(problem.detail).toContain(`Create a token with 'kvorum token new'`);
     }
   });
 
@@ -67,12 +67,12 @@ describe('a worker with access control', () => {
       await api.fetch(path, { method: 'PUT', body: '1', headers }),
     );
     expect(problem).toMatchObject({ status: 403, code: 'forbidden', applied: 'nothing' });
-    expect(problem.detail).toContain('You are shop, by the token');
-    expect(problem.detail).toContain('who may not write "shopping"');
+    expect(problem.detail).toContain('Permission denied: shop via the token');
+    expect(problem.detail).toContain('may not write "shopping"');
     const listed = await problemIn('GET', '/v1/keys', await get('/v1/keys', headers));
     expect(listed.detail).toContain('who may not read all keys');
     const status = await problemIn('GET', '/v1/status', await get('/v1/status', bearer(reader)));
-    expect(status.detail).toContain('look at the store as a whole');
+    expect(status.detail).toContain('view the cluster status');
     expect(api.store.writes).toEqual([]);
   });
 
@@ -120,7 +120,7 @@ describe('a worker with access control', () => {
     const response = await get('/v1/whoami', bearer(reader));
     const text = new TextDecoder().decode(await checkReply('GET', '/v1/whoami', response));
     expect(JSON.parse(text)).toEqual({
-      subject: expect.stringContaining('readers, by the token') as unknown,
+      subject: expect.stringContaining('readers via the token') as unknown,
       access: ['readers'],
       rules: [{ keys: ['shop/*'], verbs: ['read'] }],
     });

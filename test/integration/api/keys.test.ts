@@ -110,14 +110,14 @@ describe('GET and HEAD', () => {
     const eventual = await request('GET', {}, '?consistency=eventual');
     expect(eventual.headers.get('Kvorum-Stale-Ms')).toBe('2');
     await checkReply('GET', kvPath, eventual);
-    expect(api.store.reads.at(-1)).toMatchObject({ consistency: 'eventual', atLeast: null });
+    expect(api.store.reads.at(-1)).toMatchObject({ consistency: 'eventual', minVersion: null });
     const linearizable = await request('GET', {}, '?consistency=linearizable');
     expect(linearizable.headers.get('Kvorum-Stale-Ms')).toBeNull();
     for (const query of ['?minVersion=3-1', '?minVersion=%223-1%22', '?min%56ersion="3-1"&'])
       expect((await request('GET', {}, query)).status).toBe(200);
     expect(api.store.reads.at(-1)).toMatchObject({
       consistency: 'linearizable',
-      atLeast: { epoch: 3, seq: 1 },
+      minVersion: { epoch: 3, seq: 1 },
     });
   });
 });

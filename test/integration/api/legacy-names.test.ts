@@ -42,7 +42,7 @@ describe('a request with a former name', () => {
     await api.fetch('/v1/kv/a?ttl=60', { method: 'PUT', body: '' });
     expect((await api.fetch('/v1/kv/a?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
     await api.fetch('/v1/kv/a?atLeast=3-1');
-    expect(store.reads.at(-1)).toMatchObject({ atLeast: { epoch: 3, seq: 1 } });
+    expect(store.reads.at(-1)).toMatchObject({ minVersion: { epoch: 3, seq: 1 } });
   });
 
   it.each([

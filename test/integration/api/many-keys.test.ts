@@ -278,7 +278,7 @@ describe('export and import', () => {
       const { status, code, detail } = await refused(file);
       expect({ how, status, code }).toEqual({ how, status: 400, code: 'invalid-import' });
       expect(detail).toContain(text);
-      expect(detail).toContain('Nothing of it was stored');
+      expect(detail).toContain('No rows were stored');
       expect(api.store.rows.size).toBe(0);
     }
   });

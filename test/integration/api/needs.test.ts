@@ -190,7 +190,7 @@ const asked: Record<
       .constantFrom('*', `"${version}"`)
       .map((tag) => ({ method: 'POST', path: `${at(one)}&renew=60`, headers: { 'If-Match': tag } })),
   ),
-  append: queue.map((one) => ({ method: 'POST', path: `${at(one)}&enqueue`, body: '5' })),
+  enqueue: queue.map((one) => ({ method: 'POST', path: `${at(one)}&enqueue`, body: '5' })),
   claim: queue.map((one) => ({ method: 'POST', path: `/v1/claim?prefix=${encodeURIComponent(one)}&ttl=60` })),
   release: versioned.chain(([one, version]) =>
     fc.constantFrom('', '=5').map((after) => ({

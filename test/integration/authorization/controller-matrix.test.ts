@@ -125,7 +125,7 @@ describe.each(['the configured target', 'a directory'])('a backup to %s', (desti
 
   it('is started and logged with that permission, even if a worker is down', async () => {
     expect(await attempt([unreachable, secured.api.url('')], admin)).toEqual({ status: 202, started: 1 });
-    expect(logLines.at(-1)).toContain('"subject":"admin, by the token');
+    expect(logLines.at(-1)).toContain('"subject":"admin via the token');
   });
 
   it('needs no token without access control', async () => {

@@ -73,8 +73,8 @@ function optionsOf({ target, headers, body = 'null' }: Entry): string[] {
 async function acceptedParameters(method: string, path: string): Promise<string[]> {
   const request = { method: method === 'HEAD' ? 'GET' : method, target: `${path.replace('{key}', 'k')}?x=1` };
   const { text } = await secured.send(request, admin);
-  expect(text).toMatch(/known are|takes none/);
-  const names = /known are ([\w, ]+)/.exec(text)?.[1]?.split(', ') ?? [];
+  expect(text).toMatch(/valid parameters are|accepts no parameters/);
+  const names = /valid parameters are ([\w, ]+)/.exec(text)?.[1]?.split(', ') ?? [];
   return names.filter((name) => name !== 'key' || !path.includes('{key}'));
 }
 

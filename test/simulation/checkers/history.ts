@@ -39,7 +39,7 @@ export interface WriteCall extends Call {
 export interface ReadCall extends Call {
   kind: 'read';
   consistency: 'linearizable' | 'eventual';
-  atLeast: Version | null;
+  minVersion: Version | null;
   result: ReadResult;
 }
 
@@ -68,7 +68,7 @@ export function byKey(history: readonly HistoryCall[]): Map<string, HistoryCall[
 
 /** Returns whether the call must be linearizable. Relaxed reads have their own checker. */
 export function isLinearizable(call: HistoryCall): boolean {
-  return call.kind !== 'read' || (call.consistency === 'linearizable' && call.atLeast === null);
+  return call.kind !== 'read' || (call.consistency === 'linearizable' && call.minVersion === null);
 }
 
 /**

@@ -51,16 +51,16 @@ function checkSeen(
 }
 
 function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
-  const { atLeast, result } = call;
-  if (atLeast === null || result.type === 'failed') return undefined;
+  const { minVersion, result } = call;
+  if (minVersion === null || result.type === 'failed') return undefined;
   let newest: WriteCall | null = null;
   let newestVersion: Version = { epoch: 0, seq: 0 };
   for (const write of writes) {
     if (write.result.type !== 'applied') continue;
     const { version } = write.result;
     // After a full restore, new writes can have lower versions than a client has already seen.
-    if (write.returnedAt > call.invokedAt && compareVersions(version, atLeast) !== 0) continue;
-    if (compareVersions(version, atLeast) > 0 || compareVersions(version, newestVersion) <= 0) continue;
+    if (write.returnedAt > call.invokedAt && compareVersions(version, minVersion) !== 0) continue;
+    if (compareVersions(version, minVersion) > 0 || compareVersions(version, newestVersion) <= 0) continue;
     newest = write;
     newestVersion = version;
   }
@@ -68,7 +68,7 @@ function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
   const least = versionText(newestVersion);
   if (result.type === 'found') {
     if (compareVersions(result.version, newestVersion) >= 0) return undefined;
-    return `read ${call.id} with at least ${versionText(atLeast)} saw ${versionText(result.version)}, older than ${least}`;
+    return `read ${call.id} with at least ${versionText(minVersion)} saw ${versionText(result.version)}, older than ${least}`;
   }
   const mayBeDeleted = writes.some(
     (write) =>
@@ -77,5 +77,7 @@ function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
       (write.result.type === 'unknown' ||
         (write.result.type === 'applied' && compareVersions(write.result.version, newestVersion) >= 0)),
   );
-  return mayBeDeleted ? undefined : `read ${call.id} with at least ${versionText(atLeast)} missed ${least}`;
+  return mayBeDeleted
+    ? undefined
+    : `read ${call.id} with at least ${versionText(minVersion)} missed ${least}`;
 }

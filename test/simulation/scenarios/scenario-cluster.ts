@@ -175,8 +175,8 @@ export class ScenarioCluster {
 
   private read(run: WorkerRun, key: string, rest: string[], done: (text: string) => void): void {
     const consistency = rest[0] === 'eventual' ? ('eventual' as const) : ('linearizable' as const);
-    const atLeast = rest[0] === 'atleast' ? versionOf(present(rest[1])) : null;
-    const operation = { text: key, key: keyBytes(key), consistency, atLeast, headOnly: false };
+    const minVersion = rest[0] === 'atleast' ? versionOf(present(rest[1])) : null;
+    const operation = { text: key, key: keyBytes(key), consistency, minVersion, headOnly: false };
     const reader = present(this.cluster.clients[0]);
     reader.read(operation, (call) => done(readText(call)), run);
   }

@@ -72,7 +72,7 @@ it('authenticates the CLI, which can also generate tokens', () => {
   expect(command(shop, 'get', 'other').status).toBe(4);
   expect(command('', 'get', 'shop/1').status).toBe(4);
   expect(command(shop, 'whoami').stdout).toMatch(
-    /^shop, by the token .*\n {2}read, write, delete, view: shop/,
+    /^shop via the token .*\n {2}read, write, delete, view: shop/,
   );
   const [token = '', line] = command('', 'token', 'new').stdout.split('\n');
   expect(line).toBe(`tokenSha256: '${hashToken(token)}'`);

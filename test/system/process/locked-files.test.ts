@@ -39,5 +39,5 @@ it('hands over its primaries while its files are locked, and recovers without a 
   });
   expect(await running.pids()).toEqual(pids);
   const log = readFileSync(path.join(running.folder, 'logs', 'worker-1.log'), 'utf8');
-  expect(log).toContain('another process has locked a file of this worker');
+  expect(log).toContain('a database file is locked by another process');
 });

@@ -68,7 +68,7 @@ export class Recorder {
       this.failures.push({ invokedAt, what: String(error) });
     }
     const call = this.call(id, key, invokedAt, false);
-    this.history.push({ ...call, kind: 'read', consistency: 'linearizable', atLeast: null, result });
+    this.history.push({ ...call, kind: 'read', consistency: 'linearizable', minVersion: null, result });
     return result;
   }
 

@@ -49,7 +49,7 @@ describe('the audit log', () => {
   it('records the identity, verb and key of a write', () => {
     const { ask, read } = audited('writes');
     ask(put);
-    const subject = expect.stringMatching(/^shop, by the token with the hash [\da-f]{8}…$/) as unknown;
+    const subject = expect.stringMatching(/^shop via the token with the hash [\da-f]{8}…$/) as unknown;
     const time = '1970-01-01T00:00:00.000Z';
     const line = { time, audit: 'allowed', subject, verb: 'write', key: 'shop/1', status: 201 };
     expect(read()).toEqual([{ ...line, requestId: 'order-1', address: '10.0.0.7' }]);
@@ -95,7 +95,7 @@ describe('the audit log', () => {
     ask(put);
     expect(read()).toMatchObject([
       { audit: 'would-deny', subject: expect.stringContaining('shop, by') as unknown, status: 403 },
-      { audit: 'would-deny', subject: 'nobody', status: 401 },
+      { audit: 'would-deny', subject: 'anonymous', status: 401 },
     ]);
     expect(gate.permissiveDenials).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });

@@ -92,6 +92,6 @@ describe('preconditions', () => {
       type: 'ifNoneMatch',
       versions: [{ epoch: 1, seq: 2 }],
     });
-    expect(() => writePrecondition('*', '*')).toThrow(/exclude each other/);
+    expect(() => writePrecondition('*', '*')).toThrow(/cannot be combined/);
   });
 });

@@ -12,7 +12,7 @@ it('logs at most ten failed requests per second, and counts the suppressed ones'
   log.record(failed);
   log.record(failed);
   expect(told.slice(10)).toEqual([
-    ['request failed', { ...failed, untold: 15 }],
+    ['request failed', { ...failed, suppressed: 15 }],
     ['request failed', failed],
   ]);
 });

@@ -101,7 +101,7 @@ describe('a query', () => {
     expect(() => parseQuery('a=1&ttl=5&x%22=', ['a'])).toThrow(
       'unknown query parameters: "ttl", "x\\""; known are a',
     );
-    expect(() => parseQuery('__proto__=1', [])).toThrow('this request takes none');
+    expect(() => parseQuery('__proto__=1', [])).toThrow('this request accepts no parameters');
   });
 
   it.each(['a=1&a=2', 'a=%', 'a=%FF', '%zz=1'])('rejects %j', (query) => {

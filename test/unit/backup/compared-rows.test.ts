@@ -24,13 +24,13 @@ class ContendedStore extends MemoryStore {
   }
 }
 
-async function restored(existing: 'keep' | 'replace') {
+async function restored(onConflict: 'skip' | 'overwrite') {
   const store = new ContendedStore();
   const rows = new RowWriter({
     store,
     clock: new SystemClock(),
     limits: defaultLimits,
-    onConflict: existing,
+    onConflict,
     isDryRun: false,
   });
   await rows.write([parseImportRow({ key: 'a', value: 'old' }, 'it', defaultLimits, 0)]);
@@ -38,11 +38,11 @@ async function restored(existing: 'keep' | 'replace') {
 }
 
 it('keeps a key written after the comparison, unless existing keys are to be replaced', async () => {
-  expect(await restored('keep')).toMatchObject({ value: 'new', counts: { created: 0, kept: 1 } });
-  expect(await restored('replace')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
+  expect(await restored('skip')).toMatchObject({ value: 'new', counts: { created: 0, skipped: 1 } });
+  expect(await restored('overwrite')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
 });
 
 it('overwrites the concurrent write when key-restore-is-conditional is disabled', async () => {
   disableRule('key-restore-is-conditional');
-  expect(await restored('keep')).toMatchObject({ value: 'old' });
+  expect(await restored('skip')).toMatchObject({ value: 'old' });
 });

@@ -56,14 +56,14 @@ export function read(from: number, to: number, seen: [string, Version] | null): 
     ...call(from, to),
     kind: 'read',
     consistency: 'linearizable',
-    atLeast: null,
+    minVersion: null,
     result: seen === null ? { type: 'missing' } : { type: 'found', value: seen[0], version: seen[1] },
   };
 }
 
 /** Turns a read into an eventual read with an optional minimum version. */
-export function relaxed(base: ReadCall, atLeast: Version | null): ReadCall {
-  return { ...base, consistency: 'eventual', atLeast };
+export function relaxed(base: ReadCall, minVersion: Version | null): ReadCall {
+  return { ...base, consistency: 'eventual', minVersion };
 }
 
 /** Sorts calls by return time, the order in which a simulation run records them. */

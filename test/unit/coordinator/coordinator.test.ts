@@ -329,7 +329,7 @@ describe('an idempotency key', () => {
 });
 
 describe('reads that any replica can serve', () => {
-  it.each([{ consistency: 'eventual' as const }, { atLeast: { epoch: 4, seq: 3 } }])(
+  it.each([{ consistency: 'eventual' as const }, { minVersion: { epoch: 4, seq: 3 } }])(
     'try the local replica first, then the primary: %j',
     (changes) => {
       workers.publish(ringOf(1, 4, 'b'));

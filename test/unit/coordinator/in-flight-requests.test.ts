@@ -5,7 +5,7 @@ import { InFlightRequests } from '../../../node/cluster/coordinator/in-flight-re
 import { createReadRequest, type Request } from '../../../node/cluster/coordinator/request.js';
 
 function requestNumber(deadline: number): Request {
-  const operation = { key: new Uint8Array([1]), consistency: 'linearizable', atLeast: null } as const;
+  const operation = { key: new Uint8Array([1]), consistency: 'linearizable', minVersion: null } as const;
   return createReadRequest({ ...operation, headOnly: false }, deadline, () => undefined);
 }
 

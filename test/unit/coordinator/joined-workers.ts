@@ -197,7 +197,7 @@ export function put(changes: Partial<WriteOperation> = {}): WriteOperation {
 }
 
 export function get(changes: Partial<ReadOperation> = {}): ReadOperation {
-  return { key, consistency: 'linearizable', atLeast: null, headOnly: false, ...changes };
+  return { key, consistency: 'linearizable', minVersion: null, headOnly: false, ...changes };
 }
 
 export const applied: Extract<WriteOutcome, { type: 'applied' }> = {

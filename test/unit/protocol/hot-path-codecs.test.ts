@@ -62,7 +62,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
     epoch: position,
     key: bytes,
     consistency: fc.constantFrom('linearizable', 'eventual'),
-    atLeast: optionalVersion,
+    minVersion: optionalVersion,
     headOnly: boolean,
     deadlineMs: u32,
   }),

@@ -317,7 +317,7 @@ export class ScriptedWorker {
   /** Starts a linearizable read and returns the array that receives its outcome. */
   ask(key: string): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
-    const operation = { key: text.encode(key), consistency: 'linearizable', atLeast: null } as const;
+    const operation = { key: text.encode(key), consistency: 'linearizable', minVersion: null } as const;
     this.worker.read(0, 0, { ...operation, headOnly: false }, (outcome) => outcomes.push(outcome));
     return outcomes;
   }
@@ -333,10 +333,10 @@ export class ScriptedWorker {
   }
 
   /** Starts a read that any replica can serve locally and returns the array that receives its outcome. */
-  readHere(key: string, atLeast: Version | null = null): ReadOutcome[] {
+  readHere(key: string, minVersion: Version | null = null): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
-    const consistency = atLeast === null ? 'eventual' : 'linearizable';
-    const operation = { key: text.encode(key), consistency, atLeast, headOnly: false } as const;
+    const consistency = minVersion === null ? 'eventual' : 'linearizable';
+    const operation = { key: text.encode(key), consistency, minVersion, headOnly: false } as const;
     this.worker.read(0, 0, operation, (outcome) => outcomes.push(outcome));
     this.endTick();
     return outcomes;

@@ -77,7 +77,7 @@ describe('a primary', () => {
     expect(a.replica.log).toMatchObject({ appliedSeq: 2, lastSeq: 3 });
     const outcomes: unknown[] = [];
     const key = new TextEncoder().encode('k');
-    const operation = { key, consistency: 'linearizable', atLeast: null, headOnly: false } as const;
+    const operation = { key, consistency: 'linearizable', minVersion: null, headOnly: false } as const;
     a.worker.read(0, 0, operation, (outcome) => outcomes.push(outcome));
     a.endTick();
     const round = a.take('b', 'append').at(-1)?.round ?? 0;

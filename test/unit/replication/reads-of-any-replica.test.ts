@@ -40,7 +40,7 @@ describe('a follower with unapplied entries', () => {
     expect(a.readHere('another')).toMatchObject([{ type: 'missing' }]);
   });
 
-  it('serves an atLeast read only if that version is committed locally', () => {
+  it('serves a minVersion read only if that version is committed locally', () => {
     const a = backup(3);
     expect(a.readHere(key, { epoch: 1, seq: 2 })).toMatchObject(found(2));
     expect(a.readHere(key, { epoch: 1, seq: 3 })).toMatchObject([{ type: 'notApplied' }]);

@@ -22,7 +22,10 @@ it('starts a restore when the local store is empty', () => {
 
 it('rejects a restore when the local store has data or a ring', () => {
   const data = { syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] };
-  expect(ask(new ScriptedWorker(data))).toEqual({ failed: 'It holds a ring, or data.', asked: 0 });
+  expect(ask(new ScriptedWorker(data))).toEqual({
+    failed: 'The worker already has a ring or data.',
+    asked: 0,
+  });
   const named = new ScriptedWorker(empty);
   named.publish({ epoch: 2 });
   expect(ask(named)).toMatchObject({ asked: 0 });

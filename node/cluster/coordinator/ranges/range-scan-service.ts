@@ -34,7 +34,11 @@ export class RangeScanService {
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const { wanted } = query;
     if (this.inFlight[wanted] >= listingsMax[wanted])
-      return done({ type: 'notApplied', reason: 'overloaded', detail: 'this worker lists too much already' });
+      return done({
+        type: 'notApplied',
+        reason: 'overloaded',
+        detail: 'this worker has too many listings in flight',
+      });
     this.inFlight[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const listing = new RangeScan(this.options, query, deadline, (result) => {

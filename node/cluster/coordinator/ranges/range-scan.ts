@@ -50,7 +50,7 @@ interface Missing {
   detail: string;
 }
 
-const notRequested: Missing = { reason: 'unavailable', detail: 'not asked yet' };
+const notRequested: Missing = { reason: 'unavailable', detail: 'not attempted yet' };
 const noRing: Missing = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
 export class RangeScan {

@@ -63,7 +63,7 @@ export function readValues(
       }
       const partition = partitionOf(dataKeyOf(row.key), partitionCount);
       const step = { hasResult: false, isLate: false };
-      const operation = { key: row.key, consistency, atLeast: null, headOnly: false };
+      const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
       local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {
         addOutcome(row, partition, outcome);
         step.hasResult = true;

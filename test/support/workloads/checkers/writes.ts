@@ -78,7 +78,7 @@ export function checkRegisters({ writes, reads }: History): Finding {
   for (const { key, start, end, row } of reads) {
     if (!key.startsWith(prefixes.registers)) continue;
     const result = row === null ? ({ type: 'missing' } as const) : ({ type: 'found', ...row } as const);
-    const request = { kind: 'read', consistency: 'linearizable', atLeast: null } as const;
+    const request = { kind: 'read', consistency: 'linearizable', minVersion: null } as const;
     calls.push({ ...common(key, start), ...request, returnedAt: end, result });
   }
   return checkVersions(calls);

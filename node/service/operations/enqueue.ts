@@ -1,4 +1,4 @@
-/** Appends a job to a queue. */
+/** Adds a job to a queue. */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
@@ -13,7 +13,7 @@ import {
 } from '../store-operations.js';
 
 export interface Enqueue {
-  type: 'append';
+  type: 'enqueue';
   /** The name of the queue. */
   key: Uint8Array;
   value: Uint8Array;
@@ -30,12 +30,12 @@ export interface EnqueueCommand extends Enqueue {
 /** `job` is the generated key. */
 export type EnqueueResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
 
-/** Returns the permissions for an append, which can generate any key in the queue. */
+/** Returns the permissions for an enqueue, which can generate any key in the queue. */
 export function permissionsOfEnqueue({ key }: Enqueue): RequiredPermission[] {
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }
 
-/** Returns the transaction operations of an append. */
+/** Returns the transaction operations of an enqueue. */
 export function operationsOfEnqueue({ key, value, contentType, delayMs }: Enqueue): TransactionOperation[] {
   return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
 }
