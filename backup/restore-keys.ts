@@ -75,9 +75,9 @@ export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink
     counts: { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 },
     samples: { created: [], replaced: [], kept: [] },
   };
-  for await (const { rows, completedPartitions, expired: ended } of source) {
+  for await (const { rows, completedPartitions, expired } of source) {
     const startedAtMs = performance.now();
-    totals = { ...totals, counts: { ...totals.counts, ended: totals.counts.ended + ended } };
+    totals = { ...totals, counts: { ...totals.counts, ended: totals.counts.ended + expired } };
     if (rows.length > 0) totals = addBatch(totals, await sink.write(rows));
     sink.onProgress(totals, completedPartitions);
     await pause(performance.now() - startedAtMs);

@@ -137,9 +137,11 @@ export class BackupCatalog {
   /** Returns the contiguous log ranges of these timelines. */
   async listLogRanges(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
-    for (const { directory: folder, restorePoints: marks } of timelines)
+    for (const { directory: directory, restorePoints: restorePoints } of timelines)
       all.push(
-        ...(await cached(this.logRangeCache, folder, () => readLogRanges(this.target, folder, marks))),
+        ...(await cached(this.logRangeCache, directory, () =>
+          readLogRanges(this.target, directory, restorePoints),
+        )),
       );
     return all;
   }
@@ -151,11 +153,14 @@ export class BackupCatalog {
   /**
    * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
    */
-  async loadRestorePoints({ backup, restorePoint: mark }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
-    if (mark === null) return [];
+  async loadRestorePoints({
+    backup,
+    restorePoint: restorePoint,
+  }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
+    if (restorePoint === null) return [];
     return restorePointsAfterBackup(
       backup.manifest,
-      mark,
+      restorePoint,
       this.listTimelineRestorePoints(backup),
       this.readRestorePoint,
     );
@@ -164,20 +169,21 @@ export class BackupCatalog {
   /** Returns the restore points of the backup's timeline, oldest first. */
   listTimelineRestorePoints(backup: StoredBackup): readonly RestorePointFile[] {
     return (
-      this.timelines.find(({ directory: folder }) => folder === parentTimelineDirectory(backup.directory))
-        ?.restorePoints ?? []
+      this.timelines.find(
+        ({ directory: directory }) => directory === parentTimelineDirectory(backup.directory),
+      )?.restorePoints ?? []
     );
   }
 
   /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
   async listDataFiles(point: RecoveryPoint): Promise<DataFile[]> {
-    const { directory: folder, manifest } = point.backup;
+    const { directory: directory, manifest } = point.backup;
     const logFiles = (await this.loadRestorePoints(point)).flatMap(({ content }) => content.files);
     return [
-      ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(folder, file.name) })),
+      ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(directory, file.name) })),
       ...logFiles.map((file) => ({
         ...file,
-        name: `${logArchiveDirectory(parentTimelineDirectory(folder))}/${file.name}`,
+        name: `${logArchiveDirectory(parentTimelineDirectory(directory))}/${file.name}`,
       })),
     ];
   }
@@ -268,11 +274,11 @@ export class BackupCatalog {
   }
 
   /** Returns the value of `--backup` that selects exactly this backup. */
-  private backupSelector({ directory: folder, manifest: { id } }: StoredBackup): string {
+  private backupSelector({ directory: directory, manifest: { id } }: StoredBackup): string {
     const isUnique = !(
       'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
     );
-    return isUnique ? id : folder;
+    return isUnique ? id : directory;
   }
 
   /**

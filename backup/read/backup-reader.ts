@@ -36,7 +36,7 @@ export interface FoundBackups {
 /** Lists the backups whose paths start with `prefix`. @throws TargetError */
 export async function findBackups(target: BackupTarget, prefix = ''): Promise<FoundBackups> {
   const { backups, unreadable } = await scanTarget(target, prefix);
-  return { found: backups, unreadable: unreadable.map(({ directory: folder }) => folder) };
+  return { found: backups, unreadable: unreadable.map(({ directory: directory }) => directory) };
 }
 
 /** Lists the readable backups, newest first. */
@@ -63,7 +63,7 @@ export class BackupReader {
   ) {}
 
   /**
-   * Opens the backup in `folder`.
+   * Opens the backup in `directory`.
    *
    * @param workDirectory - Parent of the temporary directory for downloaded files, which `close` removes.
    * @throws CorruptBackupError, TargetError

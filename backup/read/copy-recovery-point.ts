@@ -15,7 +15,7 @@ export async function copyRecoveryPoint(
   destination: BackupTarget,
 ): Promise<void> {
   const point = await catalog.selectIntact(request);
-  const { backup, restorePoint: mark } = point;
+  const { backup, restorePoint: restorePoint } = point;
   const restorePoints = (await catalog.loadRestorePoints(point)).map(({ name }) => name);
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.
@@ -23,7 +23,7 @@ export async function copyRecoveryPoint(
     .listTimelineRestorePoints(backup)
     .findLast(({ wallMs }) => wallMs <= backupRecoveryPoint(backup).wallMs);
   const first = earlier ?? catalog.listTimelineRestorePoints(backup)[0];
-  if (mark !== null && first !== undefined) restorePoints.push(first.name);
+  if (restorePoint !== null && first !== undefined) restorePoints.push(first.name);
   const files = (await catalog.listDataFiles(point)).map(({ name }) => name);
   for (const name of new Set([
     ...files,

@@ -58,15 +58,18 @@ export async function* readArchivedVersions(
 }
 
 async function* readTimelineVersions(
-  { target, readRestorePoint: readMark }: BackupCatalog,
-  { directory: folder, restorePoints: marks }: Timeline,
+  { target, readRestorePoint: readRestorePoint }: BackupCatalog,
+  { directory: directory, restorePoints: restorePoints }: Timeline,
   key: Uint8Array,
   workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const downloads = new DownloadedFiles(target, logArchiveDirectory(folder), workDirectory);
+  const downloads = new DownloadedFiles(target, logArchiveDirectory(directory), workDirectory);
   let lastSeq = Infinity;
   try {
-    for await (const { content: restorePoint } of readRestorePointsBackward(marks, readMark)) {
+    for await (const { content: restorePoint } of readRestorePointsBackward(
+      restorePoints,
+      readRestorePoint,
+    )) {
       const found = await readVersions(restorePoint, key, downloads);
       for (const version of found) {
         // Files can overlap, so skip duplicates.

@@ -44,10 +44,10 @@ export class PointInTimeReader {
     workDirectory: string,
     { partitions, idempotencyTtlMs = defaultIdempotencyTtlMs }: PointInTimeReaderOptions = {},
   ): Promise<PointInTimeReader> {
-    const { directory: folder, restorePoint: name } = restorable.parseRecoveryPoint(point);
-    const reader = await BackupReader.open(target, folder, workDirectory);
+    const { directory: directory, restorePoint: name } = restorable.parseRecoveryPoint(point);
+    const reader = await BackupReader.open(target, directory, workDirectory);
     const { manifest: backup } = reader;
-    const timeline = restorable.parentTimelineDirectory(folder);
+    const timeline = restorable.parentTimelineDirectory(directory);
     const read = (restorePoint: { name: string }) => requireRestorePoint(target, restorePoint);
     const chain =
       name === null

@@ -47,18 +47,18 @@ export async function pruneBackups(
   target: BackupTarget,
   command: PruneCommand,
 ): Promise<BackupReportOf<'surveyed'>> {
-  const { run, directory: folder, wallMs, busy, keep, logMs } = command;
+  const { run, directory: directory, wallMs, busy, keep, logMs } = command;
   const report = { type: 'surveyed' as const, run };
   try {
-    const found = await listBackupDirectories(target, `${folder}/backups/`);
+    const found = await listBackupDirectories(target, `${directory}/backups/`);
     const manifests = found.flatMap(({ manifest }) => (manifest === null ? [] : [manifest]));
-    const log = logMs === null ? undefined : await listLogArchive(target, folder, manifests, wallMs);
+    const log = logMs === null ? undefined : await listLogArchive(target, directory, manifests, wallMs);
     const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? noLogRetention, log);
     if (keep !== null) {
-      for (const id of expired) await expireBackup(target, `${folder}/backups/${id}`);
+      for (const id of expired) await expireBackup(target, `${directory}/backups/${id}`);
       const others = found.filter(({ id }) => id !== busy && !expired.includes(id));
       for (const other of others)
-        await deleteUnreferencedFiles(target, `${folder}/backups/${other.id}`, other, wallMs);
+        await deleteUnreferencedFiles(target, `${directory}/backups/${other.id}`, other, wallMs);
     }
     const kept = manifests.filter(({ id }) => !expired.includes(id));
     if (log !== undefined) await pruneLogArchive(target, log, kept, logMs ?? noLogRetention);

@@ -20,11 +20,11 @@ export async function preflightRestore(request: string, warn: (warning: string) 
     await catalog.checkKeys(point);
     await catalog.checkFiles(point);
   });
-  const { backup, restorePoint: mark, wallMs } = selected;
+  const { backup, restorePoint: restorePoint, wallMs } = selected;
   const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(wanted, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;
   const point = cut === null ? 'of no one instant' : `as it was at ${formatTimestamp(wallMs)}`;
-  const log = mark === null ? '' : ' and the log after it';
+  const log = restorePoint === null ? '' : ' and the log after it';
   return `${id}${log}: the store ${clusterId}, ${point}, from ${backup.directory}`;
 }

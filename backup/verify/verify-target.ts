@@ -77,10 +77,10 @@ export async function verifyTarget(target: BackupTarget, options: VerifyOptions)
 
 /** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
-  for (const { directory: folder, restorePoints: marks } of timelines) {
-    if (marks.length === 0) continue;
-    const [oldest] = await listRestorePoints(target, folder);
-    if (oldest !== undefined && oldest.name !== marks[0]?.name) return true;
+  for (const { directory: directory, restorePoints: restorePoints } of timelines) {
+    if (restorePoints.length === 0) continue;
+    const [oldest] = await listRestorePoints(target, directory);
+    if (oldest !== undefined && oldest.name !== restorePoints[0]?.name) return true;
   }
   return false;
 }
@@ -149,9 +149,10 @@ class Verification {
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];
     const ranges = await this.catalog.listLogRanges(timelines);
-    for (const { backups, restorePoints: marks } of timelines) {
+    for (const { backups, restorePoints: restorePoints } of timelines) {
       await this.recordCorruption(async () => {
-        for await (const _ of readRestorePointsBackward(marks, this.catalog.readRestorePoint)) continue;
+        for await (const _ of readRestorePointsBackward(restorePoints, this.catalog.readRestorePoint))
+          continue;
       });
       let limitMs = Infinity;
       for (const backup of backups) {

@@ -37,11 +37,11 @@ export function createBackupHandlers({
     report: (controller, report) => controllers.send(controller, { type: 'log', report }),
   });
   return {
-    handleCommand: (controller, order) => backups.command(controller, order),
-    handleLogCommand: (controller, order) => log.command(controller, order),
+    handleCommand: (controller, order) => backups.handleCommand(controller, order),
+    handleLogCommand: (controller, order) => log.handleCommand(controller, order),
     controllerDisconnected(controller) {
-      backups.controllerGone(controller);
-      log.controllerGone(controller);
+      backups.controllerDisconnected(controller);
+      log.controllerDisconnected(controller);
     },
   };
 }

@@ -90,7 +90,7 @@ function finishSnapshotInstall(table: TableFile, { partition, snapshotNumber, ba
       const empty = { number: snapshotNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
       if (stage?.number !== snapshotNumber) table.stage(partition, empty);
     }
-    throwIfFull(table.installCopy(partition, snapshotNumber));
+    throwIfFull(table.installSnapshot(partition, snapshotNumber));
   }
   table.dropStage(partition);
 }

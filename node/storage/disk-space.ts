@@ -18,9 +18,9 @@ export function watchDiskSpace(
 ): void {
   const readSpace = async () => {
     // List first, so that space freed by deleting a store is never reported while that store is still listed.
-    const putAside = await listQuarantinedStores(directory);
+    const quarantined = await listQuarantinedStores(directory);
     const { bavail, blocks, bsize } = await statfs(directory);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, quarantined: putAside };
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, quarantined: quarantined };
   };
   const measure = async () => {
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.

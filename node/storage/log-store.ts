@@ -96,13 +96,13 @@ export class LogStore implements Log {
    * @throws DataLossError, ForeignStoreError, StorageError. Later failures are passed to `onFailure`.
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
-    const { paths, clusterId, limits, boot: run } = options;
-    const owner = run === undefined ? {} : { worker: run.worker };
+    const { paths, clusterId, limits, boot: boot } = options;
+    const owner = boot === undefined ? {} : { worker: boot.worker };
     const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...owner });
     try {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
-        const recovered = recoverLocalStore(file, table, run);
+        const recovered = recoverLocalStore(file, table, boot);
         return { log: new LogStore(file, options), recovered };
       } finally {
         table.close();
@@ -133,8 +133,8 @@ export class LogStore implements Log {
    * needed.
    */
   get fileSpace(): { freeBytes: number; usedBytes: number } {
-    const { freeSlots, usedSlots: keptSlots } = this.file;
-    return { freeBytes: freeSlots * blockBytes, usedBytes: keptSlots * blockBytes };
+    const { freeSlots, usedSlots: usedSlots } = this.file;
+    return { freeBytes: freeSlots * blockBytes, usedBytes: usedSlots * blockBytes };
   }
 
   submit(commands: LogCommand[], done: (results: LogResult[]) => void): void {

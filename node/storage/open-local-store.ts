@@ -145,8 +145,8 @@ async function openOnce(
 }
 
 function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
-  const { freeBytes: emptyBytes, usedBytes: keptBytes } = fileSpace;
-  return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: emptyBytes, keptInLogBytes: keptBytes };
+  const { freeBytes: freeBytes, usedBytes: usedBytes } = fileSpace;
+  return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: freeBytes, keptInLogBytes: usedBytes };
 }
 
 async function closeStore(

@@ -134,7 +134,7 @@ export class TableStore implements Table {
 
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     this.transaction.begin();
-    return this.reader.getReply(partition, idempotencyKey);
+    return this.reader.getIdempotencyRecord(partition, idempotencyKey);
   }
 
   get emptyBytes(): number {
@@ -172,8 +172,8 @@ export class TableStore implements Table {
   }
 
   openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void {
-    const id = this.register('copyOpened', ({ handle, atSeq }) => done({ handle, atSeq }));
-    this.thread.post({ type: 'openCopy', id, partition });
+    const id = this.register('snapshotOpened', ({ handle, atSeq }) => done({ handle, atSeq }));
+    this.thread.post({ type: 'openSnapshot', id, partition });
   }
 
   readSnapshot(
@@ -181,12 +181,12 @@ export class TableStore implements Table {
     maxBytes: number,
     done: (chunk: { rows: Uint8Array; last: boolean }) => void,
   ): void {
-    const id = this.register('copyRead', ({ rows, last }) => done({ rows, last }));
-    this.thread.post({ type: 'readCopy', id, handle, maxBytes });
+    const id = this.register('snapshotRead', ({ rows, last }) => done({ rows, last }));
+    this.thread.post({ type: 'readSnapshot', id, handle, maxBytes });
   }
 
   closeSnapshot(handle: number): void {
-    this.thread.post({ type: 'closeCopy', handle });
+    this.thread.post({ type: 'closeSnapshot', handle });
   }
 
   stage(
@@ -202,7 +202,7 @@ export class TableStore implements Table {
 
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void {
     const id = this.register('installed', ({ logTime }) => done(logTime));
-    this.thread.post({ type: 'installCopy', id, partition, stageNumber });
+    this.thread.post({ type: 'installSnapshot', id, partition, stageNumber });
   }
 
   drop(partition: number, done: () => void): void {

@@ -51,8 +51,8 @@ export class ArchivedLog {
     });
     return {
       handleCommand: () => undefined,
-      handleLogCommand: (controller, order) => host.command(controller, order),
-      controllerDisconnected: (controller) => host.controllerGone(controller),
+      handleLogCommand: (controller, order) => host.handleCommand(controller, order),
+      controllerDisconnected: (controller) => host.controllerDisconnected(controller),
     };
   }
 

@@ -204,7 +204,7 @@ export class BackupRestoration extends Restoration {
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
       source.apply([{ partition, entries }], latestFormat());
-      const { handle } = source.openCopy(partition);
+      const { handle } = source.openSnapshot(partition);
       const { rows, last } = source.readCopy(handle, Infinity);
       source.closeCopy(handle);
       target.stage(partition, { number: snapshotNumber, atSeq, chunk: 0, rows, last });
@@ -213,7 +213,7 @@ export class BackupRestoration extends Restoration {
       target.execute([
         { type: 'sync', partition, epoch, cutTo: atSeq, epochStarts, entries: [], snapshot: copy },
       ]);
-      target.installCopy(partition, snapshotNumber);
+      target.installSnapshot(partition, snapshotNumber);
       logs.push({ partition, view: target.logView(partition) });
     }
     const made = { order, storeId: target.storeId, image: target.image(), logs };

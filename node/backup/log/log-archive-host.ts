@@ -58,7 +58,7 @@ export class LogArchiveSupervisor {
 
   constructor(private readonly options: LogArchiveSupervisorOptions) {}
 
-  command(controller: string, command: LogArchiveCommand): void {
+  handleCommand(controller: string, command: LogArchiveCommand): void {
     const entry = this.sessions.find(({ location }) => location.run === command.run);
     if (command.type === 'end') return this.end(entry);
     if (command.type === 'gather') return this.gather(controller, command, entry);
@@ -66,7 +66,7 @@ export class LogArchiveSupervisor {
       // The controller has reconnected.
       if (isOrphaned(entry)) entry.session.resendStoredReports();
       entry.controller = controller;
-      return entry.session.command(command);
+      return entry.session.handleCommand(command);
     }
     // The session's child has exited, which was already reported to the controller.
     if (command.type === 'seal') return;
@@ -75,7 +75,7 @@ export class LogArchiveSupervisor {
     // The oldest session belongs to a controller that has been replaced.
     if (this.sessions.length >= maxSessions)
       this.end(this.sessions[0], 'another controller archives the log');
-    this.startSession(controller, command).command(command);
+    this.startSession(controller, command).handleCommand(command);
   }
 
   private gather(
@@ -144,7 +144,7 @@ export class LogArchiveSupervisor {
     this.stopPolling = null;
   }
 
-  controllerGone(controller: string): void {
+  controllerDisconnected(controller: string): void {
     const others = this.sessions.filter(
       (other) => other.controller !== controller && other.session.isFollowing,
     );

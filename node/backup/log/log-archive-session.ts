@@ -43,7 +43,7 @@ export class LogArchiveSession {
     });
   }
 
-  command(command: Exclude<LogArchiveCommand, { type: 'end' | 'gather' }>): void {
+  handleCommand(command: Exclude<LogArchiveCommand, { type: 'end' | 'gather' }>): void {
     switch (command.type) {
       case 'follow':
         return this.follow(command.items);

@@ -152,16 +152,16 @@ export class LogArchiver {
 
   private async writeRestorePoint(command: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
     const { target, location, attempt } = this.options;
-    const { run, directory: folder } = location;
+    const { run, directory: directory } = location;
     const { number, wallMs, content } = command;
-    const name = `${logArchiveDirectory(folder)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
+    const name = `${logArchiveDirectory(directory)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
     const reason = await captureTargetError(async () => {
       if (command.type === 'checkedMark') log.isIntact = await this.checkDependencies(command);
       if (!log.isIntact) return;
       await putAndVerify(target, name, content);
       this.lastRestorePoint = name;
-      await writePointer(target, folder, 'mark', path.posix.basename(name));
+      await writePointer(target, directory, 'mark', path.posix.basename(name));
     });
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
   }

@@ -122,7 +122,7 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
     if (bytes >= chunkBytes) stage(false);
   }
   stage(true);
-  const copy = { number: snapshotNumber, atSeq: seq };
+  const snapshot = { number: snapshotNumber, atSeq: seq };
   // All restored versions are in this epoch.
   const epochStarts = [{ epoch, firstSeq: 1 }];
   const entries: Entry[] = [];
@@ -133,10 +133,10 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
     cutTo: seq,
     epochStarts,
     entries,
-    snapshot: copy,
+    snapshot: snapshot,
   };
   const [result] = log.commit([command]);
-  const isFull = result?.status !== 'done' || table.installCopy(partition, snapshotNumber) === 'full';
+  const isFull = result?.status !== 'done' || table.installSnapshot(partition, snapshotNumber) === 'full';
   if (isFull) throw new StorageError(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
 }
 

@@ -55,13 +55,13 @@ async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
   const spec = parseRestoreSpec(task.specJson);
   if (spec === null) throw new BackupSelectionError('The restore request is malformed.', false);
   const target = await openTarget(spec.target);
-  const { command: order } = task;
-  if (order === null) return { type: 'found', found: await selectRecoveryPoint(target, spec) };
+  const { command: command } = task;
+  if (command === null) return { type: 'found', found: await selectRecoveryPoint(target, spec) };
   try {
-    return { type: 'whole', storeId: await load(target, order, task, send) };
+    return { type: 'whole', storeId: await load(target, command, task, send) };
   } catch (error) {
     if (!(error instanceof CorruptBackupError)) throw error;
-    throw await (await BackupCatalog.open(target)).explainError(error, spec, order.folder);
+    throw await (await BackupCatalog.open(target)).explainError(error, spec, command.folder);
   }
 }
 
@@ -72,7 +72,7 @@ async function load(
   task: LoaderTask,
   send: Send,
 ): Promise<string> {
-  const { specJson: text, dataDir, clusterId, limits } = task;
+  const { specJson: specJson, dataDir, clusterId, limits } = task;
   const staging = new RestoreStagingDirectory(dataDir);
   const files = path.join(staging.directory, 'files');
   // Remove temporary files left by a loader that was killed.
@@ -84,7 +84,7 @@ async function load(
     const { manifest, instantMs, highestEpoch } = source;
     const found = toFoundBackup(command.folder, manifest, { instantMs, highestEpoch });
     send({ type: 'found', found });
-    staging.begin({ wanted: text, order: command, found });
+    staging.begin({ wanted: specJson, order: command, found });
     const warning = missingPartitionsWarning(manifest);
     if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
     const { directory } = staging;

@@ -39,19 +39,19 @@ export class BackupSupervisor {
 
   constructor(private readonly options: BackupSupervisorOptions) {}
 
-  command(controller: string, command: BackupCommand): void {
+  handleCommand(controller: string, command: BackupCommand): void {
     const entry = this.sessions.get(command.run);
     if (command.type === 'end') return this.end(command.run);
-    if (entry !== undefined) return entry.session.command(command);
+    if (entry !== undefined) return entry.session.handleCommand(command);
     if (command.type === 'finish') {
       const partitions = command.items.map(({ partition }) => partition);
       const reason = 'this worker knows nothing of the backup';
       return this.options.report(controller, { type: 'lost', run: command.run, partitions, reason });
     }
     const id = 'busy' in command ? command.busy : command.id;
-    const { run, target, directory: folder } = command;
+    const { run, target, directory: directory } = command;
     if (this.sessions.size >= maxSessions) return this.reject(controller, command);
-    this.startSession(controller, { run, target, directory: folder, id }).command(command);
+    this.startSession(controller, { run, target, directory: directory, id }).handleCommand(command);
   }
 
   /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
@@ -61,7 +61,7 @@ export class BackupSupervisor {
     const rejected = new BackupSession(command.run, replicas(), noChild, (sessionReport) =>
       report(controller, sessionReport),
     );
-    rejected.command(command);
+    rejected.handleCommand(command);
     rejected.onChildExit('too many backups are being made at once');
   }
 
@@ -91,7 +91,7 @@ export class BackupSupervisor {
   }
 
   private feed(): void {
-    for (const { session: run } of this.sessions.values()) run.feed();
+    for (const { session: session } of this.sessions.values()) session.feed();
   }
 
   private end(id: string): void {
@@ -102,7 +102,7 @@ export class BackupSupervisor {
     this.timer = null;
   }
 
-  controllerGone(controller: string): void {
+  controllerDisconnected(controller: string): void {
     for (const [id, entry] of this.sessions) if (entry.controller === controller) this.end(id);
   }
 }

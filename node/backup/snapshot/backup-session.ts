@@ -52,7 +52,7 @@ export class BackupSession {
     });
   }
 
-  command(command: Exclude<BackupCommand, { type: 'end' }>): void {
+  handleCommand(command: Exclude<BackupCommand, { type: 'end' }>): void {
     switch (command.type) {
       case 'archive':
         for (const partition of command.partitions) {

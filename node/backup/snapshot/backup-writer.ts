@@ -180,7 +180,7 @@ export class BackupWriter {
   }: Extract<BackupWriterCommand, { type: 'following' }>): void {
     const read = this.reads.get(partition);
     if (read === undefined) return;
-    Object.assign(read, { turn: readId, epoch, afterSeq, through: afterSeq });
+    Object.assign(read, { readId, epoch, afterSeq, through: afterSeq });
     read.onFollowing();
   }
 

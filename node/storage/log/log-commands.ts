@@ -121,28 +121,28 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
 }
 
 function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
-  const { partition, epoch, cutTo, snapshot: copy, entries } = command;
+  const { partition, epoch, cutTo, snapshot: snapshot, entries } = command;
   const found = log.replica(partition);
   if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
-  const start = copy === null ? cutTo : copy.atSeq;
+  const start = snapshot === null ? cutTo : snapshot.atSeq;
   if (found !== undefined && epoch <= found.syncedEpoch && isRuleEnabled('no-truncation-in-synced-epoch')) {
     // A snapshot may replace the table within the same epoch, provided that the log does not become shorter.
-    const truncatesNothing = copy !== null && start + entries.length >= found.index.lastSeq;
+    const truncatesNothing = snapshot !== null && start + entries.length >= found.index.lastSeq;
     if (epoch < found.syncedEpoch || !truncatesNothing) return rejected(`synced in ${found.syncedEpoch}`);
   }
   if (!isContiguous(start, entries)) return rejected('entries do not follow');
-  if (copy === null) {
+  if (snapshot === null) {
     const lastSeq = found?.index.lastSeq ?? 0;
     if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return rejected(`log ends at ${lastSeq}`);
     if (cutTo < (found?.baseSeq ?? 0)) return rejected(`log begins after ${found?.baseSeq ?? 0}`);
   }
   const replica = found ?? log.create(partition);
-  if (copy === null) {
+  if (snapshot === null) {
     log.truncateAfter(replica, cutTo);
   } else {
-    log.reset(replica, copy.atSeq);
-    const commitSeq = Math.max(replica.commitSeq, copy.atSeq);
-    log.change(replica, { snapshotNumber: copy.number, commitSeq });
+    log.reset(replica, snapshot.atSeq);
+    const commitSeq = Math.max(replica.commitSeq, snapshot.atSeq);
+    log.change(replica, { snapshotNumber: snapshot.number, commitSeq });
   }
   log.append(replica, entries);
   log.change(replica, {

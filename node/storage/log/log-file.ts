@@ -269,8 +269,8 @@ export class LogFile {
 
   summaries(): LogSummary[] {
     return this.state.all().map((replica) => {
-      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index: places } = replica;
-      return { partition, syncedEpoch, baseSeq, lastSeq: places.lastSeq, commitSeq, snapshotNumber, lostLog };
+      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index: index } = replica;
+      return { partition, syncedEpoch, baseSeq, lastSeq: index.lastSeq, commitSeq, snapshotNumber, lostLog };
     });
   }
 
@@ -306,9 +306,18 @@ export class LogFile {
         acks,
       };
     });
-    const { deploymentId: home } = this.state.ownership;
+    const { deploymentId: deploymentId } = this.state.ownership;
     const runs = this.tables.ownership.boots();
-    return { storeId, bootCount, leaseMs, ring, home, runs, peerRuns: this.tables.peerBoots(), replicas };
+    return {
+      storeId,
+      bootCount,
+      leaseMs,
+      ring,
+      home: deploymentId,
+      runs,
+      peerRuns: this.tables.peerBoots(),
+      replicas,
+    };
   }
 
   private readRange(partition: number, fromSeq: number, lastSeq: number): Entry[] {

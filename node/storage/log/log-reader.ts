@@ -24,8 +24,8 @@ function handle(request: LogReaderRequest): void {
     reply({ type: 'checkpointed' });
     return;
   }
-  const { id, partition, fromSeq, locations: places, maxBytes } = request;
-  const packed = packEntries(records.read(partition, fromSeq, places, maxBytes));
+  const { id, partition, fromSeq, locations: locations, maxBytes } = request;
+  const packed = packEntries(records.read(partition, fromSeq, locations, maxBytes));
   reply({ type: 'entries', id, packed }, [packed]);
 }
 

@@ -42,9 +42,9 @@ export class LogRecordReader {
       const record = this.find(location);
       if (record === null) break;
       for (const item of record.items) {
-        const { partition: owner, seq, isTruncated: isCut, length } = item;
+        const { partition: owner, seq, isTruncated: isTruncated, length } = item;
         const expected = fromSeq + entries.length;
-        if (owner !== partition || seq !== expected || isCut) continue;
+        if (owner !== partition || seq !== expected || isTruncated) continue;
         byteCount += length;
         if (byteCount > maxBytes && entries.length > 0) return entries;
         const bytes = this.copyEntryBytes(record, item);

@@ -90,13 +90,22 @@ export class LogTables {
   }
 
   private write(rows: LogRows): void {
-    const { dataFormat, slots, deletedPartitions: gone, replicas, peerBoots, store, owner, boot: run } = rows;
+    const {
+      dataFormat,
+      slots,
+      deletedPartitions: deletedPartitions,
+      replicas,
+      peerBoots,
+      store,
+      owner,
+      boot: boot,
+    } = rows;
     migrateForDataFormat(dataFormat, this.database, this.migrations);
     for (const { slot, isNew, block } of slots) {
       if (isNew) this.insertStatement.run(slot, block);
       else this.overwrite(slot, block);
     }
-    for (const partition of gone) this.deleteReplicaStatement.run(partition);
+    for (const partition of deletedPartitions) this.deleteReplicaStatement.run(partition);
     for (const columns of replicas) this.replicaStatement.run(...columns);
     for (const columns of peerBoots) {
       const [id] = columns;
@@ -104,7 +113,7 @@ export class LogTables {
       this.prunePeersStatement.run(id, id, maxTrackedLocalStores);
     }
     if (store !== null) this.storeStatement.run(...store);
-    this.ownership.write(owner, run);
+    this.ownership.write(owner, boot);
   }
 
   private overwrite(slot: number, block: Uint8Array): void {

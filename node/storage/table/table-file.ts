@@ -128,8 +128,8 @@ export class TableFile {
   }
 
   /** @throws StorageError */
-  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    return this.reader.getReply(partition, idempotencyKey);
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+    return this.reader.getIdempotencyRecord(partition, idempotencyKey);
   }
 
   positions(): AppliedPosition[] {
@@ -221,7 +221,7 @@ export class TableFile {
   }
 
   /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
-  openCopy(partition: number): PartitionSnapshotReader {
+  openSnapshot(partition: number): PartitionSnapshotReader {
     try {
       return new PartitionSnapshotReader(this.database, partition);
     } catch (error) {
@@ -287,14 +287,14 @@ export class TableFile {
    *
    * @throws StorageError
    */
-  installCopy(partition: number, stageNumber: number): 'installed' | 'full' {
+  installSnapshot(partition: number, stageNumber: number): 'installed' | 'full' {
     const stage = this.slots.stage(partition);
     const installed = this.slots.replica(partition)?.snapshotNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'a stage is installed under its own number');
     assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a stage is installed whole');
     this.idempotencyRecords.invalidate(partition);
-    return this.transact('installing a copy', () => this.slots.installCopy(stage), 'durable')
+    return this.transact('installing a copy', () => this.slots.installSnapshot(stage), 'durable')
       ? 'installed'
       : 'full';
   }

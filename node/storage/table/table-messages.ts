@@ -19,21 +19,21 @@ export interface TableWriterData {
 export type TableRequest =
   | { type: 'apply'; id: number; dataFormat: number; packed: ArrayBuffer }
   | { type: 'checkpoint'; id: number }
-  | { type: 'openCopy'; id: number; partition: number }
-  | { type: 'readCopy'; id: number; handle: number; maxBytes: number }
-  | { type: 'closeCopy'; handle: number }
+  | { type: 'openSnapshot'; id: number; partition: number }
+  | { type: 'readSnapshot'; id: number; handle: number; maxBytes: number }
+  | { type: 'closeSnapshot'; handle: number }
   | { type: 'stage'; id: number; partition: number; chunk: StagedChunk }
-  | { type: 'installCopy'; id: number; partition: number; stageNumber: number }
+  | { type: 'installSnapshot'; id: number; partition: number; stageNumber: number }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };
 
 export interface TableResults {
   applied: { outcome: 'applied' | 'full' };
   synced: { positions: AppliedPosition[] };
-  copyOpened: { handle: number; atSeq: number };
-  copyRead: { rows: Uint8Array; last: boolean };
+  snapshotOpened: { handle: number; atSeq: number };
+  snapshotRead: { rows: Uint8Array; last: boolean };
   staged: { outcome: 'staged' | 'full' | 'malformed' };
-  /** For `logTime`, see the `installCopy` effect. */
+  /** For `logTime`, see the `installSnapshot` effect. */
   installed: { logTime: number };
   done: object;
 }

@@ -86,7 +86,7 @@ export class TableReader {
    * @throws StorageError if the file cannot be read or the record is corrupt. Treating it as evicted could
    *   apply a write twice, so the process exits and another replica takes over.
    */
-  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     const found = catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));
     if (found === 'corrupt') throw corruptRecordError(partition);
     return found;

@@ -179,7 +179,7 @@ export class TableSlots {
   }
 
   /** Replaces the partition's current slot with the staged one. */
-  installCopy(stage: TableStage): void {
+  installSnapshot(stage: TableStage): void {
     const { partition, slot, number, atSeq, appliedLogTime, idempotencyCount } = stage;
     this.dropReplica(partition);
     this.stages.delete(partition);

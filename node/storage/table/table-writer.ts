@@ -121,19 +121,19 @@ class TableWriter {
         this.reply({ type: 'synced', id: request.id, positions: this.table.checkpoint() });
         return true;
       case 'stage': {
-        const { partition, chunk: part } = request;
-        const outcome = this.hasSpaceFor(part.rows.length) ? this.table.stage(partition, part) : 'full';
+        const { partition, chunk: chunk } = request;
+        const outcome = this.hasSpaceFor(chunk.rows.length) ? this.table.stage(partition, chunk) : 'full';
         if (outcome === 'full') {
-          this.table.abortStage(partition, part.number);
+          this.table.abortStage(partition, chunk.number);
           this.scheduleReclaim();
         }
         this.reply({ type: 'staged', id: request.id, outcome });
         this.keepWalSmall();
         return true;
       }
-      case 'installCopy': {
+      case 'installSnapshot': {
         const { id, partition, stageNumber } = request;
-        if (this.table.installCopy(partition, stageNumber) === 'full') return false;
+        if (this.table.installSnapshot(partition, stageNumber) === 'full') return false;
         const logTime = this.table.replica(partition)?.appliedLogTime ?? 0;
         return this.replyAndReclaim({ type: 'installed', id, logTime });
       }
@@ -145,7 +145,7 @@ class TableWriter {
         this.reply({ type: 'done', id: request.id });
         return true;
       default:
-        this.copy(request);
+        this.handleSnapshotRequest(request);
         return true;
     }
   }
@@ -190,24 +190,26 @@ class TableWriter {
     return true;
   }
 
-  private copy(request: Extract<TableRequest, { type: 'openCopy' | 'readCopy' | 'closeCopy' }>): void {
-    if (request.type === 'openCopy') {
-      const copy = this.table.openCopy(request.partition);
+  private handleSnapshotRequest(
+    request: Extract<TableRequest, { type: 'openSnapshot' | 'readSnapshot' | 'closeSnapshot' }>,
+  ): void {
+    if (request.type === 'openSnapshot') {
+      const snapshot = this.table.openSnapshot(request.partition);
       const handle = this.nextHandle;
       this.nextHandle += 1;
-      this.snapshots.set(handle, copy);
-      this.reply({ type: 'copyOpened', id: request.id, handle, atSeq: copy.atSeq });
+      this.snapshots.set(handle, snapshot);
+      this.reply({ type: 'snapshotOpened', id: request.id, handle, atSeq: snapshot.atSeq });
       return;
     }
-    const copy = this.snapshots.get(request.handle);
-    if (request.type === 'closeCopy') {
-      copy?.close();
+    const snapshot = this.snapshots.get(request.handle);
+    if (request.type === 'closeSnapshot') {
+      snapshot?.close();
       this.snapshots.delete(request.handle);
       return;
     }
-    assert(copy !== undefined, 'a copy is read while it is open');
-    const { rows, last } = copy.read(request.maxBytes);
-    this.reply({ type: 'copyRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
+    assert(snapshot !== undefined, 'a copy is read while it is open');
+    const { rows, last } = snapshot.read(request.maxBytes);
+    this.reply({ type: 'snapshotRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
   }
 
   private scheduleReclaim(): void {
@@ -235,7 +237,7 @@ class TableWriter {
 
   private close(): void {
     this.end();
-    for (const copy of this.snapshots.values()) copy.close();
+    for (const snapshot of this.snapshots.values()) snapshot.close();
     // If the checkpoint cannot be written, `makeDurable` syncs the WAL as it is.
     this.unlessLocked(() => this.table.checkpoint().length > 0);
     this.table.makeDurable();

@@ -83,11 +83,18 @@ async function backUp(source: ArchivedTable, next: (below: number) => number): P
       await nextTurn();
     }
   })();
-  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0, 1] });
+  source.run.handleCommand({
+    type: 'archive',
+    run: 'r',
+    target: '',
+    directory: '',
+    id: '',
+    partitions: [0, 1],
+  });
   await source.report('archived', 2);
   const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
   const items = [...positions].map(([partition, seq]) => ({ partition, seq }));
-  source.run.command({ type: 'finish', run: 'r', round: 1, items });
+  source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items });
   const [finished] = await source.report('finished');
   clients.areDone = true;
   await writing;
@@ -195,7 +202,7 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
   opened.push(source);
   for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
   source.apply(0);
-  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+  source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('lost');
   expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
 });
@@ -205,14 +212,21 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.handleCommand({
+      type: 'archive',
+      run: 'r',
+      target: '',
+      directory: '',
+      id: '',
+      partitions: [0],
+    });
     await source.report('archived');
     const inspect = source.inspect.bind(source);
     source.inspect = () => {
       source.write(0, {});
       return inspect();
     };
-    source.run.command({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
+    source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
     for (let turn = 0; turn < 300; turn += 1) {
       source.run.feed();
       await nextTurn();
@@ -224,7 +238,14 @@ describe('backup failure handling', () => {
     const source = archivedTable();
     source.write(0, {});
     source.apply(0);
-    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.handleCommand({
+      type: 'archive',
+      run: 'r',
+      target: '',
+      directory: '',
+      id: '',
+      partitions: [0],
+    });
     await source.report('archived');
     for (let count = 0; count < 5; count += 1) source.write(0, {});
     source.trimmed.set(0, 4);
@@ -238,7 +259,14 @@ describe('backup failure handling', () => {
     const inspect = source.inspect.bind(source);
     source.inspect = () =>
       inspect().map((found) => ({ ...found, log: { ...found.log, appliedSeq: 3 } }) as never);
-    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.handleCommand({
+      type: 'archive',
+      run: 'r',
+      target: '',
+      directory: '',
+      id: '',
+      partitions: [0],
+    });
     expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
   });
 
@@ -329,7 +357,14 @@ describe('backup failure handling', () => {
     source.write(0, { key: 'a' });
     source.apply(0);
     source.table.database.prepare('UPDATE rows SET value = ?').run(bytesOf('other'));
-    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+    source.run.handleCommand({
+      type: 'archive',
+      run: 'r',
+      target: '',
+      directory: '',
+      id: '',
+      partitions: [0],
+    });
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
     expect(source.damaged).toEqual([0]);
   });

@@ -160,7 +160,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
     if (row === null || row === 'corrupt') sound = false;
     else judge([textOf(row.value), row.version], [textOf(expected.value), expected.version]);
     if (expected.idempotencyKey !== '') {
-      const reply = table.getReply(partition, expected.idempotencyKey);
+      const reply = table.getIdempotencyRecord(partition, expected.idempotencyKey);
       if (reply === null) sound = false;
       else judge([reply.version, reply.digest], [expected.version, expected.digest]);
     }

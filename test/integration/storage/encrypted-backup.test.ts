@@ -24,9 +24,9 @@ async function encryptedBackup(): Promise<ArchivedTable> {
   source.write(0, { key: 'users/42', value: 'Ada' });
   source.apply(0);
   source.write(0, { key: 'orders/7', value: 'a secret' });
-  source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+  source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
   await source.report('archived');
-  source.run.command({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
+  source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
   const [finished] = await source.report('finished');
   const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
   const content = Buffer.from(JSON.stringify(manifest));

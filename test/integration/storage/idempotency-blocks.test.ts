@@ -25,7 +25,7 @@ function keyed(seq: number, idempotencyKey: string, logTime = 5_000): Entry {
 }
 
 function seqOf(table: TableFile, idempotencyKey: string): number | null {
-  return table.getReply(1, idempotencyKey)?.version.seq ?? null;
+  return table.getIdempotencyRecord(1, idempotencyKey)?.version.seq ?? null;
 }
 
 function blocksIn(table: TableFile): number {
@@ -33,14 +33,14 @@ function blocksIn(table: TableFile): number {
 }
 
 function copy(source: TableFile, target: TableFile): void {
-  const view = source.openCopy(1);
+  const view = source.openSnapshot(1);
   for (let chunk = 0, last = false; !last; chunk += 1) {
     const part = view.read(1);
     last = part.last;
     expect(target.stage(1, { number: 7, atSeq: view.atSeq, chunk, ...part })).toBe('staged');
   }
   view.close();
-  expect(target.installCopy(1, 7)).toBe('installed');
+  expect(target.installSnapshot(1, 7)).toBe('installed');
 }
 
 describe('idempotency records in blocks', () => {
@@ -51,7 +51,7 @@ describe('idempotency records in blocks', () => {
     write(table, [keyed(5, 'c')]);
     expect(blocksIn(table)).toBe(2);
     expect(['a', 'b', 'c', 'd'].map((key) => seqOf(table, key))).toEqual([1, 3, 5, null]);
-    expect(table.getReply(1, 'b')).toEqual({
+    expect(table.getIdempotencyRecord(1, 'b')).toEqual({
       idempotencyKey: 'b',
       version: { epoch: 5, seq: 3 },
       created: true,
@@ -69,7 +69,7 @@ describe('idempotency records in blocks', () => {
       entry(5, at + 1, { kind: 'changes', key: 'k', value, idempotencyKey: `id-${at + 1}`, logTime: 5_000 }),
     );
     write(table, entries);
-    const view = table.openCopy(1);
+    const view = table.openSnapshot(1);
     for (let isLast = false; !isLast;) {
       const { rows, last } = view.read(1);
       expect(rows.length).toBeLessThan(messageBytesMax);
@@ -94,7 +94,7 @@ describe('idempotency records in blocks', () => {
     const idOf = (key: string, value: string) =>
       recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
     write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')]);
-    expect(table.getReply(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+    expect(table.getIdempotencyRecord(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
     const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });

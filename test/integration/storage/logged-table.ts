@@ -52,7 +52,7 @@ export class LoggedTable {
 
   follow(...partitions: number[]): void {
     const items = partitions.map((partition) => ({ partition, seq: 0, takesGap: true }));
-    this.run.command({ type: 'follow', ...place, items });
+    this.run.handleCommand({ type: 'follow', ...place, items });
   }
 
   async told<T extends LogArchiveReport['type']>(type: T, count = 1): Promise<LogArchiveReportOf<T>[]> {
@@ -72,7 +72,7 @@ export class LoggedTable {
   /** Writes a restore point as the controller would. Returns its time. */
   async mark(sinceSeq = 0): Promise<number> {
     const items = this.positions();
-    this.run.command({ type: 'seal', run: 'r', items });
+    this.run.handleCommand({ type: 'seal', run: 'r', items });
     const isWritten = ({ partition, seq }: { partition: number; seq: number }) =>
       seq <= Math.max(0, ...this.rangesOf(partition).map(({ throughSeq }) => throughSeq));
     while (!items.every(isWritten)) await nextTurn();
@@ -96,7 +96,7 @@ export class LoggedTable {
     };
     this.marks.push(mark);
     const content = Buffer.from(JSON.stringify(mark));
-    this.run.command({ type: 'mark', ...place, number, wallMs, content });
+    this.run.handleCommand({ type: 'mark', ...place, number, wallMs, content });
     const [answer] = (await this.told('marked', number)).slice(-1);
     expect(answer).toMatchObject({ number, reason: '' });
     return wallMs;
@@ -111,9 +111,9 @@ export class LoggedTable {
   async backUp(): Promise<void> {
     const { source } = this;
     const partitions = [...source.logs.keys()];
-    source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
+    source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
     await source.report('archived', partitions.length);
-    source.run.command({ type: 'finish', run: 'r', round: 1, items: this.positions() });
+    source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: this.positions() });
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);

@@ -73,7 +73,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
   const options = { newStoreId: 'a1', limits: defaultLimits };
   const keyed = (seq: number) => entry(5, seq, { idempotencyKey: `id-${seq}`, logTime: 5_000 });
   const seqOf = (table: TableFile, seq: number, partition = 1) =>
-    table.getReply(partition, `id-${seq}`)?.version.seq;
+    table.getIdempotencyRecord(partition, `id-${seq}`)?.version.seq;
 
   /** Returns a table with records 1 and 2 in partitions 1 and 2. */
   function filledTable(): TableFile {
@@ -93,13 +93,13 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
   });
 
   it('are kept in a staged snapshot', () => {
-    const copy = filledTable().openCopy(1);
+    const copy = filledTable().openSnapshot(1);
     const target = new TableFile(new Database(':memory:'), options);
     target.stage(1, { number: 7, atSeq: copy.atSeq, chunk: 0, ...copy.read(1_000_000) });
     copy.close();
     revertToReplyRows(target.database);
     const table = new TableFile(target.database, options);
-    table.installCopy(1, 7);
+    table.installSnapshot(1, 7);
     expect(seqOf(table, 2)).toBe(2);
   });
 

@@ -49,9 +49,16 @@ describeWith('versitygw')('versitygw', () => {
     try {
       for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
       source.apply(0, 250);
-      source.run.command({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
+      source.run.handleCommand({
+        type: 'archive',
+        run: 'r',
+        target: '',
+        directory: '',
+        id: '',
+        partitions: [0],
+      });
       await source.report('archived');
-      source.run.command({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
+      source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
       const [finished] = await source.report('finished');
       const manifest = source.manifest(new Map([[0, 300]]), finished?.files ?? []);
       const content = Buffer.from(JSON.stringify(manifest));

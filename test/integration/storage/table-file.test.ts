@@ -22,7 +22,7 @@ function valueOf(table: TableFile, partition: number, key: string): string | nul
 
 /** Returns the whole contents of a partition as a hex string. */
 function contents(table: TableFile, partition: number): string {
-  const one = table.openCopy(partition);
+  const one = table.openSnapshot(partition);
   const chunk = one.read(1e9);
   one.close();
   expect(chunk.last).toBe(true);
@@ -36,7 +36,7 @@ function copyTo(
   number: number,
   bytesMax = 1e9,
 ): number {
-  const copy = source.openCopy(partition);
+  const copy = source.openSnapshot(partition);
   for (let chunk = 0; ; chunk += 1) {
     const { rows, last } = copy.read(bytesMax);
     expect(target.stage(partition, { number, atSeq: copy.atSeq, chunk, rows, last })).toBe('staged');
@@ -131,18 +131,18 @@ describe('TableFile', () => {
     const table = open();
     const first = entry(5, 1, { idempotencyKey: 'i', created: false, digest: 9, logTime: 5_000 });
     table.apply([{ partition: 1, entries: [first] }]);
-    expect(table.getReply(1, 'i')).toEqual({
+    expect(table.getIdempotencyRecord(1, 'i')).toEqual({
       idempotencyKey: 'i',
       version: { epoch: 5, seq: 1 },
       created: false,
       kind: 'put',
       digest: 9,
     });
-    expect(table.getReply(2, 'i')).toBeNull();
+    expect(table.getIdempotencyRecord(2, 'i')).toBeNull();
     table.apply([{ partition: 1, entries: [entry(5, 2, { logTime: 6_000 })] }]);
-    expect(table.getReply(1, 'i')).not.toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i')).not.toBeNull();
     table.apply([{ partition: 1, entries: [entry(5, 3, { logTime: 6_001 })] }]);
-    expect(table.getReply(1, 'i')).toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i')).toBeNull();
   });
 
   it('never evicts an idempotency record before its minimum TTL, regardless of the count', () => {
@@ -152,11 +152,11 @@ describe('TableFile', () => {
     for (let seq = 1; seq <= 50; seq += 1) write(seq, 5_000);
     write(51, 5_100);
     expect(table.replica(1)?.idempotencyCount).toBe(51);
-    expect(table.getReply(1, 'i1')).not.toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i1')).not.toBeNull();
     write(52, 5_101);
     expect(table.replica(1)?.idempotencyCount).toBe(3);
-    expect(table.getReply(1, 'i49')).toBeNull();
-    expect(table.getReply(1, 'i50')).not.toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i49')).toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i50')).not.toBeNull();
   });
 
   it.each([1, 500, 1e9])(
@@ -168,7 +168,7 @@ describe('TableFile', () => {
       source.apply([{ partition: 2, entries: [entry(5, 1, { logTime: 7_000 })] }]);
       for (const partition of [1, 2]) {
         copyTo(source, target, partition, 7, bytesMax);
-        target.installCopy(partition, 7);
+        target.installSnapshot(partition, 7);
       }
       expect(target.replica(1)).toMatchObject({ appliedLogTime: 5_900, idempotencyCount: 1 });
       expect(target.replica(2)).toMatchObject({ appliedLogTime: 7_000, idempotencyCount: 0 });
@@ -184,10 +184,10 @@ describe('TableFile', () => {
     target.apply([{ partition: 1, entries: [entry(4, 1, { key: 'old' })] }]);
     copyTo(source, target, 1, 7, bytesMax);
     expect(valueOf(target, 1, 'old')).toBe('value-1');
-    expect(target.installCopy(1, 7)).toBe('installed');
+    expect(target.installSnapshot(1, 7)).toBe('installed');
     expect(contents(target, 1)).toBe(contents(source, 1));
     expect(target.replica(1)).toMatchObject({ appliedSeq: 42, snapshotNumber: 7, idempotencyCount: 2 });
-    expect(target.installCopy(1, 7)).toBe('installed');
+    expect(target.installSnapshot(1, 7)).toBe('installed');
     while (target.reclaim(3));
     expect(target.database.prepare('SELECT count(*) FROM rows').pluck().get()).toBe(42);
     const rest = ['i3', 'i4'].map((idempotencyKey, index) =>
@@ -196,29 +196,31 @@ describe('TableFile', () => {
     for (const table of [source, target]) table.apply([{ partition: 1, entries: rest }]);
     expect(contents(target, 1)).toBe(contents(source, 1));
     target.apply([{ partition: 1, entries: [entry(5, 45, { logTime: 1_700_000_001_100 })] }]);
-    expect([target.getReply(1, 'i1'), target.getReply(1, 'i4')?.version.seq]).toEqual([null, 44]);
+    expect([target.getIdempotencyRecord(1, 'i1'), target.getIdempotencyRecord(1, 'i4')?.version.seq]).toEqual(
+      [null, 44],
+    );
   });
 
   it('snapshots the state at the time of opening, including an empty partition', () => {
     const [source, target] = [open(), open()];
     source.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
-    const copy = source.openCopy(1);
+    const copy = source.openSnapshot(1);
     source.apply([{ partition: 1, entries: [entry(5, 4, { key: 'key-1', value: 'later' })] }]);
     const { rows, last } = copy.read(1e9);
     copy.close();
     expect(last).toBe(true);
     target.stage(1, { number: 1, atSeq: copy.atSeq, chunk: 0, rows, last });
-    target.installCopy(1, 1);
+    target.installSnapshot(1, 1);
     expect(valueOf(target, 1, 'key-1')).toBe('value-1');
     expect(target.positions()).toEqual([{ partition: 1, seq: 3 }]);
     copyTo(source, target, 9, 2);
-    expect(target.installCopy(9, 2)).toBe('installed');
+    expect(target.installSnapshot(9, 2)).toBe('installed');
   });
 
   it('rejects chunks that are out of order, corrupt, or from another snapshot or partition', () => {
     const [source, target] = [open(), open()];
     source.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
-    const { rows } = source.openCopy(1).read(1e9);
+    const { rows } = source.openSnapshot(1).read(1e9);
     const part = { number: 1, atSeq: 3, chunk: 0, rows, last: false };
     expect(target.stage(1, { ...part, chunk: 1 })).toBe('malformed');
     expect(target.stage(2, part)).toBe('malformed');
@@ -260,7 +262,7 @@ describe('TableFile', () => {
     }
     expect(valueOf(table, 1, 'key-2')).toBe('value-2');
     table.database.exec('UPDATE reply_blocks SET checksum = 8');
-    expect(() => table.getReply(1, 'i')).toThrow('damaged');
+    expect(() => table.getIdempotencyRecord(1, 'i')).toThrow('damaged');
   });
 
   it('rolls back when the disk is full, and continues when space is available', () => {
@@ -270,7 +272,7 @@ describe('TableFile', () => {
     const large = entry(5, 3, { value: 'x'.repeat(300_000), idempotencyKey: 'i' });
     expect(table.apply([{ partition: 1, entries: [large] }])).toBe('full');
     expect(table.positions()).toEqual([{ partition: 1, seq: 2 }]);
-    expect(table.getReply(1, 'i')).toBeNull();
+    expect(table.getIdempotencyRecord(1, 'i')).toBeNull();
     database.pragma('max_page_count = 100000');
     expect(table.apply([{ partition: 1, entries: [large] }])).toBe('applied');
     expect(table.positions()).toEqual([{ partition: 1, seq: 3 }]);
@@ -285,7 +287,7 @@ describe('TableFile', () => {
     const again = open(database);
     expect(again.stageOf(1)).toMatchObject({ number: 4, complete: true, atSeq: 3 });
     expect(again.checkpoint()).toEqual([{ partition: 1, seq: 3 }]);
-    expect(again.installCopy(1, 4)).toBe('installed');
+    expect(again.installSnapshot(1, 4)).toBe('installed');
     expect(valueOf(again, 1, 'key-3')).toBe('value-3');
   });
 

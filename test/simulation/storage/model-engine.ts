@@ -108,7 +108,7 @@ export class ModelEngine implements StorageEngine {
     return this.table.partitions.get(partition)?.rows.has(keyText(key)) ?? false;
   }
 
-  getReply(partition: number, recordId: string): IdempotencyRecord | null {
+  getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null {
     const reply = this.table.partitions.get(partition)?.replies.get(recordIdScope(recordId));
     if (reply === undefined) return null;
     const { idempotencyKey, version, created, kind, digest, result } = reply;
@@ -136,7 +136,7 @@ export class ModelEngine implements StorageEngine {
     return [...this.synced.partitions].map(([partition, { appliedSeq }]) => ({ partition, seq: appliedSeq }));
   }
 
-  openCopy(partition: number): { handle: number; atSeq: number } {
+  openSnapshot(partition: number): { handle: number; atSeq: number } {
     const found = partitionOfTable(this.table, partition);
     this.copyHandle += 1;
     this.copies.set(this.copyHandle, {
@@ -170,7 +170,7 @@ export class ModelEngine implements StorageEngine {
     return outcome;
   }
 
-  installCopy(partition: number, stageNumber: number): number {
+  installSnapshot(partition: number, stageNumber: number): number {
     this.write((table) => adoptStage(partitionOfTable(table, partition), stageNumber));
     this.checkpoint();
     return partitionOfTable(this.table, partition).logTime;

@@ -95,8 +95,8 @@ export class ShippingEngine implements StorageEngine {
     return this.openTable().has(partition, key);
   }
 
-  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    return this.openTable().getReply(partition, idempotencyKey);
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+    return this.openTable().getIdempotencyRecord(partition, idempotencyKey);
   }
 
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void {
@@ -110,8 +110,8 @@ export class ShippingEngine implements StorageEngine {
     return positions;
   }
 
-  openCopy(partition: number): { handle: number; atSeq: number } {
-    const copy = this.openTable().openCopy(partition);
+  openSnapshot(partition: number): { handle: number; atSeq: number } {
+    const copy = this.openTable().openSnapshot(partition);
     this.copyHandle += 1;
     this.copies.set(this.copyHandle, copy);
     return { handle: this.copyHandle, atSeq: copy.atSeq };
@@ -136,8 +136,8 @@ export class ShippingEngine implements StorageEngine {
     return outcome;
   }
 
-  installCopy(partition: number, stageNumber: number): number {
-    this.openTable().installCopy(partition, stageNumber);
+  installSnapshot(partition: number, stageNumber: number): number {
+    this.openTable().installSnapshot(partition, stageNumber);
     this.markSynced();
     return this.openTable().replica(partition)?.appliedLogTime ?? 0;
   }

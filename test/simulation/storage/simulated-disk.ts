@@ -154,7 +154,7 @@ export class SimulatedDisk {
       readRange: (partition, read) => engine.readRange(partition, read),
       // The process may have been killed while it hung in the previous call.
       getIdempotencyRecord: (partition, idempotencyKey) =>
-        process.alive ? engine.getReply(partition, idempotencyKey) : null,
+        process.alive ? engine.getIdempotencyRecord(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>
         later('apply', () => {
           const bytes = batches
@@ -166,7 +166,7 @@ export class SimulatedDisk {
           done('applied');
         }),
       checkpoint: (done) => later('checkpoint', () => done(engine.checkpoint())),
-      openSnapshot: (partition, done) => later('copy open', () => done(engine.openCopy(partition))),
+      openSnapshot: (partition, done) => later('copy open', () => done(engine.openSnapshot(partition))),
       readSnapshot: (handle, bytesMax, done) =>
         later('copy read', () => done(engine.readCopy(handle, bytesMax))),
       closeSnapshot: (handle) => later('copy close', () => engine.closeCopy(handle)),
@@ -177,7 +177,7 @@ export class SimulatedDisk {
         }),
       installSnapshot: (partition, stageNumber, done) =>
         later('adopt', () => {
-          done(engine.installCopy(partition, stageNumber));
+          done(engine.installSnapshot(partition, stageNumber));
         }),
       drop: (partition, done) =>
         later('drop', () => {

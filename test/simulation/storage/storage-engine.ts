@@ -76,15 +76,15 @@ export interface StorageEngine {
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
-  getReply(partition: number, idempotencyKey: string): IdempotencyRecord | null;
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];
-  openCopy(partition: number): { handle: number; atSeq: number };
+  openSnapshot(partition: number): { handle: number; atSeq: number };
   readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean };
   closeCopy(handle: number): void;
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed';
   /** Installs a staged snapshot, and returns the log time of its latest entry. */
-  installCopy(partition: number, stageNumber: number): number;
+  installSnapshot(partition: number, stageNumber: number): number;
   drop(partition: number): void;
 
   /**

@@ -42,11 +42,11 @@ class Scene {
       ...{ type: 'archive', run, target: '{}', directory: 'c/life', id: '2026-12-18T03-17-02Z' },
       partitions,
     };
-    this.host.command('controller', order);
+    this.host.handleCommand('controller', order);
   }
 
   end(...runs: string[]): void {
-    for (const run of runs) this.host.command('controller', { type: 'end', run });
+    for (const run of runs) this.host.handleCommand('controller', { type: 'end', run });
   }
 }
 

@@ -38,11 +38,11 @@ class Scene {
 
   follow(controller: string, run: string, takesGap = true): void {
     const items = [{ partition: 0, seq: 0, takesGap }];
-    this.host.command(controller, { type: 'follow', ...placeOf(run), items });
+    this.host.handleCommand(controller, { type: 'follow', ...placeOf(run), items });
   }
 
   gather(controller: string, run: string, branch = 0): void {
-    this.host.command(controller, { type: 'gather', ...placeOf(run), branch });
+    this.host.handleCommand(controller, { type: 'gather', ...placeOf(run), branch });
   }
 
   last(): [controller: string, report: LogArchiveReport] | undefined {
@@ -59,7 +59,7 @@ it('stores buffered entries and reports them, with the existing files, to the ne
   ]);
   const [child] = scene.children;
   child?.told({ type: 'report', report: stored });
-  scene.host.controllerGone('first');
+  scene.host.controllerDisconnected('first');
   expect(child?.isOver).toBe(false);
   scene.gather('second', 'two');
   expect(scene.last()).toEqual(['second', { ...stored, run: 'two' }]);
@@ -68,26 +68,26 @@ it('stores buffered entries and reports them, with the existing files, to the ne
   expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
   scene.follow('second', 'two');
   expect(scene.children).toHaveLength(1);
-  scene.host.command('second', { type: 'end', run: 'two' });
+  scene.host.handleCommand('second', { type: 'end', run: 'two' });
   expect(child?.isOver).toBe(true);
 });
 
 it('discards buffered entries after accepted data loss, and replaces the child process', () => {
   const scene = new Scene();
   scene.follow('first', 'one');
-  scene.host.controllerGone('first');
+  scene.host.controllerDisconnected('first');
   scene.gather('second', 'two', 7);
   expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
   scene.follow('second', 'two');
   expect(scene.children.map(({ isOver }) => isOver)).toEqual([true, false]);
-  scene.host.command('second', { type: 'end', run: 'two' });
+  scene.host.handleCommand('second', { type: 'end', run: 'two' });
 });
 
 it('reports a log that starts too late, so that other replicas are tried first', () => {
   const scene = new Scene();
   scene.follow('first', 'one', false);
   expect(scene.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
-  scene.host.command('first', { type: 'end', run: 'one' });
+  scene.host.handleCommand('first', { type: 'end', run: 'one' });
 });
 
 it('reports its partitions as lost when the child process exits', () => {
@@ -97,5 +97,5 @@ it('reports its partitions as lost when the child process exits', () => {
   expect(scene.last()).toMatchObject(['first', { type: 'lost', partitions: [0] }]);
   scene.follow('first', 'one');
   expect(scene.children).toHaveLength(2);
-  scene.host.command('first', { type: 'end', run: 'one' });
+  scene.host.handleCommand('first', { type: 'end', run: 'one' });
 });
