@@ -13,10 +13,10 @@ const system = [
   'integration/api/(connections|watch)\\.test',
   'integration/kubernetes/(crd-downgrade|operator-faults)\\.test',
   'simulation/scenarios/ttl-clock\\.test',
-  'integration/storage/(damage|full-disk|locked-files|log-adapter|open-store|power-cut|process|quarantine)\\.test',
-  'integration/storage/(real-s3|table-vacuum)\\.test',
+  'integration/storage/(corruption|full-disk|locked-files|log-store|open-local-store|power-loss)\\.test',
+  'integration/storage/(process-crash|quarantine|real-s3|table-vacuum)\\.test',
   'unit/(bench|repository|monitoring|simulation)/',
-  'unit/backup/retention-promises\\.test',
+  'unit/backup/retention-guarantees\\.test',
 ];
 
 /** Packages that ship only ES modules and are therefore transformed. */

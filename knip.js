@@ -15,7 +15,7 @@ export default {
         'test/{integration/operator/ring-racer,integration/storage/benchmark,support/shifted-clock}.ts',
         // Scripts import these from dist/.
         'tools/monitoring/generated-files.ts',
-        'test/support/machine.ts',
+        'test/support/optional-dependencies.ts',
       ],
       project: ['**/*.{ts,tsx,mjs,cjs}'],
       // These packages are used through their file paths.

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { waitFor } from './commands.js';
 import type { Kubernetes } from './kubernetes.js';
-import { parseLoadCalls, type LoadCall } from './history-of-load.js';
+import { parseLoadCalls, type LoadCall } from './load-history.js';
 
 export interface LoadPlan {
   /** Name of the load. It is part of every key, so that different loads use different keys. */

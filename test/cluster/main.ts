@@ -7,9 +7,9 @@
 import { parseArgs } from 'node:util';
 import { canInflict, faultDescriptions, run, type Fault } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
-import { scenarios, type Scenario } from './scenarios/catalogue.js';
+import { scenarios, type Scenario } from './scenarios/catalog.js';
 import { withOperatorsKilled } from './scenarios/operator-loss.js';
-import { tableText } from './table.js';
+import { tableText } from './results-table.js';
 import { Trial } from './trial.js';
 
 const { values: options, positionals } = parseArgs({

@@ -1,6 +1,6 @@
 /** Kills the active operator at random times during a scenario, and measures how long each takeover takes. */
 import { canInflict, pause } from './commands.js';
-import { killProcessOf } from './faulted-nodes.js';
+import { killProcessOf } from './fault-targets.js';
 import { isReady, type Kubernetes, type PodView } from './kubernetes.js';
 
 const killsMin = 2;

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { checkVersions } from '../simulation/checkers/version-witness.js';
 import { helm, pause } from './commands.js';
-import { historyOf, measure, type LoadCall } from './history-of-load.js';
+import { historyOf, measure, type LoadCall } from './load-history.js';
 import type { Kubernetes } from './kubernetes.js';
 import { Load, type LoadPlan } from './load.js';
 

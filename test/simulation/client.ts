@@ -20,7 +20,7 @@ import type { RangeResult } from '../../core/protocol/model/range-query.js';
 import type { HistoryCall, ReadCall, WriteCall } from './checkers/history.js';
 import type { Random } from './random.js';
 import { chooseQuery, readsIn } from './listed-keys.js';
-import { checkPast } from './past-values.js';
+import { checkPast } from './version-history.js';
 import { paddedValue, valueText } from './storage/value-text.js';
 import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';

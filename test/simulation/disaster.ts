@@ -5,7 +5,7 @@
  */
 import type { Version } from '../../core/protocol/model/operation.js';
 import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
-import { GivenUpDisks } from './given-up-disks.js';
+import { GivenUpDisks } from './abandoned-disks.js';
 import type { HistoryCall } from './checkers/history.js';
 import type { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';

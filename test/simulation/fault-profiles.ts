@@ -5,9 +5,9 @@
 import { safetyRules } from '../../core/safety-rules.js';
 import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
-import { callFaultProfiles } from './call-fault-profiles.js';
-import { markFaultProfiles } from './mark-fault-profiles.js';
-import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-parts.js';
+import { callFaultProfiles } from './workload-fault-profiles.js';
+import { markFaultProfiles } from './backup-fault-profiles.js';
+import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-helpers.js';
 import { inUse, type FaultKind, type PlotKind, type Profile } from './profile.js';
 
 /** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */

@@ -4,9 +4,9 @@
  */
 import { disableRule, safetyRules, type SafetyRuleName } from '../../core/safety-rules.js';
 import { clientMutations, isClientMutation, mutateClient } from './applications/client-mutations.js';
-import { asksAt, findPlaces, type Place } from './places.js';
+import { asksAt, findPlaces, type Place } from './mutation-sites.js';
 import { faultProfileFor } from './fault-profiles.js';
-import type { FaultProfile, MutationName } from './fault-parts.js';
+import type { FaultProfile, MutationName } from './fault-profile-helpers.js';
 
 export interface Mutation {
   rule: MutationName;

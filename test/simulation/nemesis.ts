@@ -3,13 +3,13 @@
  * commit quorum keeps at least one intact disk, and a disk is rolled back only if other workers have seen a
  * later boot of it.
  */
-import { mayLose } from './bearable-loss.js';
+import { mayLose } from './tolerated-loss.js';
 import { present } from './present.js';
 import type { PartitionRecord } from '../../core/ring/ring-record.js';
-import { DiskMixUps } from './disk-mix-ups.js';
+import { DiskMixUps } from './wrong-disks.js';
 import { HostilePeer } from './hostile-peer.js';
 import { NetworkFaults } from './network-faults.js';
-import { Plot } from './plot.js';
+import { Plot } from './targeted-faults.js';
 import type { FaultKind } from './profile.js';
 import type { Random } from './random.js';
 import { RingLoss } from './ring-loss.js';

@@ -18,7 +18,7 @@ import { checksum } from '../../platform/checksum.js';
 import type { WorkerLogEvent } from '../../node/ports.js';
 import { Worker } from '../../node/replica/worker.js';
 import { WorkerApi } from './applications/worker-api.js';
-import { checkSaidToController, checkSaidToPeer } from './checkers/said-invariants.js';
+import { checkSaidToController, checkSaidToPeer } from './checkers/message-invariants.js';
 import { SimulatedProcess, type Machine } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
 import type { SimulatedDisk } from './storage/simulated-disk.js';

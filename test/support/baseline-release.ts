@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
-import { baselineRevision } from './machine.js';
+import { baselineRevision } from './optional-dependencies.js';
 
 const root = path.resolve(import.meta.dirname, '../../..');
 

@@ -10,7 +10,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { whatIsMissing } from '../../dist/test/support/machine.js';
+import { whatIsMissing } from '../../dist/test/support/optional-dependencies.js';
 
 const defaultSeeds = 10;
 const extendedSeeds = Number(process.env.KVORUM_TEST_SEEDS ?? 2_000);

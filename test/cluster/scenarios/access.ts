@@ -8,7 +8,7 @@ import { Kubernetes } from '../kubernetes.js';
 import type { Row, Trial } from '../trial.js';
 import { recorded } from './installation.js';
 
-const visitorFile = 'test/support/visitor.mjs';
+const visitorFile = 'test/support/external-client.mjs';
 const tokenFolder = '/var/run/kvorum';
 const accessName = 'visitor';
 const outWithinMs = 2_000;

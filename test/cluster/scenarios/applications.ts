@@ -8,7 +8,7 @@ import { runApplications } from '../../system/client/applications.js';
 import { exportedRows } from '../../system/client/exported-rows.js';
 import { run } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { scaleTo, upgradeWorkers } from './changes.js';
+import { scaleTo, upgradeWorkers } from './planned-changes.js';
 import { recorded } from './installation.js';
 import { losePower } from './node-loss.js';
 

@@ -15,16 +15,16 @@ import {
   withValues,
   type BlockId,
   type ExampleValues,
-} from '../../support/backup-page.js';
+} from '../../support/backup-guide.js';
 import { repositoryRoot } from '../../support/code-blocks.js';
-import { helmProgram } from '../../support/machine.js';
+import { helmProgram } from '../../support/optional-dependencies.js';
 import { pause, run, waitFor } from '../commands.js';
 import { deployS3 } from '../s3-pod.js';
 import { imageValues, openEntry, type Trial } from '../trial.js';
-import { backUp } from './backup-place.js';
-import { removeCluster } from './everything-burns.js';
+import { backUp } from './backup-target.js';
+import { removeCluster } from './disaster-recovery.js';
 import { recorded } from './installation.js';
-import { importRows, keptRows, readRows, storeKeptRows } from './many-rows.js';
+import { importRows, keptRows, readRows, storeKeptRows } from './bulk-transfer.js';
 
 const stepMsMax = 600_000;
 const rowCount = 200;

@@ -8,7 +8,7 @@ import { pause, waitFor } from '../commands.js';
 import { Kubernetes, type PodView } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
-const strangerFile = 'test/support/stranger.mjs';
+const strangerFile = 'test/support/peer-attacker.mjs';
 const peerPort = 7_400;
 /**
  * Time allowed for kubelets to propagate a changed Secret to the pods, and for every process to reload it.

@@ -2,7 +2,7 @@
 import { waitFor } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { recorded } from './installation.js';
-import { separateTrial, settings, uninstall } from './older-operator.js';
+import { separateTrial, settings, uninstall } from './crd-downgrade.js';
 
 const timeoutMs = 180_000;
 

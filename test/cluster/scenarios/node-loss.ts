@@ -1,7 +1,7 @@
 /** Scenarios for node failures: power loss, network partition, and permanent loss. */
 import { inflict, pause, waitFor } from '../commands.js';
-import { someWorker, victimNode, waitForNode } from '../faulted-nodes.js';
-import { isGood, type LoadCall } from '../history-of-load.js';
+import { someWorker, victimNode, waitForNode } from '../fault-targets.js';
+import { isGood, type LoadCall } from '../load-history.js';
 import { Load } from '../load.js';
 import { operatorLossMsMax, type Trial } from '../trial.js';
 

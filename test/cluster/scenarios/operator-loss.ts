@@ -1,7 +1,7 @@
 /** Repeats scenarios while operators are killed at random times. Clients must not see additional failures. */
 import { OperatorKiller } from '../operator-killer.js';
 import type { Trial } from '../trial.js';
-import { scale, upgrade } from './changes.js';
+import { scale, upgrade } from './planned-changes.js';
 import { podDeleted, processKilled } from './worker-loss.js';
 
 export async function withOperatorsKilled(

@@ -1,6 +1,6 @@
 /** Scenarios for the loss of a worker's pod, process or volume. */
 import { waitFor } from '../commands.js';
-import { killProcessOf, someWorker } from '../faulted-nodes.js';
+import { killProcessOf, someWorker } from '../fault-targets.js';
 import type { Trial } from '../trial.js';
 
 interface Claims {

@@ -11,7 +11,7 @@ import {
 } from '../../../platform/access/internal-token.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
-import { checkReply, kvPath, problemIn } from './contract.js';
+import { checkReply, kvPath, problemIn } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 const [shop, reader, stranger] = [generateToken(), generateToken(), generateToken()];

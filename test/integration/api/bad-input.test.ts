@@ -1,6 +1,6 @@
 /** Tests invalid requests: each gets a clear error, applies nothing, and does not affect the next client. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
-import { kvPath, problemIn } from './contract.js';
+import { kvPath, problemIn } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;

@@ -6,7 +6,7 @@ import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { checkReply } from './contract.js';
+import { checkReply } from './openapi-validator.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 

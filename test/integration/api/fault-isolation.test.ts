@@ -14,7 +14,7 @@ import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import { JwtVerifier } from '../../../platform/access/jwt-verifier.js';
 import { OriginGuard } from '../../../platform/http/origin-guard.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { TokenMaker } from '../../support/token-maker.js';
+import { TokenMaker } from '../../support/token-issuer.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 

@@ -8,7 +8,7 @@ import {
   type ImportOptions,
 } from '../../../client/src/index.js';
 import { setThresholds } from '../../../core/thresholds.js';
-import { checkReply, problemIn } from './contract.js';
+import { checkReply, problemIn } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 const api = new RunningApi({ maxValueBytes: 1_000 });

@@ -32,7 +32,7 @@ import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { Positions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { once } from 'node:events';
 import { Change } from '../../../node/cluster/watch/change.js';
-import { checkReply, kvPath, problemIn } from './contract.js';
+import { checkReply, kvPath, problemIn } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 

@@ -11,7 +11,7 @@ import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js
 import { SystemClock } from '../../../platform/time/clock.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 import { MemoryStore } from './memory-store.js';
 
 export class RunningApi {

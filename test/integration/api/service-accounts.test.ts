@@ -4,7 +4,7 @@ import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import type { RateLimits } from '../../../platform/access/rate-limits.js';
-import { TokenMaker } from '../../support/token-maker.js';
+import { TokenMaker } from '../../support/token-issuer.js';
 import { RunningApi } from './running-api.js';
 
 const teams: AccessGrant = {

@@ -3,7 +3,7 @@
  * specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { checkReply, kvPath, problemIn } from './contract.js';
+import { checkReply, kvPath, problemIn } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;

@@ -1,7 +1,7 @@
 /** TTLs, renewals and retries on every write path. Each response is checked against the OpenAPI document. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { checkReply, kvPath } from './contract.js';
+import { checkReply, kvPath } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;

@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { Change } from '../../../node/cluster/watch/change.js';
 import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
-import { checkReply, problemIn } from './contract.js';
+import { checkReply, problemIn } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 

@@ -15,7 +15,7 @@ import { parseTarget } from '../../../core/backup/target-spec.js';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 import { RunningApi } from '../api/running-api.js';
 import { methods, routesWithoutEntry } from './express-routes.js';
 import { admin, callers, SecuredApi, send, type HttpRequest } from './secured-api.js';

@@ -10,8 +10,8 @@ import { beforeAll, describe, expect, it } from '@jest/globals';
 import { Ajv } from 'ajv';
 import { parse, parseAllDocuments } from 'yaml';
 import { parseGrant } from '../../../platform/access/policy-parser.js';
-import { helmProgram } from '../../support/machine.js';
-import { describeWith } from '../../support/needs.js';
+import { helmProgram } from '../../support/optional-dependencies.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const chart = path.join(root, 'charts/kvorum');

@@ -10,8 +10,8 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import type { Rule, RulesFile } from '../../../tools/monitoring/rules-file.js';
-import { helmProgram } from '../../support/machine.js';
-import { describeWith, itWith } from '../../support/needs.js';
+import { helmProgram } from '../../support/optional-dependencies.js';
+import { describeWith, itWith } from '../../support/conditional-tests.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const chart = path.join(root, 'charts/kvorum');

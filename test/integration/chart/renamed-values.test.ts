@@ -5,8 +5,8 @@ import { expect, it } from '@jest/globals';
 import { parseAllDocuments } from 'yaml';
 import { repositoryRoot } from '../../support/code-blocks.js';
 import { mergePatch } from '../../support/fake-api/fake-objects.js';
-import { helmProgram } from '../../support/machine.js';
-import { describeWith } from '../../support/needs.js';
+import { helmProgram } from '../../support/optional-dependencies.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 /** Renders the chart with the given `cluster` values. Returns the spec of each object by kind. */
 function render(cluster: unknown): Record<string, unknown> {

@@ -19,8 +19,8 @@ import { ListWatch } from '../../../operator/kubernetes/api/list-watch.js';
 import { collectionPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import type { RingLoadOutcome, Revision, RingUpdateOutcome } from '../../../operator/ports.js';
-import { ringOf } from '../../support/ring-of.js';
-import { clusterOf } from '../../support/cluster-of.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { clusterOf } from '../../support/cluster-builder.js';
 import { targets, type Target } from './api-targets.js';
 
 // A generous timeout, so that a busy host does not fail the tests.

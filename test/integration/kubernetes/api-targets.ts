@@ -5,7 +5,7 @@
 import { ClientTransport } from '../../../operator/kubernetes/api/client-transport.js';
 import { readKubeConfiguration } from '../../../operator/kubernetes/api/kube-configuration.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { serveFakeApi } from '../../support/fake-api/http-face.js';
+import { serveFakeApi } from '../../support/fake-api/http-server.js';
 
 export interface Target {
   transport: ClientTransport;

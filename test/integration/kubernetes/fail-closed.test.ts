@@ -6,7 +6,7 @@ import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restor
 import { desiredPvcServerObjects } from '../../../operator/kubernetes/objects/backup-pvc-servers.js';
 import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { clusterOf } from '../../support/cluster-of.js';
+import { clusterOf } from '../../support/cluster-builder.js';
 import { failure } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import type { ModelCluster } from './model-cluster.js';

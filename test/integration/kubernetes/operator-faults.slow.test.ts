@@ -3,7 +3,7 @@
  * object and around later writes, restarts at other times, and misses watch events.
  */
 import { describe, expect, it } from '@jest/globals';
-import { failures, kills, onOldView, type Variant } from './fault-play.js';
+import { failures, kills, onOldView, type Variant } from './fault-runner.js';
 import { scenarios } from './scenarios.js';
 
 const timeoutMs = 240_000;

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
-import { failures, kills, onOldView, play, verdict } from './fault-play.js';
+import { failures, kills, onOldView, play, verdict } from './fault-runner.js';
 import { scenarios } from './scenarios.js';
 
 const timeoutMs = 240_000;

@@ -1,7 +1,7 @@
 /** The recorded spec compensates for pruning only. It never overrides what the user specified. */
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { clusterOf } from '../../support/cluster-of.js';
+import { clusterOf } from '../../support/cluster-builder.js';
 import type { ModelCluster } from './model-cluster.js';
 import { conditionOf, create, killOperators, kvorumApi } from './secured-model.js';
 import { newModel, policyOf, stored, until } from './secured-model.js';

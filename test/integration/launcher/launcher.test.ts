@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../system/process/free-ports.js';
-import { isRunning, StartedLauncher, temporaryFolder, until } from './started-launcher.js';
+import { isRunning, StartedLauncher, temporaryFolder, until } from './launcher-process.js';
 import { testKeyText } from '../../support/cluster-keys.js';
 
 jest.setTimeout(180_000);

@@ -10,7 +10,7 @@ import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { TailFile } from '../../../node/backup/log-tail-file.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
-import { ArchivedTable } from './archived-table.js';
+import { ArchivedTable } from './backup-harness.js';
 import { bytesOf, entry, textOf } from './entries.js';
 
 const opened: ArchivedTable[] = [];

@@ -16,7 +16,7 @@ import { listenOn } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
 import { S3Server } from '../../support/s3-server.js';
-import { newFolder, removeFolder } from './folder.js';
+import { newFolder, removeFolder } from './temp-directory.js';
 import { targetCases } from './target-cases.js';
 
 const given = { ...process.env };

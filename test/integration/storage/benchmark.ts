@@ -16,7 +16,7 @@ import { LogFile } from '../../../node/storage/log/log-file.js';
 import { openLocalStore, type LocalStore } from '../../../node/storage/open-local-store.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
-import { apply, checkpoint, storeOptions, submitDone } from './folder.js';
+import { apply, checkpoint, storeOptions, submitDone } from './temp-directory.js';
 
 const value = 'v'.repeat(256);
 const { values: options } = parseArgs({

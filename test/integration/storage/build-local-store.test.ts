@@ -18,7 +18,7 @@ import {
   type LocalStorePlan,
 } from '../../../node/backup/restore/build-local-store.js';
 import { RestoreStagingDirectory } from '../../../node/backup/restore/staging-directory.js';
-import { newFolder, open, removeFolder } from './folder.js';
+import { newFolder, open, removeFolder } from './temp-directory.js';
 
 const epoch = 900;
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -13,7 +13,7 @@ import {
   type FixtureRecord,
   type FixtureRows,
 } from '../../support/release-fixtures.js';
-import { newFolder, removeFolder } from './folder.js';
+import { newFolder, removeFolder } from './temp-directory.js';
 
 describe.each(fixturesOf('backup'))('%s', (archive) => {
   let folder: string;

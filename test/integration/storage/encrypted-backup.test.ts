@@ -10,7 +10,7 @@ import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import { ArchivedTable } from './archived-table.js';
+import { ArchivedTable } from './backup-harness.js';
 import { textOf } from './entries.js';
 import { pair } from '../../support/age-key-pair.js';
 

@@ -5,7 +5,16 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
-import { apply, checkpoint, newFolder, open, read, removeFolder, submit, submitDone } from './folder.js';
+import {
+  apply,
+  checkpoint,
+  newFolder,
+  open,
+  read,
+  removeFolder,
+  submit,
+  submitDone,
+} from './temp-directory.js';
 import { commitStrategies } from './commit-strategies.js';
 
 const diskBytes = 6 * 1024 * 1024;

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { LockedFile } from '../../../node/storage/lock-holders.js';
 import { append, entries, promise, sync } from './entries.js';
-import { apply, newFolder, open, removeFolder, submit, submitDone } from './folder.js';
+import { apply, newFolder, open, removeFolder, submit, submitDone } from './temp-directory.js';
 
 let folder: string;
 const others: ChildProcess[] = [];

@@ -13,9 +13,9 @@ import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import type { ArchivedTable } from './archived-table.js';
+import type { ArchivedTable } from './backup-harness.js';
 import { bytesOf, textOf } from './entries.js';
-import { LoggedTable } from './logged-table.js';
+import { LoggedTable } from './log-archive-harness.js';
 
 const opened: LoggedTable[] = [];
 

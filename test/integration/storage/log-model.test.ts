@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
-import { newFolder, removeFolder } from './folder.js';
+import { newFolder, removeFolder } from './temp-directory.js';
 
 /** Reference model of one partition's log: its promise and its entries, in a plain list. */
 interface ModelReplica {

@@ -7,8 +7,8 @@ import { BlockBuilder, readBlockHeader } from '../../../node/storage/log/log-blo
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { LogRecordReader } from '../../../node/storage/log/log-record-reader.js';
 import { append, entries, entry, promise, sized, sync } from './entries.js';
-import { newFolder, removeFolder } from './folder.js';
-import { began, expectAllFree, held, heldAgain, identity, open, slotCount } from './held.js';
+import { newFolder, removeFolder } from './temp-directory.js';
+import { began, expectAllFree, held, heldAgain, identity, open, slotCount } from './log-contents.js';
 
 describe('log slots', () => {
   it('fills a block across several commits', () => {

@@ -14,7 +14,7 @@ import { TableFile } from '../../../node/storage/table/table-file.js';
 import { tableMigrations } from '../../../node/storage/table/table-schema.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { append, entry, promise, sync } from './entries.js';
-import { newFolder, open, removeFolder } from './folder.js';
+import { newFolder, open, removeFolder } from './temp-directory.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 

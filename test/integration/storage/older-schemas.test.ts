@@ -11,7 +11,7 @@ import { TableScrub } from '../../../node/storage/table/table-scrub.js';
 import { unquarantine } from '../../../node/storage/unquarantine.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { entry } from './entries.js';
-import { newFolder, open, removeFolder } from './folder.js';
+import { newFolder, open, removeFolder } from './temp-directory.js';
 import { createOldStore, revertToReplyRows } from './older-schemas.js';
 
 const upgradePath = /predates data format 2.*Run release 0\.2\.0 until the data format is 2/;

@@ -7,8 +7,8 @@ import { LogFile } from '../../../node/storage/log/log-file.js';
 import { encodeStoreRow } from '../../../node/storage/log/log-columns.js';
 import { parseBlock } from '../../../node/storage/table/idempotency-blocks.js';
 import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
-import { ringOf } from '../../support/ring-of.js';
-import { crashImage, newFolder, open, removeFolder } from './folder.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { crashImage, newFolder, open, removeFolder } from './temp-directory.js';
 
 export interface OldLog {
   schema: number;

@@ -5,7 +5,16 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { quarantineLocalStore, type LocalStore } from '../../../node/storage/open-local-store.js';
 import { append, bytesOf, entries, entry, promise, spoilEntry, sync, textOf } from './entries.js';
-import { apply, checkpoint, crashImage, open, newFolder, read, removeFolder, submitDone } from './folder.js';
+import {
+  apply,
+  checkpoint,
+  crashImage,
+  open,
+  newFolder,
+  read,
+  removeFolder,
+  submitDone,
+} from './temp-directory.js';
 
 function valueOf(store: LocalStore, partition: number, key: string): string | null {
   const row = store.table.get(partition, bytesOf(key));

@@ -10,7 +10,7 @@ import {
   unquarantine,
   runPendingUnquarantine,
 } from '../../../node/storage/unquarantine.js';
-import { newFolder, open, removeFolder } from './folder.js';
+import { newFolder, open, removeFolder } from './temp-directory.js';
 
 let folder = '';
 beforeEach(() => {

@@ -4,11 +4,11 @@ import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { putAndVerify, type BackupTarget } from '../../../backup/targets/target.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 import { startVersityGateway, type VersityGateway } from '../../support/versity-gateway.js';
-import { ArchivedTable } from './archived-table.js';
+import { ArchivedTable } from './backup-harness.js';
 import { textOf } from './entries.js';
-import { newFolder, removeFolder } from './folder.js';
+import { newFolder, removeFolder } from './temp-directory.js';
 import { targetCases } from './target-cases.js';
 
 describeWith('versitygw')('versitygw', () => {

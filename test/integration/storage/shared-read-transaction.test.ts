@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { SharedReadTransaction } from '../../../node/storage/table/shared-read-transaction.js';
 import { append, bytesOf, entries, sync, textOf } from './entries.js';
-import { apply, newFolder, open, removeFolder, submitDone } from './folder.js';
+import { apply, newFolder, open, removeFolder, submitDone } from './temp-directory.js';
 
 describe('SharedReadTransaction', () => {
   let folder: string;

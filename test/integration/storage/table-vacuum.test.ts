@@ -6,7 +6,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { shouldVacuum, rebuildTableFile, TableVacuum } from '../../../node/storage/table/table-vacuum.js';
 import { bytesOf, entry, promise, sync, append } from './entries.js';
-import { apply, newFolder, open, removeFolder, submitDone } from './folder.js';
+import { apply, newFolder, open, removeFolder, submitDone } from './temp-directory.js';
 
 const mebibyte = 1024 * 1024;
 const value = 'v'.repeat(mebibyte);

@@ -21,7 +21,7 @@ import type { Precondition, Version } from '../../../core/protocol/model/operati
 import { noApplications } from '../applications/application-profile.js';
 import { keyBytes } from '../client.js';
 import { Coverage } from '../coverage.js';
-import { differenceFromWhole } from '../healing.js';
+import { differenceFromWhole } from '../recovery.js';
 import { versionText, type HistoryCall, type ReadCall, type WriteCall } from '../checkers/history.js';
 import { present } from '../present.js';
 import { neverSet, quietNetwork, quietRingStore, type Profile } from '../profile.js';

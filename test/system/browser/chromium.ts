@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
-import { chromiumProgram } from '../../support/machine.js';
+import { chromiumProgram } from '../../support/optional-dependencies.js';
 
 export function launchChromium(): Promise<Browser> {
   if (chromiumProgram === null) throw new Error('no Chromium found');

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core';
 import { ProcessCluster } from '../process/cluster.js';
 import { launchChromium, WatchedPage } from './chromium.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(300_000);
 

@@ -9,7 +9,7 @@ import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { launchChromium, WatchedPage } from './chromium.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(180_000);
 

@@ -12,7 +12,7 @@ import { enqueue, claim, connect, withLock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 import { eventually } from '../process/cluster.js';
 import { program } from './command.js';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-processes-'));
 const store = new MemoryStore();

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { workerSelector } from '../../../operator/kubernetes/objects/object-names.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-face.js';
+import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-server.js';
 import { servePortForwards, type Forwarding } from '../../support/fake-api/port-forwards.js';
 
 /** The clusters in each namespace. Some have no pods. */

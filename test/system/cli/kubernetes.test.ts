@@ -15,7 +15,7 @@ import { keyCases, runCase } from '../client/cases.js';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { kvorum, type Ended, type Surroundings } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
-import { endPages, openPages, startPages } from './opened-pages.js';
+import { endPages, openPages, startPages } from './ui-session.js';
 
 jest.setTimeout(240_000);
 

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { kvorum } from './command.js';
-import { endPages, openPages, startPages } from './opened-pages.js';
+import { endPages, openPages, startPages } from './ui-session.js';
 
 jest.setTimeout(120_000);
 

@@ -3,7 +3,7 @@
  * store in every supported runtime, so they import only the client. Each case uses its own keys.
  */
 import { equal, throws, type ClientCase } from './case-checks.js';
-import { manyKeysCases } from './many-keys-cases.js';
+import { manyKeysCases } from './multi-key-cases.js';
 import { queueCases } from './queue-cases.js';
 import { transferCases } from './transfer-cases.js';
 import {

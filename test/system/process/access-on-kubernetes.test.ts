@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { TokenMaker } from '../../support/token-maker.js';
+import { TokenMaker } from '../../support/token-issuer.js';
 import { eventually } from './cluster.js';
 import { ClusterWithApi } from './cluster-with-api.js';
 

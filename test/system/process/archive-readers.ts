@@ -6,7 +6,7 @@ import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../backup/read/point-in-time.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { KeySource } from '../../../backup/read/key-source.js';
-import { newFolder } from '../../integration/storage/folder.js';
+import { newFolder } from '../../integration/storage/temp-directory.js';
 import * as recorded from './recorded-archive.js';
 
 /** The scratch directory. The importing test removes it. */

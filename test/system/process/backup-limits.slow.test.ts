@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { exitCodes } from '../../../cli/exit-codes.js';
 import { valueBytesUpperBound } from '../../../core/limits.js';
 import { largestValueOptions } from '../../../platform/configuration/limit-settings.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 import { sleep } from './cluster.js';
 import { DocumentedHost, type Contents, type HostCluster } from './documented-host.js';
 

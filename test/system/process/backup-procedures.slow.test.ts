@@ -1,7 +1,7 @@
 /**
  * Runs the local procedures of docs/how-to/backup.md and docs/how-to/restore.md, with the commands taken
  * from the pages, and checks their effect on the data.
- * `test/support/backup-page.ts` assigns each code block to a procedure.
+ * `test/support/backup-guide.ts` assigns each code block to a procedure.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,9 +18,9 @@ import {
   type BlockId,
   type ExampleValues,
   type LocalProcedure,
-} from '../../support/backup-page.js';
-import type { Need } from '../../support/machine.js';
-import { describeWith, itWith } from '../../support/needs.js';
+} from '../../support/backup-guide.js';
+import type { Need } from '../../support/optional-dependencies.js';
+import { describeWith, itWith } from '../../support/conditional-tests.js';
 import { S3Server } from '../../support/s3-server.js';
 import { eventually } from './cluster.js';
 import { DocumentedHost, type Contents, type HostCluster, type HostProfile } from './documented-host.js';

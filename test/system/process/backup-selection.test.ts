@@ -17,7 +17,7 @@ import { listRestorePoints, readRestorePoint } from '../../../backup/read/restor
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { ProcessCluster } from './cluster.js';
 import { fixturesOf, unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
-import { newFolder, removeFolder } from '../../integration/storage/folder.js';
+import { newFolder, removeFolder } from '../../integration/storage/temp-directory.js';
 import { preflightRestore } from '../../../backup/verify/restore-preflight.js';
 
 const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';

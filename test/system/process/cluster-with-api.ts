@@ -20,9 +20,9 @@ import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-face.js';
+import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-server.js';
 import { eventually } from './cluster.js';
-import { LoneProcesses } from './lone-processes.js';
+import { LoneProcesses } from './manual-cluster.js';
 import { testKeys } from '../../support/cluster-keys.js';
 
 const namespace = 'default';

@@ -12,7 +12,7 @@ import { fetchClusterStatus } from '../../../cli/local/status-client.js';
 import { readRepositoryFile, repositoryRoot } from '../../support/code-blocks.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
-import { typed, type TypedCommands } from './typed-commands.js';
+import { typed, type TypedCommands } from './interactive-shell.js';
 
 export interface HostProfile {
   /** Options of both `npm start` and `npm run restore`. Options in a typed command override them. */

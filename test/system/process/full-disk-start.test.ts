@@ -2,7 +2,7 @@
 import { afterEach, expect, jest } from '@jest/globals';
 import { eventually, ProcessCluster } from './cluster.js';
 import { SmallDisks } from './small-disks.js';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(300_000);
 const workers = ['worker-1', 'worker-2', 'worker-3'];

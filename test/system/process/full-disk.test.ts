@@ -8,7 +8,7 @@ import { checkVersions } from '../../simulation/checkers/version-witness.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { SmallDisks } from './small-disks.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const workers = ['worker-1', 'worker-2', 'worker-3'];

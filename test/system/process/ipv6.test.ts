@@ -1,6 +1,6 @@
 /** Tests a cluster that listens only on IPv6. */
 import { afterEach, expect, jest } from '@jest/globals';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(120_000);

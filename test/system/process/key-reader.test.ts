@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
 import { KeyReader } from '../../../node/backup/restore/key-reader.js';
-import { newFolder, removeFolder } from '../../integration/storage/folder.js';
+import { newFolder, removeFolder } from '../../integration/storage/temp-directory.js';
 import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { eventually } from './cluster.js';
 

@@ -6,7 +6,7 @@ import { labelCombinations } from '../../../platform/metrics/metrics.js';
 import type { MetricDeclaration } from '../../../platform/metrics/declaration.js';
 import { runtimeMetricNames } from '../../../platform/metrics/process-metrics.js';
 import { eventually, ProcessCluster } from './cluster.js';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(300_000);
 const partitions = 16;

@@ -13,7 +13,7 @@ import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { RunningPrometheus } from './prometheus.js';
 import { SmallDisks } from './small-disks.js';
 import { SteadyLoad } from './steady-load.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 
 const workers = 4;
 const keys = Array.from({ length: 48 }, (_, index) => `key-${index}`);

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { createOldStore } from '../../integration/storage/older-schemas.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { eventually } from './cluster.js';
-import { currentBuild, LoneProcesses } from './lone-processes.js';
+import { currentBuild, LoneProcesses } from './manual-cluster.js';
 
 jest.setTimeout(120_000);
 

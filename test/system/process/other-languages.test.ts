@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import type { Need } from '../../support/machine.js';
-import { itWith } from '../../support/needs.js';
+import type { Need } from '../../support/optional-dependencies.js';
+import { itWith } from '../../support/conditional-tests.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 interface Language {

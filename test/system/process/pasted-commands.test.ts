@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { readRepositoryFile, repositoryRoot, shellBlocks } from '../../support/code-blocks.js';
-import { isHere } from '../../support/machine.js';
-import { itWith } from '../../support/needs.js';
+import { isHere } from '../../support/optional-dependencies.js';
+import { itWith } from '../../support/conditional-tests.js';
 import { ProcessCluster } from './cluster.js';
-import { typed } from './typed-commands.js';
+import { typed } from './interactive-shell.js';
 
 /** docs/command_line.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
 const documents = [

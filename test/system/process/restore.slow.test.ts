@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
-import { CutWitness, epochOf } from './cut-witness.js';
+import { CutWitness, epochOf } from './consistent-cut-workload.js';
 import { pair } from '../../support/age-key-pair.js';
 
 jest.setTimeout(400_000);

@@ -2,9 +2,9 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { buildBaseline } from '../../support/baseline-release.js';
-import { describeWith } from '../../support/needs.js';
+import { describeWith } from '../../support/conditional-tests.js';
 import { eventually } from './cluster.js';
-import { currentBuild, LoneProcesses } from './lone-processes.js';
+import { currentBuild, LoneProcesses } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
 

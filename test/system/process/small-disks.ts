@@ -15,7 +15,7 @@ import {
   writeSync,
 } from 'node:fs';
 import path from 'node:path';
-import { unshareOptions } from '../../support/machine.js';
+import { unshareOptions } from '../../support/optional-dependencies.js';
 
 export class SmallDisks {
   private pid = 0;

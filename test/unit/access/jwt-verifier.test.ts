@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from '@jest/globals';
 import { JwtVerifier, TokenRejectedError } from '../../../platform/access/jwt-verifier.js';
 import { matchesSubject } from '../../../platform/access/subject.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { TokenMaker } from '../../support/token-maker.js';
+import { TokenMaker } from '../../support/token-issuer.js';
 
 const now = Date.now();
 const seconds = Math.floor(now / 1_000);

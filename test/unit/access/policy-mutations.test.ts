@@ -20,7 +20,7 @@ import {
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { TokenMaker } from '../../support/token-maker.js';
+import { TokenMaker } from '../../support/token-issuer.js';
 
 jest.setTimeout(300_000);
 const issuer = 'https://login.example';

@@ -3,7 +3,7 @@
  */
 import { expect, it } from '@jest/globals';
 import { PendingReconfigurations } from '../../../node/telemetry/status/pending-reconfigurations.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {
   const attempts = new PendingReconfigurations();

@@ -7,7 +7,7 @@ import {
 import { listSourceCandidates, assignBackupSources } from '../../../core/backup/source-selection.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { ArchivingWorker, deliver, factsOf, ringAcross, StoredPositions } from './archiving-workers.js';
+import { ArchivingWorker, deliver, factsOf, ringAcross, StoredPositions } from './fake-backup-workers.js';
 
 afterEach(() => enableAllRules());
 

@@ -10,7 +10,7 @@ import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
-import { factsOf, ringAcross } from './archiving-workers.js';
+import { factsOf, ringAcross } from './fake-backup-workers.js';
 
 const ids = ['a', 'b', 'c'];
 const target = { folder: '/backups' };

@@ -12,8 +12,8 @@ import {
 } from '../../../operator/backup/final-restore-point.js';
 import { LogArchiveStats } from '../../../operator/metrics/log-archive-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
-import { factsOf, ringAcross } from './archiving-workers.js';
-import { ArchivedLogs, FollowingWorker } from './following-workers.js';
+import { factsOf, ringAcross } from './fake-backup-workers.js';
+import { ArchivedLogs, FollowingWorker } from './fake-log-archive-workers.js';
 
 const ids = ['a', 'b', 'c', 'd'];
 const record = ringAcross(ids, 4);

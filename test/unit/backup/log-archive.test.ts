@@ -2,8 +2,8 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
 import { LogArchive, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { factsOf, ringAcross } from './archiving-workers.js';
-import { ArchivedLogs, FollowingWorker } from './following-workers.js';
+import { factsOf, ringAcross } from './fake-backup-workers.js';
+import { ArchivedLogs, FollowingWorker } from './fake-log-archive-workers.js';
 
 afterEach(() => enableAllRules());
 

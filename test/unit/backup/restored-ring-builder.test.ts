@@ -4,7 +4,7 @@ import { RestoredRingBuilder, type RestoreStep } from '../../../core/control/rin
 import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { Scene } from '../control/planner-scene.js';
+import { Scene } from '../control/planner-fixture.js';
 
 afterEach(enableAllRules);
 

@@ -6,7 +6,7 @@ import { expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
 import { LocalStoreRegistry } from '../../../core/control/workers/local-store-registry.js';
 import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import { report, Scene } from './planner-scene.js';
+import { report, Scene } from './planner-fixture.js';
 
 /**
  * Returns the verdict sent to worker `c`, whose local store is not the one in the ring, or null if none is

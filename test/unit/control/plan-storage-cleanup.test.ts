@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { planStorageCleanup } from '../../../core/control/planning/plan-storage-cleanup.js';
 import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { Scene } from './planner-scene.js';
+import { Scene } from './planner-fixture.js';
 
 const oldest = { number: 3, bytes: 1_000, isRetained: false };
 

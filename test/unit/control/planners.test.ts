@@ -4,7 +4,7 @@ import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { planHandovers } from '../../../core/control/planning/plan-rebalance.js';
 import { planReplacements } from '../../../core/control/planning/plan-replacement.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { report, Scene } from './planner-scene.js';
+import { report, Scene } from './planner-fixture.js';
 
 const failovers: [string, (scene: Scene) => void, string][] = [
   ['is not planned in a healthy cluster', () => undefined, ''],

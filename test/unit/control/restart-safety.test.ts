@@ -5,7 +5,7 @@ import { describe, expect, it } from '@jest/globals';
 import { restartSafety, type RestartSafety } from '../../../core/control/status/restart-safety.js';
 import { formatRestartSafety } from '../../../core/status-snapshot/restart-safety-message.js';
 import { settledCluster } from './expectations.js';
-import { Scene } from './planner-scene.js';
+import { Scene } from './planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 

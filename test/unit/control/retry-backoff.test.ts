@@ -4,7 +4,7 @@ import type {
   ReconfigurationTask,
   ReconfigurationOutcome,
 } from '../../../core/control/reconfiguration-task.js';
-import { Scene } from './planner-scene.js';
+import { Scene } from './planner-fixture.js';
 
 function memoryAfter(epoch: number, attempt: number): RetryBackoff {
   const memory = new RetryBackoff('c1');

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { RingRecovery } from '../../../core/control/ring/ring-recovery.js';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { Scene } from './planner-scene.js';
+import { Scene } from './planner-fixture.js';
 
 it('recovers a ring only after every worker has sent a new full report', () => {
   const scene = new Scene();

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { RingUpdater } from '../../../core/control/ring/ring-updater.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { Scene } from './planner-scene.js';
+import { Scene } from './planner-fixture.js';
 
 function setUp() {
   const scene = new Scene();

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { SettlingPartitionTracker } from '../../../core/control/status/settling-partitions.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { report, Scene } from './planner-scene.js';
+import { report, Scene } from './planner-fixture.js';
 
 it('gives a primary a few heartbeats after each change to report that it is serving', () => {
   const settling = new SettlingPartitionTracker();

@@ -7,7 +7,7 @@ import { findUnconfirmedDataLoss } from '../../../core/control/planning/unsafe-r
 import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { expectFull, expectIntact, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
-import { report, Scene } from './planner-scene.js';
+import { report, Scene } from './planner-fixture.js';
 
 const small = { partitionCount: 8, workers: 4 };
 const lostWorkers = ['w1', 'w2'];

@@ -4,8 +4,8 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { applied, found, get, JoinedWorkers, put } from './joined-workers.js';
-import { ringOf } from '../../support/ring-of.js';
+import { applied, found, get, JoinedWorkers, put } from './coordinator-harness.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 let workers: JoinedWorkers;
 let written: WriteOutcome[];

@@ -6,8 +6,8 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { toForwardWriteMessage } from '../../../node/cluster/coordinator/forward-message.js';
 import { InboundForwards } from '../../../node/cluster/coordinator/inbound-forwards.js';
 import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write-limiter.js';
-import { ringOf } from '../../support/ring-of.js';
-import { put, ScriptedReplicas } from './joined-workers.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { put, ScriptedReplicas } from './coordinator-harness.js';
 
 /** First request IDs of two boots. IDs start at the wall clock time in microseconds. */
 const earlierRun = 1_750_000_062_943_000;

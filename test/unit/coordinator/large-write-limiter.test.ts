@@ -5,8 +5,8 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { ringOf } from '../../support/ring-of.js';
-import { applied, found, get, JoinedWorkers, put } from './joined-workers.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { applied, found, get, JoinedWorkers, put } from './coordinator-harness.js';
 
 let workers: JoinedWorkers;
 let written: WriteOutcome[];

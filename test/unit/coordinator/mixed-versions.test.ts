@@ -6,8 +6,8 @@ import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
 import { unconditional, type Condition } from '../../../node/service/write.js';
-import { ringOf } from '../../support/ring-of.js';
-import { JoinedWorkers } from './joined-workers.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { JoinedWorkers } from './coordinator-harness.js';
 
 const [key, value] = [Buffer.from('session'), Buffer.from('ada')];
 

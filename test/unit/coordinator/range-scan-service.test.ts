@@ -17,7 +17,7 @@ import type { LocalReplicas } from '../../../node/ports.js';
 import type { ModelRow } from '../../simulation/storage/model-table.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import '../../support/property-seed.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const workers = ['a', 'b', 'c'];

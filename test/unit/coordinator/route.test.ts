@@ -1,7 +1,7 @@
 /** Tests which worker a request is routed to. */
 import { describe, expect, it } from '@jest/globals';
 import { routeToPrimary, routeToVoter } from '../../../node/cluster/coordinator/route.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 const record = (primary: string) => {
   const partition = ringOf(1, 4, primary).partitions[0];

@@ -4,8 +4,8 @@
  */
 import { expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { ringOf } from '../../support/ring-of.js';
-import { found, get, JoinedWorkers, put } from './joined-workers.js';
+import { ringOf } from '../../support/ring-builder.js';
+import { found, get, JoinedWorkers, put } from './coordinator-harness.js';
 
 it('rejects writes but serves reads right after a long pause, before and after the first tick', () => {
   const workers = new JoinedWorkers();

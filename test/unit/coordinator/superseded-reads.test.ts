@@ -4,8 +4,8 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ReadOutcome } from '../../../core/protocol/model/operation.js';
-import { found, get, JoinedWorkers } from './joined-workers.js';
-import { ringOf } from '../../support/ring-of.js';
+import { found, get, JoinedWorkers } from './coordinator-harness.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 const overloaded: ReadOutcome = { type: 'notApplied', reason: 'overloaded', detail: '' };
 let workers: JoinedWorkers;

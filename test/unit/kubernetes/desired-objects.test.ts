@@ -10,7 +10,7 @@ import {
 import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
-import { clusterOf } from '../../support/cluster-of.js';
+import { clusterOf } from '../../support/cluster-builder.js';
 
 interface Container {
   command: string[];

@@ -31,7 +31,7 @@ import {
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleOf } from '../../support/custom-resource-examples.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { observed, wallMs } from './observed.js';
+import { observed, wallMs } from './observed-state-builder.js';
 
 jest.setTimeout(120_000);
 

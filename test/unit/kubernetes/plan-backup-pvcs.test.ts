@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { planBackupPvcServers } from '../../../operator/kubernetes/plans/plan-backup-pvcs.js';
-import { observed, type Sketch } from './observed.js';
+import { observed, type Sketch } from './observed-state-builder.js';
 
 const workers = [{}, {}, {}, {}];
 const claimed = (name: string) => ({ target: { persistentVolumeClaim: { claimName: name } } });

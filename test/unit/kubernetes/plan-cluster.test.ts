@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { oversizedVolumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed.js';
+import { observed, type Sketch } from './observed-state-builder.js';
 
 function claim(ordinal: number, fields: { size?: string; node?: string; phase?: string } = {}): VolumeClaim {
   const { size = '10Gi', node, phase = 'Bound' } = fields;

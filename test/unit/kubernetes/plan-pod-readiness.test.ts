@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed.js';
+import { observed, type Sketch } from './observed-state-builder.js';
 
 const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).notReadyMarks.map(({ pod }) => pod);
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planRestore } from '../../../operator/kubernetes/plans/plan-restore.js';
-import { clusterOf } from '../../support/cluster-of.js';
-import { observed, type Sketch } from './observed.js';
+import { clusterOf } from '../../support/cluster-builder.js';
+import { observed, type Sketch } from './observed-state-builder.js';
 
 const s3 = { bucket: 'acme', prefix: 'kvorum' };
 const fromBucket = { source: { s3 }, credentials: { secretName: 'kv-backup' }, store: 'shop/kv' };

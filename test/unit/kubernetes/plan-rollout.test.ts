@@ -1,7 +1,7 @@
 /** Table-driven tests of which worker a rolling update restarts next. */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed.js';
+import { observed, type Sketch } from './observed-state-builder.js';
 
 const old = { outdated: true };
 const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; stuck?: boolean }[] = [

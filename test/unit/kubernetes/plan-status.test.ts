@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import { parseRestoreFailure, formatPermanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus } from '../../../operator/kubernetes/plans/plan-status.js';
-import { observed, type Sketch, type WorkerSketch } from './observed.js';
+import { observed, type Sketch, type WorkerSketch } from './observed-state-builder.js';
 
 const ready = { state: 'ready' } as const;
 

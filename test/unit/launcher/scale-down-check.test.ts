@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { checkScaleDown } from '../../../cli/local/scale-down-check.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { ringOf } from '../../support/ring-of.js';
+import { ringOf } from '../../support/ring-builder.js';
 
 /** Builds a ring with one partition for each list of worker numbers. */
 function ringOn(...partitions: number[][]): RingRecord {

@@ -18,7 +18,7 @@ import { controlCases } from './cases/control-cases.js';
 import { durabilityCases } from './cases/durability-cases.js';
 import { latencyCases } from './cases/latency-cases.js';
 import { resourceCases } from './cases/resource-cases.js';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const runbooks = path.join(root, 'docs/runbooks');

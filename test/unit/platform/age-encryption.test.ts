@@ -14,7 +14,7 @@ import {
   isRecipient,
   generateAgeKeyPair,
 } from '../../../platform/age-encryption.js';
-import { itWith } from '../../support/needs.js';
+import { itWith } from '../../support/conditional-tests.js';
 import { pair } from '../../support/age-key-pair.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-age-'));

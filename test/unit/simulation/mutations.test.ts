@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
-import { placesIn } from '../../simulation/places.js';
+import { placesIn } from '../../simulation/mutation-sites.js';
 import { findMutations, nameOf } from '../../simulation/mutations.js';
 import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
 

@@ -7,7 +7,7 @@ import {
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { parsePartition } from '../../../core/status-snapshot/partition-encoding.js';
-import { report, Scene } from '../control/planner-scene.js';
+import { report, Scene } from '../control/planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 

@@ -7,7 +7,7 @@ import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-sna
 import { EventLog } from '../../../operator/events/event-log.js';
 import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
 import { parseActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
-import { Scene } from '../control/planner-scene.js';
+import { Scene } from '../control/planner-fixture.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 function setUp() {

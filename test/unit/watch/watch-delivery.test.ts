@@ -4,7 +4,7 @@ import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
 import type { Change } from '../../../node/cluster/watch/change.js';
-import { OneWorker } from './one-worker.js';
+import { OneWorker } from './watch-harness.js';
 
 const partitions = [0, 1];
 /** More than the hub serves in one event loop iteration. */

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import type { WatchSink } from '../../../node/ports.js';
 import { formatCursor } from '../../../node/cluster/watch/cursor.js';
-import { OneWorker } from './one-worker.js';
+import { OneWorker } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 

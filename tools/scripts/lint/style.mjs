@@ -8,7 +8,7 @@ const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow|config|d))*\.(tsx?|mjs)$
 const vagueNames = new Set(['utils', 'util', 'helpers', 'helper', 'manager', 'common', 'misc', 'lib']);
 const leftover = /\b(?:TODO|FIXME|XXX)\b|@ts-ignore|@ts-nocheck|eslint-disable|prettier-ignore/;
 /** The only file that may skip tests. It skips those that require a tool that is not installed. */
-const maySkip = 'test/support/needs.ts';
+const maySkip = 'test/support/conditional-tests.ts';
 const skippedTest = /\b(?:it|test|describe)\.(?:only|skip|todo|failing)\b|\bx(?:it|describe)\(/;
 
 /** Returns one message per style violation in the sources under `root`. */

@@ -1,0 +1,79 @@
+/**
+ * Lists all Kubernetes scenarios in execution order, with the fault injection commands that each requires.
+ */
+import type { Fault } from '../commands.js';
+import type { Trial } from '../trial.js';
+import { rights } from './access.js';
+import { accessGuide } from './access-guide.js';
+import { applications } from './applications.js';
+import { backupProcedures } from './backup-procedures.js';
+import { careless } from './misbehaving-clients.js';
+import { kubectlKvorum } from './command-line.js';
+import { closing } from './enable-security.js';
+import { keyChanged, strangers } from './cluster-key.js';
+import { brokenUpgrade, controlPlaneDown, earlierRelease, grow } from './planned-changes.js';
+import { paused, rollback, scale, upgrade } from './planned-changes.js';
+import { everythingBurns } from './disaster-recovery.js';
+import { noClusterKey } from './no-cluster-key.js';
+import { helmTest, install, pastedCommands, reinstall } from './installation.js';
+import { cutOff, goneForGood, powerLost, powerLostWithOperator } from './node-loss.js';
+import { olderOperator } from './crd-downgrade.js';
+import { operatorsKilled } from './operator-loss.js';
+import { ringAndVolumeDeleted, volumeFromBefore, volumesSwapped } from './wrong-volumes.js';
+import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
+
+export interface Scenario {
+  /** Name that selects the scenario on the command line. */
+  name: string;
+  needs: Fault[];
+  run: (trial: Trial) => Promise<void>;
+  /**
+   * Whether `--kill-operator` applies: the scenario is also meaningful while operators are killed at random.
+   */
+  isRepeated?: boolean;
+}
+
+export const scenarios: Scenario[] = [
+  { name: 'install', needs: [], run: install },
+  { name: 'helm-test', needs: [], run: helmTest },
+  { name: 'pasted', needs: [], run: pastedCommands },
+  { name: 'kubectl-kvorum', needs: [], run: kubectlKvorum },
+  { name: 'strangers', needs: [], run: strangers },
+  { name: 'access-guide', needs: [], run: accessGuide },
+  { name: 'rights', needs: [], run: rights },
+  { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
+  { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },
+  { name: 'volume-deleted', needs: [], run: volumeDeleted, isRepeated: true },
+  { name: 'volumes-swapped', needs: [], run: volumesSwapped },
+  { name: 'volume-from-before', needs: ['NODE_EXEC'], run: volumeFromBefore },
+  { name: 'ring-and-volume-deleted', needs: [], run: ringAndVolumeDeleted },
+  { name: 'upgrade', needs: [], run: upgrade, isRepeated: true },
+  { name: 'rollback', needs: [], run: rollback },
+  { name: 'careless', needs: [], run: careless },
+  { name: 'broken-upgrade', needs: [], run: brokenUpgrade },
+  { name: 'scale', needs: [], run: scale, isRepeated: true },
+  { name: 'applications', needs: ['NODE_KILL', 'NODE_START'], run: applications },
+  { name: 'paused', needs: [], run: paused },
+  { name: 'grow', needs: [], run: grow },
+  { name: 'operators-killed', needs: ['NODE_EXEC'], run: operatorsKilled },
+  { name: 'power-lost', needs: ['NODE_KILL', 'NODE_START'], run: powerLost, isRepeated: true },
+  { name: 'power-lost-with-operator', needs: ['NODE_KILL', 'NODE_START'], run: powerLostWithOperator },
+  { name: 'cut-off', needs: ['NODE_CUT', 'NODE_HEAL'], run: cutOff, isRepeated: true },
+  { name: 'control-plane-down', needs: ['API_STOP', 'API_START'], run: controlPlaneDown },
+  {
+    name: 'gone-for-good',
+    needs: ['NODE_KILL', 'NODE_DELETE', 'NODE_START'],
+    run: goneForGood,
+    isRepeated: true,
+  },
+  { name: 'key-changed', needs: [], run: keyChanged },
+  { name: 'closing', needs: [], run: closing },
+  { name: 'reinstall', needs: [], run: reinstall },
+  { name: 'everything-burns', needs: [], run: everythingBurns },
+  { name: 'backup-procedures', needs: [], run: backupProcedures },
+  // These two install their own clusters, in other namespaces. The second also removes the main one.
+  { name: 'no-cluster-key', needs: [], run: noClusterKey },
+  { name: 'older-operator', needs: [], run: olderOperator },
+  // Removes the cluster and installs a new one with the earlier release.
+  { name: 'earlier-release', needs: [], run: earlierRelease },
+];

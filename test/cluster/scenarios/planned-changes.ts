@@ -1,0 +1,234 @@
+/**
+ * Scenarios for planned changes (upgrades, rollbacks, scaling, volume expansion, pausing) and for a
+ * Kubernetes control plane outage. None of these may cause a request to fail.
+ */
+import { helm, inflict, pause, waitFor } from '../commands.js';
+import { someWorker } from '../fault-targets.js';
+import { isReady } from '../kubernetes.js';
+import type { Action, Trial } from '../trial.js';
+
+const controlPlaneDownMs = 60_000;
+/** A rollout that takes longer is considered stalled. On a busy host, four workers took 310 s. */
+const rolloutMsMax = 600_000;
+
+/** Polls the workers until stopped, and records the maximum number that were not ready at the same time. */
+function watchUnready(trial: Trial): { stop: () => Promise<number> } {
+  let worst = 0;
+  const over = new AbortController();
+  const watching = (async () => {
+    while (!over.signal.aborted) {
+      const pods = await trial.kubernetes.pods('worker').catch(() => null);
+      const cluster = await trial.kubernetes.cluster().catch(() => null);
+      const wanted = cluster?.spec.workers ?? 0;
+      if (pods !== null) worst = Math.max(worst, wanted - pods.filter(isReady).length);
+      await pause(500);
+    }
+  })();
+  return {
+    async stop() {
+      over.abort();
+      await watching;
+      return worst;
+    },
+  };
+}
+
+async function waitForImage(trial: Trial, image: string): Promise<void> {
+  await waitFor(`all workers on ${image}`, rolloutMsMax, async () => {
+    const pods = await trial.kubernetes.pods('worker');
+    const done = pods.every((pod) => isReady(pod) && pod.spec.containers[0]?.image === image);
+    return done ? true : undefined;
+  });
+}
+
+/**
+ * Performs a rolling upgrade to the next image, or back to the original if the next image is already running.
+ */
+export async function upgrade(trial: Trial): Promise<void> {
+  return rolledOut(trial, 'rolling upgrade', await otherImage(trial), (to) => trial.helmUpgrade([], to));
+}
+
+export async function upgradeWorkers(trial: Trial): Promise<void> {
+  await rollOut(trial, await otherImage(trial), (to) => trial.helmUpgrade([], to));
+}
+
+async function otherImage(trial: Trial): Promise<string> {
+  const { image, nextImage } = trial.installation;
+  const pods = await trial.kubernetes.pods('worker');
+  return pods.every(({ spec }) => spec.containers[0]?.image === nextImage) ? image : nextImage;
+}
+
+export function rollback(trial: Trial): Promise<void> {
+  const { namespace, release } = trial.kubernetes;
+  return rolledOut(trial, 'helm rollback', trial.installation.image, async () => {
+    await helm(['rollback', release, '--namespace', namespace]);
+  });
+}
+
+function rolledOut(
+  trial: Trial,
+  scenario: string,
+  image: string,
+  begin: (image: string) => Promise<void>,
+): Promise<void> {
+  return trial.underLoad(scenario, { failsNothing: true, retries: 1 }, () => rollOut(trial, image, begin));
+}
+
+async function rollOut(
+  trial: Trial,
+  image: string,
+  begin: (image: string) => Promise<void>,
+): Promise<Action & { problems: string[]; remarks: string[] }> {
+  const unready = watchUnready(trial);
+  const harmedAt = performance.now();
+  try {
+    await begin(image);
+    await waitForImage(trial, image);
+  } finally {
+    await unready.stop();
+  }
+  const worst = await unready.stop();
+  const problems = worst > 1 ? [`${worst} workers were not ready at once`] : [];
+  const tookS = Math.round((performance.now() - harmedAt) / 1_000);
+  return { harmedAt, problems, remarks: [`${tookS} s, at most ${worst} not ready`] };
+}
+
+/**
+ * Creates a cluster with the earlier release, then upgrades it, rolls it back and upgrades it again under load.
+ * Each step runs workers of both releases together, and updates a StatefulSet that the earlier operator created.
+ */
+export async function earlierRelease(trial: Trial): Promise<void> {
+  const { kubernetes, installation } = trial;
+  const { earlier, image, chart } = installation;
+  await helm(['uninstall', kubernetes.release, '--namespace', kubernetes.namespace, '--ignore-not-found']);
+  await kubernetes.kubectl(['delete', 'namespace', kubernetes.namespace, '--ignore-not-found'], {
+    timeoutMs: 240_000,
+  });
+  trial.forgetLoad();
+  await trial.helmUpgrade(['--wait', '--timeout', '3m'], earlier.image, earlier.chart);
+  const steps = [
+    { image, chart, to: 'upgrade' },
+    { ...earlier, to: 'rollback' },
+    { image, chart, to: 'second upgrade' },
+  ];
+  await trial.underLoad(
+    'earlier release, this, back, forward',
+    { failsNothing: true, retries: 1 },
+    async () => {
+      const harmedAt = performance.now();
+      const problems: string[] = [];
+      const remarks: string[] = [];
+      for (const step of steps) {
+        const outcome = await rollOut(trial, step.image, (to) => trial.helmUpgrade([], to, step.chart));
+        problems.push(...outcome.problems);
+        remarks.push(...outcome.remarks.map((remark) => `${step.to}: ${remark}`));
+        // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
+        await waitFor(`${step.to}: Secured has the reason ClientAuthNotEnforced`, rolloutMsMax, async () =>
+          (await kubernetes.condition('Secured'))?.reason === 'ClientAuthNotEnforced' ? true : undefined,
+        );
+        await kubernetes.waitUntilReplicated(300_000);
+      }
+      return { harmedAt, problems, remarks };
+    },
+  );
+}
+
+/** Upgrades to a nonexistent image with Helm, as a user would, so that the operators are affected too. */
+export function brokenUpgrade(trial: Trial): Promise<void> {
+  return trial.underLoad('broken image, then a good one', { failsNothing: true, retries: 1 }, async () => {
+    const { kubernetes, installation } = trial;
+    const harmedAt = performance.now();
+    const repository = installation.image.slice(0, installation.image.lastIndexOf(':'));
+    await trial.helmUpgrade([], `${repository}:does-not-exist`);
+    const message = await waitFor('a status that says so', 180_000, async () => {
+      const found = await kubernetes.condition('Degraded');
+      return found?.status === 'True' && found.reason === 'UpgradeStalled' ? found.message : undefined;
+    });
+    await pause(10_000);
+    const ready = (await kubernetes.pods('worker')).filter(isReady).length;
+    const { spec } = await kubernetes.cluster();
+    await trial.helmUpgrade([]);
+    await waitForImage(trial, installation.image);
+    const problems =
+      ready < spec.workers - 1 ? [`only ${ready} workers were ready under the broken image`] : [];
+    return { harmedAt, problems, remarks: [message.slice(0, 160)] };
+  });
+}
+
+/**
+ * Increases the volume size. Either all PVCs request the new size, or the status explains why they cannot.
+ */
+export function grow(trial: Trial): Promise<void> {
+  return trial.underLoad('larger volumes', { failsNothing: true, retries: 0 }, async () => {
+    const { kubernetes } = trial;
+    const size = '11Gi';
+    const harmedAt = performance.now();
+    await trial.helmUpgrade(['--set', `cluster.storage.size=${size}`]);
+    const remark = await waitFor('larger volumes, or why not', 60_000, async () => {
+      const { items } = await kubernetes.get<ClaimList>('pvc');
+      const asked = items.filter(({ spec }) => spec.resources.requests.storage === size).length;
+      if (asked > 0 && asked === items.length) return `${asked} claims ask for ${size}`;
+      const { status, message } = (await kubernetes.condition('Degraded')) ?? {};
+      return status === 'True' && message?.includes(`cannot grow to ${size}`) === true ? message : undefined;
+    });
+    return { harmedAt, remarks: [remark.slice(0, 200)] };
+  });
+}
+
+interface ClaimList {
+  items: { spec: { resources: { requests: { storage: string } } } }[];
+}
+
+/** Checks that a paused cluster ignores spec changes, but still fails over when a worker is lost. */
+export function paused(trial: Trial): Promise<void> {
+  return trial.underLoad('paused', { unavailableMsMax: 2_000 }, async () => {
+    const { kubernetes, installation } = trial;
+    const problems: string[] = [];
+    await trial.helmUpgrade(['--set', 'cluster.paused=true', '--set', 'cluster.workers=5']);
+    await pause(5_000);
+    const before = await kubernetes.pods('worker');
+    const { metadata } = await someWorker(kubernetes);
+    const harmedAt = performance.now();
+    await kubernetes.deletePod(metadata.name);
+    await pause(10_000);
+    const after = await kubernetes.pods('worker');
+    if (after.length !== before.length) problems.push(`${before.length} workers became ${after.length}`);
+    const images = new Set(after.map(({ spec }) => spec.containers[0]?.image));
+    if (images.size !== 1) problems.push(`images ${[...images].join(', ')} while paused`);
+    await trial.helmUpgrade(['--set', 'cluster.paused=false']);
+    await waitForImage(trial, installation.image);
+    return { harmedAt, problems };
+  });
+}
+
+export async function scaleTo({ kubernetes }: Trial, workers: number): Promise<void> {
+  await kubernetes.kubectl(['scale', `kv/${kubernetes.release}`, `--replicas=${workers}`]);
+  await waitFor(`${workers} workers`, 60_000, async () => {
+    const { spec } = await kubernetes.cluster();
+    return spec.workers === workers ? true : undefined;
+  });
+  await kubernetes.waitUntilSettled(300_000);
+}
+
+export function scale(trial: Trial): Promise<void> {
+  return trial.underLoad('scale 4 → 6 → 4', { failsNothing: true, retries: 0 }, async () => {
+    const harmedAt = performance.now();
+    const remarks: string[] = [];
+    for (const workers of [6, 4]) {
+      const startedAt = performance.now();
+      await scaleTo(trial, workers);
+      remarks.push(`to ${workers}: ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+    }
+    return { harmedAt, remarks };
+  });
+}
+
+export function controlPlaneDown(trial: Trial): Promise<void> {
+  return trial.underLoad('API server down for 60 s', { failsNothing: true }, async () => {
+    const harmedAt = performance.now();
+    await inflict('API_STOP');
+    await pause(controlPlaneDownMs);
+    await inflict('API_START');
+    return { harmedAt };
+  });
+}

@@ -1,0 +1,151 @@
+/**
+ * Test harness for the log archive: a worker's table and its log archiver, with messages delivered
+ * asynchronously. It fills a target with full backups and archived log files.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect } from '@jest/globals';
+import type { RestorePoint } from '../../../core/backup/restore-point.js';
+import type { LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-archive-message.js';
+import { LogArchiver } from '../../../node/backup/log/log-archiver.js';
+import type { LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
+import { LogArchiveSession } from '../../../node/backup/log/log-archive-session.js';
+import { publishManifest } from '../../../backup/format/publish-manifest.js';
+import { openPointInTime } from '../../../backup/read/point-in-time.js';
+import type { BackupTarget } from '../../../backup/targets/target.js';
+import { ArchivedTable } from './backup-harness.js';
+import { textOf } from './entries.js';
+
+const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
+
+export class LoggedTable {
+  readonly source: ArchivedTable;
+  readonly reports: LogArchiveReport[] = [];
+  readonly marks: RestorePoint[] = [];
+  readonly run: LogArchiveSession;
+  private named = 0;
+
+  /** @param recipients - age public keys to encrypt all files to. */
+  constructor(fileBytes: number, other?: BackupTarget, recipients: readonly string[] = []) {
+    this.source = new ArchivedTable(undefined, recipients);
+    const target = other ?? this.source.target;
+    const later = (act: () => void) => void nextTurn().then(act);
+    const archiver: LogArchiver = new LogArchiver({
+      ...{
+        location: place,
+        worker: 'w',
+        target,
+        attempt: 'abc123',
+        fileBytes,
+        retryDelayMs: 1,
+        wall: () => 1e12,
+      },
+      send: (message) => later(() => this.run.onMessage(message)),
+    });
+    const child = {
+      send(message: LogArchiverCommand) {
+        if (message.type !== 'begin') later(() => archiver.enqueue(message));
+      },
+      end: () => undefined,
+    };
+    this.run = new LogArchiveSession('r', this.source, child, (report) => this.reports.push(report));
+  }
+
+  follow(...partitions: number[]): void {
+    const items = partitions.map((partition) => ({ partition, seq: 0, takesGap: true }));
+    this.run.handleCommand({ type: 'follow', ...place, items });
+  }
+
+  async told<T extends LogArchiveReport['type']>(type: T, count = 1): Promise<LogArchiveReportOf<T>[]> {
+    const found = () =>
+      this.reports.filter((report): report is LogArchiveReportOf<T> => report.type === type);
+    while (found().length < count) {
+      this.run.feed();
+      await nextTurn();
+    }
+    return found();
+  }
+
+  positions(): { partition: number; seq: number }[] {
+    return [...this.source.logs].map(([partition, log]) => ({ partition, seq: log.length }));
+  }
+
+  /** Writes a restore point as the controller would. Returns its time. */
+  async mark(sinceSeq = 0): Promise<number> {
+    const items = this.positions();
+    this.run.handleCommand({ type: 'seal', run: 'r', items });
+    const isWritten = ({ partition, seq }: { partition: number; seq: number }) =>
+      seq <= Math.max(0, ...this.rangesOf(partition).map(({ throughSeq }) => throughSeq));
+    while (!items.every(isWritten)) await nextTurn();
+    const stored = await this.told('stored', 0);
+    const files = stored.slice(this.named).map(({ ranges, name, bytes, sha256, rows }) => {
+      return {
+        name,
+        bytes,
+        sha256,
+        rows,
+        partitions: [...new Set(ranges.map(({ partition }) => partition))],
+      };
+    });
+    this.named = stored.length;
+    const number = this.marks.length + 1;
+    const wallMs = 1_000_000 + number;
+    const mark: RestorePoint = {
+      ...{ format: 1, release: '0', number, first: 1, sinceMs: 0, fromEpoch: 0, branch: 0, wallMs },
+      ...{ dataFormat: 2, highestEpoch: 5, files },
+      partitions: items.map(({ seq }) => [5, seq, sinceSeq]),
+    };
+    this.marks.push(mark);
+    const content = Buffer.from(JSON.stringify(mark));
+    this.run.handleCommand({ type: 'mark', ...place, number, wallMs, content });
+    const [answer] = (await this.told('marked', number)).slice(-1);
+    expect(answer).toMatchObject({ number, reason: '' });
+    return wallMs;
+  }
+
+  private rangesOf(partition: number) {
+    const stored = this.reports.flatMap((report) => (report.type === 'stored' ? report.ranges : []));
+    return stored.filter((range) => range.partition === partition);
+  }
+
+  /** Creates a full backup of the current state. There must be no concurrent writes. */
+  async backUp(): Promise<void> {
+    const { source } = this;
+    const partitions = [...source.logs.keys()];
+    source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
+    await source.report('archived', partitions.length);
+    source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: this.positions() });
+    const [finished] = await source.report('finished');
+    const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
+    const manifest = source.manifest(positions, finished?.files ?? []);
+    const content = Buffer.from(JSON.stringify(manifest));
+    expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+  }
+
+  async restored(
+    partition: number,
+    at?: number,
+    target = this.source.target,
+  ): Promise<Record<string, string>> {
+    const instant = at === undefined ? {} : { at };
+    const wanted = { store: '', backup: '', ...instant };
+    const store = await openPointInTime(target, wanted, this.source.folder, {
+      partitions: [partition],
+    });
+    try {
+      const restored = await store.partition(partition);
+      const state = [...restored.rows()].map(({ key, seq, value }) => [
+        textOf(key),
+        `${seq} ${textOf(value)}`,
+      ]);
+      restored.close();
+      return Object.fromEntries(state) as Record<string, string>;
+    } finally {
+      await store.close();
+    }
+  }
+
+  close(): void {
+    this.run.end();
+    this.source.close();
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Tests durability across power loss. The writer runs on a loop-mounted disk image, where unsynced data is
+ * still in the page cache and not in the image. The test pauses the writer, copies the image, and opens the
+ * copy. If mounting is not permitted, it copies the files instead, which only simulates a process crash.
+ */
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { expectAll, program, type Acks } from './crash-assertions.js';
+import { newFolder, removeFolder } from './temp-directory.js';
+
+const diskBytes = 96 * 1024 * 1024;
+const cuts = 4;
+const acksBetween = 150;
+
+function run(command: string, ...of: string[]): void {
+  execFileSync(command, of, { stdio: 'pipe' });
+}
+
+/** Creates an empty disk image with a journaling file system. */
+function makeDisk(image: string): void {
+  writeFileSync(image, '');
+  truncateSync(image, diskBytes);
+  run('mkfs.ext4', '-q', image);
+}
+
+/**
+ * Mounts the image with a 60-second journal commit interval, so that only explicit syncs commit the journal.
+ */
+function mount(image: string, folder: string): void {
+  mkdirSync(folder, { recursive: true });
+  run('mount', '-o', 'loop,commit=60', image, folder);
+}
+
+describe('power loss', () => {
+  let folder: string;
+  let writer: ChildProcess | null = null;
+  const mounted: string[] = [];
+  const inFolder = (name: string) => path.join(folder, name);
+  const attach = (name: string) => {
+    mount(inFolder(`${name}.img`), inFolder(name));
+    mounted.push(inFolder(name));
+  };
+  /**
+   * Creates and mounts a disk image. Returns false on failure: this requires root, and some containers forbid
+   * it.
+   */
+  const attachNew = (name: string) => {
+    try {
+      makeDisk(inFolder(`${name}.img`));
+      attach(name);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  beforeEach(() => {
+    folder = newFolder();
+  });
+  afterEach(async () => {
+    if (writer?.exitCode === null && writer.signalCode === null) {
+      writer.kill('SIGKILL');
+      await once(writer, 'exit');
+    }
+    for (const each of mounted.splice(0)) run('umount', each);
+    removeFolder(folder);
+  });
+
+  it('loses no acknowledged write', async () => {
+    const isDisk = attachNew('live');
+    const cut = (name: string) => {
+      if (isDisk) run('cp', '--sparse=always', inFolder('live.img'), inFolder(`${name}.img`));
+      else cpSync(inFolder('live'), inFolder(name), { recursive: true });
+    };
+    const child = spawn(process.execPath, [program, 'write', inFolder('live/data')], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    writer = child;
+    const acks: Acks = new Map();
+    const atCut: Acks[] = [];
+    let count = 0;
+    for await (const line of createInterface({ input: child.stdout })) {
+      const [word, partition, seq] = line.split(' ');
+      if (word !== 'ack') continue;
+      acks.set(Number(partition), Number(seq));
+      count += 1;
+      if (count % acksBetween !== 0) continue;
+      writeFileSync(inFolder(`live/unsynced-${atCut.length}`), 'to be lost');
+      child.kill('SIGSTOP');
+      cut(`cut-${atCut.length}`);
+      atCut.push(new Map(acks));
+      if (atCut.length === cuts) break;
+      child.kill('SIGCONT');
+    }
+    expect(atCut).toHaveLength(cuts);
+    for (const [index, known] of atCut.entries()) {
+      if (isDisk) {
+        attach(`cut-${index}`);
+        // The test is only meaningful if the copy lacks unsynced data.
+        const unsynced = inFolder(`cut-${index}/unsynced-${index}`);
+        expect(existsSync(unsynced) && statSync(unsynced).size > 0).toBe(false);
+      }
+      await expectAll(inFolder(`cut-${index}/data`), known);
+    }
+  }, 120_000);
+});

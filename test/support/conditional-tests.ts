@@ -1,0 +1,13 @@
+/** Variants of `it` and `describe` that skip tests when a required dependency is not installed. */
+import { describe, it } from '@jest/globals';
+import { isHere, type Need } from './optional-dependencies.js';
+
+/** Returns `it`, or a variant that reports the test as skipped if a required program is not installed. */
+export function itWith(...needs: Need[]): typeof it.skip {
+  return needs.every(isHere) ? it : it.skip;
+}
+
+/** Returns `describe`, or a variant that reports its tests as skipped if a required program is not installed. */
+export function describeWith(...needs: Need[]): typeof describe.skip {
+  return needs.every(isHere) ? describe : describe.skip;
+}

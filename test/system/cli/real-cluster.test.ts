@@ -1,0 +1,412 @@
+/** Tests the `kvorum` CLI against real worker processes. */
+import { spawnSync, type ChildProcess } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/client';
+import { packChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
+import { exportedRows } from '../client/exported-rows.js';
+import { eventually, ProcessCluster } from '../process/cluster.js';
+import { LoggedTable } from '../../integration/storage/log-archive-harness.js';
+import { kvorum, program, type Ended, type Surroundings } from './command.js';
+import { FakeKubernetes } from './fake-kubernetes.js';
+
+jest.setTimeout(240_000);
+
+const allBytes = Uint8Array.from({ length: 256 }, (_, index) => index);
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-command-'));
+let cluster: ProcessCluster;
+/** Client for setup and assertions. Spawning the CLI for those would be about a hundred times slower. */
+let store: Collection<string>;
+
+beforeAll(async () => {
+  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--no-restart']);
+  store = connect([0, 1, 2].map((index) => cluster.workerUrl(index)));
+});
+
+afterAll(async () => {
+  rmSync(folder, { recursive: true, force: true });
+  await cluster.stop();
+});
+
+function run(words: readonly string[], surroundings: Surroundings = {}): Promise<Ended> {
+  const environment = { KVORUM_URL: cluster.workerUrl(0), ...surroundings.environment };
+  return kvorum(words, { ...surroundings, environment });
+}
+
+async function codeOf(...words: string[]): Promise<number> {
+  return (await run(words)).code;
+}
+
+async function versionOf(key: string): Promise<string> {
+  return (await store.collection('', bytes).get(key))?.version ?? '';
+}
+
+/** Runs independent commands concurrently and returns their exit codes. */
+function codesOf(...lines: string[][]): Promise<number[]> {
+  return Promise.all(lines.map((words) => codeOf(...words)));
+}
+
+describe('kvorum', () => {
+  it('reports through its exit code whether a key exists and a precondition is met', async () => {
+    expect(await codesOf(['get', 'lock'], ['rm', 'lock'])).toEqual([1, 1]);
+    expect(await codeOf('put', 'lock', 'mine', '--if-absent')).toBe(0);
+    expect(await codeOf('put', 'lock', 'yours', '--if-absent')).toBe(1);
+    const version = await versionOf('lock');
+    expect(await codeOf('set', 'lock', 'still mine', '--if-match', version)).toBe(0);
+    const late = ['--if-match', version];
+    expect(await codesOf(['put', 'lock', 'late', ...late], ['rm', 'lock', ...late])).toEqual([1, 1]);
+    expect((await run(['get', 'lock'])).stdout.toString()).toBe('still mine');
+    expect(await codeOf('del', 'lock')).toBe(0);
+    expect(await store.get('lock')).toBeUndefined();
+  });
+
+  it('preserves values byte for byte from an argument, stdin and a file', async () => {
+    const file = path.join(folder, 'value');
+    writeFileSync(file, allBytes);
+    expect((await run(['put', 'blob', '-'], { input: allBytes })).code).toBe(0);
+    expect(new Uint8Array((await run(['get', 'blob'])).stdout)).toEqual(allBytes);
+    const large = Buffer.alloc(2 ** 20, 'kvorum');
+    expect((await run(['put', 'large'], { input: large })).code).toBe(0);
+    expect((await run(['get', 'large'])).stdout.equals(large)).toBe(true);
+    expect(await codeOf('put', 'blob', `@${file}`)).toBe(0);
+    const { stdout } = await run(['get', 'blob', '-o', 'json']);
+    const { valueBase64 } = JSON.parse(stdout.toString()) as { valueBase64: string };
+    expect(Buffer.from(valueBase64, 'base64').equals(allBytes)).toBe(true);
+    for (const value of ['-h', '--version']) {
+      expect(await codeOf('put', 'dashed', '--if-match', await versionOf('blob'), '--', value)).toBe(1);
+      expect(await codeOf('put', 'dashed', '--', value)).toBe(0);
+      expect((await store.get('dashed'))?.value).toBe(value);
+    }
+    expect(await codeOf('put', 'empty', '')).toBe(0);
+    expect(await run(['get', 'empty'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0), stderr: '' });
+  });
+
+  it('stores a content type that depends on the source of the value', async () => {
+    const typeOf = async (key: string) =>
+      (await fetch(`${cluster.workerUrl(1)}/v1/kv/${key}`)).headers.get('content-type');
+    await run(['put', 'typed', 'text']);
+    expect(await typeOf('typed')).toBe('text/plain; charset=utf-8');
+    await run(['put', 'typed', '-'], { input: 'bytes' });
+    expect(await typeOf('typed')).toBe('application/octet-stream');
+    await run(['put', 'typed', '{}', '--content-type', 'application/json']);
+    expect(await typeOf('typed')).toBe('application/json');
+  });
+
+  it('does not normalize keys with special characters', async () => {
+    const keys = ['.', '..', 'a/../b', 'a//b', '%2F', 'é', '{tag}:x', 'a b+c?d#e'];
+    const reach = async (key: string) => {
+      expect(await codeOf('put', key, `value of ${key}`)).toBe(0);
+      const { stdout } = await run(['get', key, '-o', 'json']);
+      return JSON.parse(stdout.toString()) as object;
+    };
+    const found = await Promise.all(keys.map(reach));
+    expect(found).toMatchObject(keys.map((key) => ({ key, value: `value of ${key}` })));
+  });
+
+  it('lists, increments and runs transactions, and exits with 1 if a condition fails', async () => {
+    const textOf = async (...words: string[]) => (await run(words)).stdout.toString();
+    for (const key of ['list/a', 'list/b/1', 'list/b/2']) await store.put(key, 'value');
+    const lists = await Promise.all([textOf('ls', 'list/'), textOf('ls', '-r', 'list/b')]);
+    expect(lists).toEqual(['list/a\nlist/b/\n', 'list/b/1\nlist/b/2\n']);
+    expect(await textOf('incr', 'number', '5')).toBe('5\n');
+    expect(await textOf('incr', 'number', '--', '-2')).toBe('3\n');
+    expect(await codeOf('incr', 'number', '--max', '3')).toBe(1);
+    const input = JSON.stringify({
+      if: [{ key: '{t}a', absent: true }],
+      do: [{ op: 'put', key: '{t}a', value: '' }],
+    });
+    expect((await run(['txn', '-'], { input })).code).toBe(0);
+    expect((await run(['txn', '-'], { input })).code).toBe(1);
+  });
+
+  it('rejects a truncated import file, and detects differences between a file and the cluster', async () => {
+    await store.put('file/text', 'été');
+    await store.collection('file/', bytes).put('bytes', allBytes);
+    const { stdout } = await run(['export', 'file/']);
+    const [first = ''] = stdout.toString().split('\n');
+    expect((await run(['verify', '-', '--live'], { input: stdout })).code).toBe(0);
+    await deleteKeys(store, { prefix: 'file/' });
+    const halves = ['', first, `${first}\n{"end":true,"rows":2}`, `${first}\nno row`];
+    const refused = await Promise.all(halves.map((input) => run(['import', '-'], { input })));
+    expect(refused.map(({ code }) => code)).toEqual([1, 1, 1, 1]);
+    expect(await run(['ls', 'file/'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0) });
+    expect((await run(['verify', '-', '--live'], { input: stdout })).code).toBe(1);
+    expect((await run(['import', '-'], { input: stdout })).code).toBe(0);
+    expect((await run(['verify', '-', '--live'], { input: stdout })).code).toBe(0);
+    expect((await store.collection('file/', bytes).get('bytes'))?.value).toEqual(allBytes);
+  });
+
+  it('runs a command under a lock and exits with its exit code', async () => {
+    const script = `test -n "$KVORUM_LOCK_TOKEN" && exit 7`;
+    expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
+    expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
+    const holding = codeOf('lock', 'job', '--ttl', '2s', '--', 'sleep', '60');
+    await eventually('it is held', () => store.get('job'));
+    expect(await codeOf('lock', 'job', '--timeout', '1s', '--', 'true')).toBe(1);
+    await store.delete('job');
+    expect(await holding).toBe(5);
+  });
+
+  it('runs a command for each job in a queue and retries failed jobs', async () => {
+    const jobs = ['a', 'b'];
+    for (const job of jobs)
+      expect((await run(['enqueue', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
+    const log = path.join(folder, 'jobs');
+    const script = `job=$(cat); echo "$job $KVORUM_KEY" >> ${log}; test $job != a || test $(grep -c ^a ${log}) = 2`;
+    const command = ['--', 'sh', '-c', script];
+    expect(await codeOf('consume', '{cli}/', '--until-empty', ...command)).toBe(0);
+    expect((await run(['ls', '{cli}/'])).stdout).toHaveLength(0);
+    const lines = readFileSync(log, 'utf8').trim().split('\n');
+    expect(lines.map((line) => line[0])).toEqual(['a', 'b', 'a']);
+    expect(await codeOf('enqueue', 'cli/', 'x')).toBe(2);
+    await run(['enqueue', '{cli}/', 'x']);
+    expect(await codeOf('consume', '{cli}/', '--', 'no-such-command')).toBe(2);
+    expect((await claim(store, '{cli}/'))?.attempt).toBe(1);
+  });
+
+  it('exits with 1 when jobs are dead-lettered, lists them and redrives them', async () => {
+    const key = (await run(['enqueue', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
+    const options = ['--until-empty', '--max-attempts', '2', '--retry-after', '100ms'];
+    const worked = await run([
+      'consume',
+      '{dlq}/',
+      ...options,
+      '--',
+      'sh',
+      '-c',
+      'echo $KVORUM_ATTEMPT; false',
+    ]);
+    expect([worked.code, worked.stdout.toString()]).toEqual([1, '1\n2\n']);
+    const listed = await run(['dead-letters', '{dlq}/', '-o', 'json']);
+    expect(JSON.parse(listed.stdout.toString())).toMatchObject({ originalKey: key, value: 'poison' });
+    const metrics = await Promise.all(
+      [0, 1, 2].map(async (at) => (await fetch(`${cluster.workerUrl(at)}/metrics`)).text()),
+    );
+    expect(metrics.join('')).toMatch(/^kvorum_jobs_dead_lettered_total(\{.*\})? 1$/m);
+    expect(await codesOf(['redrive', '{dlq}/'], ['redrive', '{dlq}/', '{dlq}/~dead/absent~1-1'])).toEqual([
+      0, 1,
+    ]);
+    expect((await store.get(key))?.value).toBe('poison');
+  });
+
+  it('syncs keys to a directory and runs a command after each change', async () => {
+    const kept = path.join(folder, 'kept');
+    const log = path.join(folder, 'changes');
+    await store.put('kept/a', '1');
+    await store.put('kept/../../outside', '1');
+    let child: ChildProcess | undefined;
+    const command = ['sh', '-c', `echo "$KVORUM_CHANGE $KVORUM_KEY" >> ${log}`];
+    const watching = run(['watch', 'kept/', '--sync-dir', kept, '--', ...command], {
+      started: (started) => (child = started),
+    });
+    const changes = (count: number) =>
+      eventually(`${count} changes`, () => {
+        const lines = readFileSync(log, 'utf8').trim().split('\n');
+        return Promise.resolve(lines.length === count ? lines : undefined);
+      });
+    await changes(1);
+    expect(readFileSync(path.join(kept, 'a'), 'utf8')).toBe('1');
+    await store.put('kept/b/c', '2');
+    await store.delete('kept/a');
+    expect(await changes(3)).toEqual(['synced ', 'put kept/b/c', 'delete kept/a']);
+    expect(readdirSync(kept, { recursive: true }).sort()).toEqual(['.kvorum-watch', 'b', 'b/c']);
+    child?.kill('SIGINT');
+    expect((await watching).code).toBe(130);
+    expect(await codeOf('watch', 'kept/', '--sync-dir', folder)).toBe(2);
+  });
+
+  it('deletes all keys with a prefix, but rejects an empty prefix', async () => {
+    for (const key of ['tmp/1', 'tmp/2', 'tm']) await store.put(key, 'x');
+    expect((await run(['rm', '-r', 'tmp/'])).stdout.toString()).toBe('2\n');
+    expect(await codesOf(['rm', '-r', 'tmp/'], ['rm', '-r', ''])).toEqual([1, 2]);
+    expect(await store.get('tm')).toBeDefined();
+  });
+
+  it('restores a compacted version from the log archive', async () => {
+    const logged = new LoggedTable(1e6);
+    try {
+      for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
+      const key = Buffer.from('session');
+      const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('x') } as const;
+      const changes = [key, expiryRecordKey(key)].map((each) => ({ ...change, key: each }));
+      logged.source.write(0, { kind: 'changes', value: packChanges(changes, new Uint8Array(0)) });
+      logged.source.apply(0);
+      logged.follow(0);
+      await logged.mark();
+      await logged.backUp();
+      const archive = ['--archive', logged.source.target.description];
+      const back = ['undo', 'archived', '--to', '5-1'];
+      expect(await codesOf(back, ['undo', 'archived', ...archive])).toEqual([1, 2]);
+      const { stdout } = await run(['history', 'archived', ...archive]);
+      expect(stdout.toString()).toMatch(/^5-2 .*5 bytes.*\n5-1 .*3 bytes.*\n$/);
+      expect(await codeOf(...back, ...archive)).toBe(0);
+      expect((await store.get('archived'))?.value).toBe('old');
+      expect(await codeOf('undo', 'archived', '--to', '5-2', ...archive)).toBe(0);
+      expect((await store.get('archived'))?.value).toBe('wrong');
+      const session = ['undo', 'session', '--to', '5-3', ...archive];
+      expect((await run(session)).stderr).toContain('--ttl');
+      expect(await store.get('session')).toBeUndefined();
+      expect(await codeOf(...session, '--ttl', '10m')).toBe(0);
+    } finally {
+      logged.close();
+    }
+  });
+
+  it('runs the examples in the CLI reference verbatim', () => {
+    const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/command_line.md'), 'utf8');
+    const blocks = [...page.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block);
+    const pasted = blocks.filter((block) => !/^(docker|kubectl)/.test(block));
+    expect(pasted.length).toBeGreaterThan(3);
+    mkdirSync(path.join(folder, 'notes'));
+    // Put `kvorum` on the PATH as `npm link` does. The examples use jq only to extract the version.
+    const links = path.join(folder, 'links');
+    mkdirSync(links);
+    const link = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`;
+    writeFileSync(path.join(links, 'kvorum'), link, { mode: 0o755 });
+    const surroundings = `
+      PATH="${links}:$PATH"
+      npx() { "$@"; }
+      jq() { sed 's/.*"version":"\\([^"]*\\)".*/\\1/'; }
+    `;
+    const outputs = pasted.map((block) => {
+      const env = { ...process.env, KVORUM_URL: cluster.workerUrl(0) };
+      const options = { cwd: folder, env, encoding: 'utf8' } as const;
+      const { status, stdout, stderr } = spawnSync('bash', ['-c', surroundings + block], options);
+      expect({ block, status, stderr }).toMatchObject({ block, status: 0 });
+      return stdout;
+    });
+    expect(outputs[0]).toContain('hello');
+    expect(outputs.join('\n')).toContain('notes/');
+  });
+
+  it('exits with 2 for invalid arguments and writes nothing', async () => {
+    const wrong = [
+      [],
+      ['get'],
+      ['fetch', 'key'],
+      ['get', 'key', 'more'],
+      ['get', ''],
+      ['get', 'key', '--timeout', 'soon'],
+      ['get', 'key', '-o', 'yaml'],
+      ['get', 'key', '--endpoint', 'ftp://store'],
+      ['put', 'refused'],
+      ['put', 'refused', `@${folder}/nothing-there`],
+      ['put', 'refused', '@/dev/zero'],
+      ['put', 'refused', 'not UTF-8: \ufffd'],
+      ['put', 'refused', 'value', '--content-type', 'a\nb'],
+      ['put', 'refused', 'value', '--if-absent', '--if-match', '1-1'],
+      ['put', 'refused', 'value', '--token', 'secret'],
+      ['put', 'refused', 'value', '--ttl', 'soon'],
+      // A TTL without a unit is ambiguous: the client uses seconds, and settings use milliseconds.
+      ['put', 'refused', 'value', '--ttl', '1800'],
+      ['incr', 'refused', 'much'],
+      ['txn', `${folder}/nothing-there`],
+      ['import', `${folder}/nothing-there`],
+      ['watch'],
+      ['lock', 'refused'],
+    ];
+    const refused = async (words: string[]) => {
+      const { code, stdout, stderr } = await run(words);
+      expect({ words, code, stdout: stdout.toString() }).toEqual({ words, code: 2, stdout: '' });
+      expect(stderr).not.toBe('');
+    };
+    await Promise.all(wrong.map(refused));
+    expect(await codeOf('get', 'refused')).toBe(1);
+  });
+
+  it('loads neither Kubernetes code nor the launcher for a plain get', async () => {
+    const environment = { NODE_V8_COVERAGE: path.join(folder, 'loaded') };
+    await run(['put', 'key', 'value']);
+    expect((await run(['get', 'key'], { environment })).code).toBe(0);
+    const loaded = loadedFiles(environment.NODE_V8_COVERAGE);
+    expect(loaded.filter((url) => url.endsWith('/cli/commands/keys.js')).length).toBe(1);
+    const packages = loaded.flatMap((url) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ?? []);
+    expect(new Set(packages)).toEqual(new Set(['commander']));
+    expect(loaded.filter((url) => url.includes('/cli/local/'))).toEqual([]);
+  });
+
+  it('imports a file and watches through Kubernetes while pods are deleted', async () => {
+    const portOf = (ordinal: number) => Number(new URL(cluster.workerUrl(ordinal)).port);
+    const kubernetes = await FakeKubernetes.start(portOf);
+    const environment = { KUBECONFIG: kubernetes.kubeconfig };
+    const rows = 10_000;
+    const file = path.join(folder, 'rows');
+    writeFileSync(file, exportedRows(rows));
+    // Delete the pod that is sending the 4th response chunk, then the 8th, the 16th and so on.
+    let parts = 0;
+    let next = 4;
+    kubernetes.forwarding.isCut = (pod) => {
+      parts += 1;
+      if (parts < next) return false;
+      next *= 2;
+      kubernetes.deletePod(pod);
+      setTimeout(() => kubernetes.replacePod(pod), 200);
+      return true;
+    };
+    let text = '';
+    let child: ChildProcess | undefined;
+    const watching = kvorum(['--kube', 'watch', 'rows/', '--initial', '-o', 'json'], {
+      environment,
+      started(started) {
+        child = started;
+        started.stdout?.on('data', (chunk: Buffer) => (text += chunk.toString()));
+      },
+    });
+    const lines = (count: number) =>
+      eventually(`${count} changes`, () => {
+        const found = text.split('\n').slice(0, -1);
+        return Promise.resolve(found.length >= count ? found : undefined);
+      });
+    try {
+      expect(await lines(1)).toEqual(['{"type":"synced"}']);
+      const { code, stderr } = await kvorum(['--kube', 'import', file], { environment });
+      expect({ code, stderr }).toMatchObject({ code: 0 });
+      const [, ...changes] = await lines(1 + rows);
+      const keys = changes.map((line) => (JSON.parse(line) as { key: string }).key);
+      expect([keys.length, new Set(keys).size]).toEqual([rows, rows]);
+      expect(next).toBeGreaterThan(16);
+    } finally {
+      child?.kill('SIGINT');
+      expect((await watching).code).toBe(130);
+      await kubernetes.stop();
+    }
+  });
+
+  it('reports the impact of a worker failure and suggests the next command', async () => {
+    interface Told {
+      workers: { id: string }[];
+      findings: { next: string }[];
+    }
+    const told = async (...words: string[]) => {
+      const { code, stdout } = await run([...words, '-o', 'json']);
+      return { code, ...(JSON.parse(stdout.toString()) as Told) };
+    };
+    expect(await told('status', '--controller', cluster.controller)).toMatchObject({
+      code: 0,
+      workers: [{ id: 'worker-1' }, { id: 'worker-2' }, { id: 'worker-3' }],
+      findings: [],
+    });
+    expect(await told('explain', 'key')).toMatchObject({ code: 0, findings: [] });
+    process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
+    const log = [{ next: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
+    await eventually('the loss is told', async () => {
+      const [status, explained] = await Promise.all([told('status'), told('explain', 'key')]);
+      return status.findings.length > 0 && explained.findings.length > 0 ? true : undefined;
+    });
+    expect(await told('status')).toMatchObject({ code: 0, findings: log });
+    expect(await told('explain', 'key')).toMatchObject({ code: 0, findings: log });
+    process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
+    await eventually('keys cannot be used', async () => ((await codeOf('status')) === 1 ? true : undefined));
+    expect(await codeOf('explain', 'key')).toBe(1);
+    expect(await codeOf('get', 'key', '--timeout', '1s')).toBe(3);
+  });
+});
+
+function loadedFiles(coverage: string): string[] {
+  const [file = ''] = readdirSync(coverage);
+  const report = JSON.parse(readFileSync(path.join(coverage, file), 'utf8')) as { result: { url: string }[] };
+  return report.result.map(({ url }) => url);
+}

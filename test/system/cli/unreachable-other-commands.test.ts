@@ -1,0 +1,158 @@
+/** Extends the exit code checks of `unreachable.test.ts` to all other commands that contact a cluster. */
+import { fork, spawnSync } from 'node:child_process';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { enqueue, connect } from '@kvorum/client';
+import { MemoryStore } from '@kvorum/client/testing';
+import { hostileServer, manners } from '../client/hostile-server.js';
+import { answering } from './stub-server.js';
+import type { Commands } from './command-batch.js';
+
+jest.setTimeout(240_000);
+
+const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-out-of-reach-'));
+const rows = path.join(folder, 'rows.ndjson');
+const transaction = path.join(folder, 'transaction.json');
+const backups = path.join(folder, 'backups');
+const closers: (() => void)[] = [];
+
+type Place = 'nobody' | 'unauthorized' | 'malformed' | 'no quorum' | 'no store' | 'breaks off';
+
+interface Asking {
+  words: string[];
+  /**
+   * The exit code if no complete response arrives. Some writing commands probe the cluster first, and exit
+   * with 3.
+   */
+  unsure: 3 | 5;
+  /** Failures after which the command keeps running, as documented in the CLI reference. */
+  goesOn?: Place[];
+}
+
+const away: Place[] = ['nobody', 'no quorum', 'breaks off'];
+const commands: Asking[] = [
+  { words: ['get', 'key', '--at-version', '1-1'], unsure: 3 },
+  { words: ['rm', '-r', 'prefix'], unsure: 5 },
+  { words: ['ls'], unsure: 3 },
+  { words: ['export'], unsure: 3 },
+  { words: ['import', rows], unsure: 3 },
+  { words: ['verify', rows, '--live'], unsure: 3 },
+  { words: ['history', 'key'], unsure: 3 },
+  { words: ['undo', 'key'], unsure: 3 },
+  { words: ['incr', 'key'], unsure: 5 },
+  { words: ['txn', transaction], unsure: 5 },
+  { words: ['lock', 'key', '--', 'false'], unsure: 5 },
+  { words: ['enqueue', '{queue}/', 'job'], unsure: 5 },
+  { words: ['consume', '{queue}/', '--until-empty', '--', 'false'], unsure: 5 },
+  { words: ['consume', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
+  { words: ['dead-letters', '{queue}/'], unsure: 3 },
+  { words: ['redrive', '{queue}/'], unsure: 3 },
+  { words: ['watch', 'prefix'], unsure: 3, goesOn: away },
+  { words: ['whoami'], unsure: 3 },
+  { words: ['ui', '--no-open'], unsure: 3, goesOn: ['unauthorized'] },
+  { words: ['backup'], unsure: 3 },
+  { words: ['restore', '', '--from', backups], unsure: 3 },
+];
+
+/** The URL and expected exit code for each kind of failure. */
+const places = new Map<Place, { url: string; ending: number | 'unsure' }>();
+
+beforeAll(async () => {
+  writeFileSync(rows, '{"key":"a","value":"1"}\n{"end":true,"rows":1}\n');
+  writeFileSync(transaction, '{"do":[{"op":"put","key":"{a}","value":"1"}]}');
+  const archive = new URL('../../../../test/fixtures/backup-0.2.0.tar.gz', import.meta.url).pathname;
+  mkdirSync(backups);
+  expect(spawnSync('tar', ['xzf', archive, '-C', backups]).status).toBe(0);
+  const nobody = await hostileServer(() => undefined);
+  nobody.close();
+  const breaking = await hostileServer(manners['ends within the body']);
+  closers.push(breaking.close);
+  const answer = async (status: number, code: string) => {
+    const { url, close } = await answering(status, code);
+    closers.push(close);
+    return url;
+  };
+  places.set('nobody', { url: nobody.url, ending: 3 });
+  places.set('unauthorized', { url: await answer(401, 'unauthorized'), ending: 4 });
+  places.set('malformed', { url: await answer(400, 'malformed-key'), ending: 2 });
+  places.set('no quorum', { url: await answer(503, 'no-quorum'), ending: 3 });
+  places.set('no store', { url: await answer(200, ''), ending: 'unsure' });
+  places.set('breaks off', { url: breaking.url, ending: 'unsure' });
+});
+
+afterAll(() => {
+  for (const close of closers) close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+it('every command exits with the code for its failure and prints nothing to stdout', async () => {
+  const runs = commands.flatMap(({ words, unsure, goesOn = [] }) =>
+    [...places].flatMap(([place, { url, ending }]) => {
+      if (goesOn.includes(place)) return [];
+      const store = [words[0] === 'backup' ? '--controller' : '--endpoint', url, '--timeout', '1s'];
+      const [name = '', ...rest] = words;
+      const expected = `${words.join(' ')}, ${place}: ${ending === 'unsure' ? unsure : ending}`;
+      return [{ expected, line: [name, ...store, ...rest], about: `${words.join(' ')}, ${place}` }];
+    }),
+  );
+  const { codes, stdout } = await codesOf(runs.map(({ line }) => line));
+  expect(runs.map(({ about }, index) => `${about}: ${codes[index]}`)).toEqual(
+    runs.map(({ expected }) => expected),
+  );
+  expect(stdout).toBe('');
+});
+
+it('`consume --until-empty` exits with 5 if the cluster becomes unavailable after a job', async () => {
+  const store = new MemoryStore();
+  await enqueue(connect('http://store', { fetch: store.fetch }), '{queue}/', 'job');
+  let isDone = false;
+  const server = createServer((request, response) => {
+    const { method = '', url = '', headers } = request;
+    void buffer(request).then(async (body) => {
+      if (isDone) return response.writeHead(503).end();
+      const init = {
+        method,
+        headers: headers as Record<string, string>,
+        body,
+        signal: new AbortController().signal,
+      };
+      const reply = await store.fetch(`http://store${url}`, {
+        ...init,
+        redirect: 'manual',
+        cache: 'no-store',
+      });
+      isDone = method === 'DELETE';
+      response.writeHead(reply.status, { ETag: reply.headers.get('etag') ?? '' });
+      return response.end(new Uint8Array(await reply.arrayBuffer()));
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closers.push(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const line = ['consume', '{queue}/', '--until-empty', '--endpoint', url, '--timeout', '1s', '--', 'true'];
+  expect((await codesOf([line])).codes).toEqual([5]);
+  expect(isDone).toBe(true);
+});
+
+/** Runs all commands in one child process and returns their exit codes. */
+function codesOf(lines: Commands): Promise<{ codes: number[]; stdout: string }> {
+  const child = fork(path.join(import.meta.dirname, 'command-batch.js'), [], {
+    stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
+    env: { ...process.env, KVORUM_URL: '', KVORUM_TOKEN: '' },
+  });
+  closers.push(() => child.kill());
+  let stdout = '';
+  let codes: number[] = [];
+  child.stdout?.setEncoding('utf8').on('data', (chunk: string) => (stdout += chunk));
+  child.once('message', (told) => (codes = told as number[]));
+  child.send(lines);
+  return new Promise((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', () => resolve({ codes, stdout }));
+  });
+}

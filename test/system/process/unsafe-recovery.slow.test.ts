@@ -1,0 +1,76 @@
+/**
+ * Tests unsafe recovery after every disk is restored from a snapshot taken at a different time. Each disk
+ * lacks writes that its peers saw it acknowledge, so the cluster cannot determine what is missing. An
+ * administrator confirms the data loss with the token from the status.
+ */
+import { rmSync } from 'node:fs';
+import { afterEach, expect, it, jest } from '@jest/globals';
+import { sleep, type ClusterState } from './cluster.js';
+import { LoneProcesses } from './manual-cluster.js';
+
+jest.setTimeout(400_000);
+let cluster: LoneProcesses | null = null;
+
+afterEach(async () => {
+  await cluster?.stop();
+  cluster = null;
+});
+
+type Told = ClusterState & { unconfirmedDataLoss: { token: string; partitions: number[] } | null };
+
+const workers = [1, 2, 3];
+const notedMs = 5_000;
+const isWhole = ({ partitions }: ClusterState) =>
+  partitions.total > 0 && partitions.fullyReplicated === partitions.total;
+const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`);
+
+async function fill(running: LoneProcesses, value: string): Promise<void> {
+  for (const key of keys) expect([200, 201]).toContain((await running.request(1, key, value))[0]);
+}
+
+it.each(['gone too', 'still there'])(
+  'recovers after the data loss is confirmed, when the persisted ring is %s',
+  async (document) => {
+    const running = await LoneProcesses.create(workers.length);
+    cluster = running;
+    running.startController();
+    for (const number of workers) running.startWorker(number);
+    await running.until('whole', isWhole);
+    await fill(running, '0');
+    for (const number of workers) {
+      // Peer acknowledgments are persisted with a short delay.
+      await sleep(number === 3 ? notedMs : 500);
+      running.snapshot(`worker-${number}`, `snapshot-${number}`);
+      await fill(running, String(number));
+    }
+    if (document === 'still there') {
+      // Each ring change records the progress of the local stores, which lets the controller detect stale
+      // disks.
+      await sleep(notedMs);
+      await running.kill('worker-3');
+      running.startWorker(3);
+      await sleep(notedMs);
+      await running.until('whole', isWhole);
+    }
+    for (const name of ['controller', ...workers.map((number) => `worker-${number}`)])
+      await running.kill(name);
+    for (const number of workers) running.restore(`snapshot-${number}`, `worker-${number}`);
+    if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
+    running.startController();
+    for (const number of workers) running.startWorker(number);
+    const offered = (state: ClusterState) => (state as Told).unconfirmedDataLoss;
+    await running.until('the loss is told', (state) => offered(state) !== null);
+    // Partitions are added to the report one at a time, as their failovers fail.
+    await sleep(12_000);
+    const { token, partitions } = offered(await running.status()) ?? { token: '', partitions: [] };
+    expect(partitions.length).toBeGreaterThan(0);
+    await running.kill('controller');
+    running.startController('--accept-data-loss', token);
+    await running.until('whole again', isWhole);
+    for (const key of keys) {
+      const [status, value] = await running.request(2, key);
+      expect([status, ['0', '1', '2'].includes(value)]).toEqual([200, true]);
+    }
+    await fill(running, 'after the loss');
+  },
+);

@@ -1,0 +1,198 @@
+/**
+ * Tests how a controller validates a local store before allowing it to vote. The simulation covers this
+ * poorly, because there peers also validate the store and usually have the same information.
+ */
+import { beforeEach, describe, expect, it } from '@jest/globals';
+import type { ControlEffect } from '../../../core/control/control-event.js';
+import { LocalStoreRegistry } from '../../../core/control/workers/local-store-registry.js';
+import {
+  recordWorkerIdentity,
+  WorkerDirectory,
+  type WorkerRecord,
+} from '../../../core/control/workers/worker-directory.js';
+import { assert } from '../../../core/assert.js';
+import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
+import {
+  parseRingMetadata,
+  type KnownLocalStore,
+  type RingMetadata,
+} from '../../../core/ring/ring-metadata.js';
+import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
+import { Scene } from './planner-fixture.js';
+
+type StoreReport = WorkerReportOf<'store'>;
+
+const storeId = 'sc';
+/** Three boots, which started at positions 0, 10 and 20. */
+const runs = [1, 2, 3].map((bootCount) => ({
+  bootCount,
+  runId: `run-${bootCount}`,
+  startPosition: 10 * (bootCount - 1),
+}));
+
+let effects: ControlEffect[];
+let workers: WorkerDirectory;
+let register: LocalStoreRegistry;
+let record: RingRecord;
+
+beforeEach(() => {
+  effects = [];
+  workers = new WorkerDirectory();
+  register = new LocalStoreRegistry('controller', 'here', workers, (effect) => effects.push(effect));
+  ({ record } = new Scene().view());
+});
+
+/** Builds the report that the local store sends in boot `bootCount`, listing all boots up to that one. */
+function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreReport {
+  const listed = runs.slice(0, bootCount);
+  const run = { bootCount, runId: `run-${bootCount}` };
+  const state = {
+    home: '',
+    position: 25,
+    runs: listed,
+    votes: false,
+    distrustReason: '',
+    hasDiskPressure: false,
+  };
+  return { type: 'store', storeId, ...run, ...state, quarantined: [], ...change };
+}
+
+function hear(report: StoreReport, at: number): WorkerRecord {
+  const facts = workers.ensure('c', 0);
+  assert(facts !== undefined, 'there is room for a worker');
+  recordWorkerIdentity(facts, report.storeId, report.bootCount);
+  register.recordReport(facts, report, at);
+  return facts;
+}
+
+function notesOf(...stores: Partial<KnownLocalStore>[]): RingMetadata {
+  const usual = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
+  return {
+    life: 'life',
+    epochsAbove: 0,
+    homes: ['here'],
+    stores: stores.map((store) => ({ ...usual, ...store })),
+  };
+}
+
+/** Returns the verdicts sent to the worker: '' if it may vote, otherwise the reason why not. */
+function answers(readAt: number): string[] {
+  effects.length = 0;
+  register.compare(record, readAt);
+  return effects.flatMap((effect) =>
+    effect.type === 'send' && effect.request.type === 'compared' ? [effect.request.distrustReason] : [],
+  );
+}
+
+describe('a newly opened local store', () => {
+  it('is validated only after the ring is reread, as another controller may have updated it', () => {
+    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
+    hear(reportOf(2), 100);
+    expect(answers(99)).toEqual([]);
+    register.inherit(notesOf({}));
+    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+  });
+
+  it('does not update the recorded metadata before it is validated', () => {
+    register.inherit(notesOf({}));
+    hear(reportOf(2), 100);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
+    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+    hear(reportOf(3), 200);
+    expect(answers(200)).toEqual(['']);
+  });
+
+  it.each([
+    ['at the last known position (valid)', 20, ''],
+    ['below the last known position (stale)', 21, 'lacks what it had written'],
+  ])('is checked for a boot that starts %s', (_what, position, distrustReason) => {
+    register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
+    hear(reportOf(3), 100);
+    expect(answers(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
+  });
+
+  it('is validated against the latest metadata from any version of the ring', () => {
+    register.inherit(notesOf({}));
+    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
+    hear(reportOf(2), 100);
+    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+  });
+
+  it('may not vote if it comes from a clone or an earlier incarnation of the cluster', () => {
+    register.inherit(notesOf());
+    hear(reportOf(3, { home: 'elsewhere' }), 100);
+    expect(answers(100)).toEqual([expect.stringContaining('copy')]);
+    const facts = hear(reportOf(3, { storeId: 'stranger' }), 200);
+    facts.ringVersion = record.version + 1;
+    expect(answers(200)).toEqual([]);
+  });
+});
+
+it('tells all workers to trust the local store that survives an accepted data loss', () => {
+  const facts = hear(reportOf(3, { votes: true }), 100);
+  facts.distrustReason = 'it is an older image';
+  const scene = new Scene();
+  const other = workers.ensure('a', 0);
+  assert(other !== undefined, 'there is room for a worker');
+  other.store = { report: reportOf(1, { storeId: 'sa' }), lastSeenAt: 100 };
+  Object.assign(scene.partition, { epoch: 0, voters: [{ id: 'c', storeId }] });
+  register.compare(scene.view().record, 0);
+  const told = effects.flatMap((effect) =>
+    effect.type === 'send' && effect.request.type === 'believe' ? [effect.worker] : [],
+  );
+  expect(told.sort()).toEqual(['a', 'c']);
+  expect(facts.distrustReason).toBe('');
+});
+
+describe('the recorded local store metadata', () => {
+  it('keeps the latest four local stores of each worker', () => {
+    const stores = ['1', '2', '3', '4', '5'].map((id) => ({ storeId: id }));
+    register.inherit(notesOf({ id: 'a' }, ...stores));
+    expect(register.buildMetadata(record).stores.map((store) => store.storeId)).toEqual([
+      storeId,
+      '2',
+      '3',
+      '4',
+      '5',
+    ]);
+  });
+
+  it('is saved at most once a minute, and only after a change', () => {
+    register.inherit(notesOf({}));
+    register.saved(0);
+    expect(register.isDue(60_000)).toBe(false);
+    hear(reportOf(3, { votes: true, position: 30 }), 100);
+    expect([59_999, 60_000].map((now) => register.isDue(now))).toEqual([false, true]);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
+    // An older report that arrives out of order.
+    hear(reportOf(3, { votes: true, position: 29 }), 101);
+    expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
+  });
+
+  it('keeps a reported vote eligibility when an older report arrives late', () => {
+    hear(reportOf(3, { votes: true }), 100);
+    expect(hear(reportOf(3), 101).store?.report.votes).toBe(true);
+  });
+
+  it('permanently records the partitions and epochs of accepted data loss, across controllers', () => {
+    expect(register.buildMetadata(record).losses).toBeUndefined();
+    const changed = (change: Partial<PartitionRecord>): RingRecord => ({
+      ...record,
+      partitions: record.partitions.map((partition) => ({ ...partition, ...change })),
+    });
+    const primary = { id: 'a', storeId: 'code', bootCount: 0 };
+    register.buildMetadata(changed({ epoch: 0, attempt: 7, primary }));
+    register.buildMetadata(changed({ epoch: 0, attempt: 8, primary }));
+    const notes = parseRingMetadata(JSON.parse(JSON.stringify(register.buildMetadata(record))));
+    const losses = [{ partition: 0, code: 'code', epoch: 7 }];
+    expect(notes?.losses).toEqual(losses);
+    const next = new LocalStoreRegistry('next', 'here', workers, (effect) => effects.push(effect));
+    next.inherit(notes);
+    expect([next.hasLoss, next.buildMetadata(record).losses]).toEqual([true, losses]);
+    register = next;
+    hear(reportOf(3), 100);
+    register.compare(record, 100);
+    expect(effects).toMatchObject([{ request: { type: 'compared', distrustReason: '', losses } }]);
+  });
+});

@@ -1,0 +1,193 @@
+/** Builds planner input (`ObservedState`) from a compact description. */
+import {
+  emptyPartitionCounts,
+  type ClusterStatus,
+  type WorkerStatus,
+} from '../../../core/control/status/cluster-status.js';
+import type { BackupSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
+import type {
+  Condition,
+  Pod,
+  StatefulSet,
+  VolumeClaim,
+} from '../../../operator/kubernetes/api/api-objects.js';
+import {
+  markedNotReadyReason,
+  type ObservedState,
+} from '../../../operator/kubernetes/objects/observed-state.js';
+import { clusterOf } from '../../support/cluster-builder.js';
+
+export const wallMs = Date.parse('2026-01-01T01:00:00Z');
+
+export interface WorkerSketch {
+  state?: WorkerStatus['state'];
+  primaries?: number;
+  /** Whether the ring assigns replicas to this worker. */
+  holds?: boolean;
+  pod?: 'ready' | 'unready' | 'withdrawn' | 'terminating' | 'none' | 'broken';
+  outdated?: boolean;
+  node?: string;
+  ip?: string;
+}
+
+export interface Sketch {
+  spec?: object;
+  workers: WorkerSketch[];
+  /** Replica count of the StatefulSet, or null if there is no StatefulSet. */
+  replicas?: number | null;
+  mark?: string;
+  underReplicated?: number;
+  /** Replication factor, if it is below three. */
+  copies?: number;
+  /** How many of the under-replicated partitions are settling after a planned change. */
+  settling?: number;
+  settled?: boolean;
+  noRing?: boolean;
+  restoreFailure?: ClusterStatus['restoreFailure'];
+  rejectedConfiguration?: ClusterStatus['rejectedConfiguration'];
+  zones?: Record<string, string>;
+  claims?: VolumeClaim[];
+  claimServers?: StatefulSet[];
+  backup?: BackupSnapshot;
+}
+
+const noBackup: BackupSnapshot = {
+  state: 'none',
+  message: 'Backups are disabled',
+  lastSuccessAtMs: 0,
+  lastSuccessBytes: 0,
+  recoveryWindow: null,
+};
+
+export function observed(sketch: Sketch): ObservedState {
+  const { workers, underReplicated = 0, settling = 0, settled = true, noRing = false } = sketch;
+  const replicas = sketch.replicas === undefined ? workers.length : sketch.replicas;
+  const total = 8;
+  return {
+    cluster: clusterOf(sketch.spec ?? { workers: workers.length }),
+    isSuspended: false,
+    retainedFields: [],
+    statefulSet: replicas === null ? null : statefulSet(replicas, sketch.mark),
+    pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
+    claims: sketch.claims ?? [],
+    pvcServers: sketch.claimServers ?? [],
+    backup: sketch.backup ?? noBackup,
+    certificateProblem: '',
+    zones: sketch.zones === undefined ? null : new Map(Object.entries(sketch.zones)),
+    controller: {
+      ring: noRing ? null : ringOfHolders(workers, sketch.copies),
+      isRingAbsent: noRing,
+      settled,
+      haltReason: '',
+      status: {
+        ringVersion: 7,
+        epochCounter: 7,
+        partitionCount: total,
+        replicationFactor: 3,
+        phase: 'ready',
+        message: '',
+        restoreFailure: sketch.restoreFailure,
+        rejectedConfiguration: sketch.rejectedConfiguration,
+        waitingFor: 'something',
+        workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
+        partitions: noRing
+          ? emptyPartitionCounts
+          : {
+              ...emptyPartitionCounts,
+              total,
+              fullyReplicated: total - underReplicated,
+              lowReplicationFactor: sketch.copies === undefined ? 0 : total,
+              underReplicated,
+              settling,
+            },
+        unconfirmedDataLoss: null,
+        minRollbackVersion: null,
+      },
+    },
+    keyProblem: '',
+    wallMs,
+  };
+}
+
+function statefulSet(replicas: number, mark: string | undefined): StatefulSet {
+  return {
+    metadata: {
+      name: 'kv-worker',
+      uid: 'set',
+      resourceVersion: '50',
+      generation: 3,
+      ...(mark === undefined ? {} : { annotations: { 'kvorum.dev/restarting': mark } }),
+    },
+    spec: { replicas },
+    status: { observedGeneration: 3, updateRevision: 'new' },
+  };
+}
+
+function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerSketch, ordinal: number): Pod[] {
+  if (pod === 'none') return [];
+  const waiting = { reason: 'CrashLoopBackOff', message: 'back-off' };
+  return [
+    {
+      metadata: {
+        name: `kv-worker-${ordinal}`,
+        uid: `pod-${ordinal}`,
+        resourceVersion: `${100 + ordinal}`,
+        creationTimestamp: '2026-01-01T00:59:00Z',
+        labels: { 'controller-revision-hash': outdated ? 'old' : 'new' },
+        ...(pod === 'terminating' ? { deletionTimestamp: '2026-01-01T00:00:30Z' } : {}),
+      },
+      spec: node === undefined ? {} : { nodeName: node },
+      status: {
+        ...(ip === undefined ? {} : { podIP: ip }),
+        conditions: [{ type: 'PodScheduled', status: 'True' }, readiness(pod)],
+        ...(pod === 'broken' ? { containerStatuses: [{ name: 'worker', state: { waiting } }] } : {}),
+      },
+    },
+  ];
+}
+
+function readiness(pod: WorkerSketch['pod']): Condition {
+  if (pod === 'withdrawn') return { type: 'Ready', status: 'False', reason: markedNotReadyReason };
+  return { type: 'Ready', status: pod === 'ready' ? 'True' : 'False' };
+}
+
+function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: number): WorkerStatus {
+  return {
+    id: `kv-worker-${ordinal}`,
+    url: '',
+    state,
+    zone: '',
+    storeId: '',
+    bootCount: 1,
+    ringVersion: 7,
+    primaries,
+    replicas: 3,
+    learners: 0,
+    diskFull: false,
+    quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+  };
+}
+
+/** Builds a ring with one partition for each worker that has replicas. */
+function ringOfHolders(workers: readonly WorkerSketch[], replicationFactor = 3): RingRecord {
+  const ids = workers.flatMap(({ holds = true }, ordinal) => (holds ? [`kv-worker-${ordinal}`] : []));
+  return {
+    formatVersion: 2,
+    clusterId: 'default/kv',
+    version: 7,
+    epochCounter: 7,
+    partitionCount: ids.length,
+    replicationFactor,
+    members: {
+      'kv-worker-0': { host: '10.0.0.9', peerPort: 7_400, clientPort: 8_080, zone: 'known', state: 'active' },
+    },
+    partitions: ids.map((id) => ({
+      epoch: 1,
+      attempt: 1,
+      primary: { id, storeId: 's', bootCount: 1 },
+      voters: [{ id, storeId: 's' }],
+      learners: [],
+    })),
+  };
+}

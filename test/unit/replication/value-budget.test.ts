@@ -1,0 +1,12 @@
+import { expect, it } from '@jest/globals';
+import { ValueBudget } from '../../../node/replica/value-budget.js';
+
+it('shares the budget between partitions, except for those that are stalled', () => {
+  let now = 0;
+  const budget = new ValueBudget({ now: () => now }, (run) => run());
+  const isAdmitted = (partition: number) =>
+    budget.reserve(partition, 16 * 1024 * 1024, () => undefined) !== null;
+  expect([0, 0, 1].map(isAdmitted)).toEqual([true, false, false]);
+  now = 10_000;
+  expect([0, 1, 2].map(isAdmitted)).toEqual([false, true, false]);
+});
