@@ -31,7 +31,8 @@ import {
   retentionPolicy,
   scheduledBackupName,
   buildBackupStatus,
-  obsoleteBackupObjects,
+  excessFailedBackups,
+  expiredBackupObjects,
 } from './plan-backups.js';
 import type { TestRestoreReconciler } from './test-restore-reconciler.js';
 
@@ -93,6 +94,8 @@ export class BackupReconciler {
     stats.setSchedule(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
     stats.hasTarget = target() !== null;
     this.applyRetention(schedules, own, runner);
+    // Stop at the first failed request: the next reconciliation continues.
+    for (const { name } of excessFailedBackups(own)) if (!(await this.remove(name))) break;
     await this.options.tests?.reconcileOnce(schedules, own);
   }
 
@@ -205,13 +208,15 @@ export class BackupReconciler {
         this.retryAt = timers.now() + retryMs;
         warn('cannot list the backups', { reason });
       }
-      for (const { name } of obsoleteBackupObjects(own, expired)) void this.remove(name);
+      for (const { name } of expiredBackupObjects(own, expired)) void this.remove(name);
     });
   }
 
-  private async remove(name: string): Promise<void> {
+  /** Deletes a KvorumBackup object. Returns false if the request failed. */
+  private async remove(name: string): Promise<boolean> {
     const { transport, namespace } = this.options;
-    await transport.request({ method: 'DELETE', path: objectPath('kvorumbackups', namespace, name) });
+    const path = objectPath('kvorumbackups', namespace, name);
+    return (await transport.request({ method: 'DELETE', path })).type === 'done';
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */

@@ -84,20 +84,25 @@ export function mostFrequentSchedule(
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 
-/** Returns the scheduled KvorumBackup objects to delete: those whose backup has expired, and old failures. */
-export function obsoleteBackupObjects(
+/** Returns the scheduled KvorumBackup objects whose backup is among the `expired` IDs. */
+export function expiredBackupObjects(
   backups: readonly KvorumBackup[],
   expired: readonly string[],
 ): KvorumBackup[] {
-  const own = backups.filter((backup) => backup.schedule !== '' && isBackupFinished(backup));
-  const gone = own.filter(({ status }) => expired.includes(status.id ?? ''));
-  const failed = own.filter(({ status }) => status.phase === 'Failed');
+  return backups.filter(
+    (backup) =>
+      backup.schedule !== '' && isBackupFinished(backup) && expired.includes(backup.status.id ?? ''),
+  );
+}
+
+/** Returns the failed KvorumBackup objects of each schedule, except for the latest `maxFailedBackups`. */
+export function excessFailedBackups(backups: readonly KvorumBackup[]): KvorumBackup[] {
+  const failed = backups.filter(({ schedule, status }) => schedule !== '' && status.phase === 'Failed');
   failed.sort((a, b) => b.createdAtMs - a.createdAtMs);
   const schedules = [...new Set(failed.map(({ schedule }) => schedule))];
-  const oldFailures = schedules.flatMap((name) =>
+  return schedules.flatMap((name) =>
     failed.filter(({ schedule }) => schedule === name).slice(maxFailedBackups),
   );
-  return [...gone, ...oldFailures];
 }
 
 const formatTime = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));

@@ -286,6 +286,23 @@ describe('KvorumBackupSchedule', () => {
     expect(names().sort()).toEqual(['hourly-2', 'hourly-3', 'hourly-4', 'hourly-5', 'hourly-6', 'monthly-1']);
   });
 
+  it.each([
+    ['backups fail', place],
+    ['there is no target', null],
+  ])('deletes old failures without a success or an operator failover when %s', async (_case, configured) => {
+    target = configured;
+    create('KvorumBackupSchedule', 'hourly', { schedule: '0 * * * *' });
+    startKeeper();
+    for (let hour = 1; hour <= 7; hour += 1) {
+      const name = `hourly-202601010${hour}00`;
+      await reached(() => statusOf(name)?.phase !== undefined, 2 * hourMs);
+      if (target !== null) backups.end('Failed', 'AccessDenied');
+      await reached(() => statusOf(name)?.phase === 'Failed');
+    }
+    await time.run(10_000);
+    expect(names().sort()).toEqual([3, 4, 5, 6, 7].map((hour) => `hourly-202601010${hour}00`));
+  });
+
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';

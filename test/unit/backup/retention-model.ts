@@ -153,7 +153,7 @@ export class ModelCluster {
       return { schedule: owner ?? '', keepUntilMs, status: { id } };
     });
     const keep = retentionPolicy(
-      schedules.map(({ name, keep }) => ({ name, retention: keep })),
+      schedules.map(({ name, keep: retention }) => ({ name, retention })),
       objects,
       wallMs,
     );
