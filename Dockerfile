@@ -1,17 +1,17 @@
-# One image for all programs: the worker (the default command), the operator, and the command line `kvorum`.
+# One image for all programs: the worker (the default command), the operator, and the `kvorum` CLI.
 #
 #   docker build -t kvorum .
 #   docker run --rm -p 127.0.0.1:7400-7404:7400-7404 kvorum start
 #
-# It holds only what runs: the compiled sources, what they use of their packages, and the SQLite binding. Building it
-# needs nothing but the package registry.
+# The image contains only the compiled sources, the used parts of their dependencies, and the SQLite binding. The build
+# needs network access only to the npm registry.
 
 FROM --platform=$BUILDPLATFORM node:24-bookworm AS build
 WORKDIR /app
 ENV npm_config_nodedir=/usr/local npm_config_update_notifier=false
-# Since 24.19 the headers let each wrapped object register with the environment, and unregister in a destructor that the
-# garbage collector also runs where there is no environment: the process would be aborted. Objects of the SQLite binding
-# need no such registration, so the binding is compiled here, without it.
+# Since Node.js 24.19, ObjectWrap removes a cleanup hook in its destructor. The garbage collector can run that destructor
+# without an environment, which aborts the process. The SQLite binding does not need the hook, so it is compiled
+# against headers without it.
 RUN sed -i -E '/^ +(Add|Remove)CleanupHook\(\);$/d' /usr/local/include/node/node_object_wrap.h
 COPY package.json package-lock.json .npmrc ./
 COPY cli/package.json cli/
@@ -44,7 +44,7 @@ RUN mkdir /image \
     node_modules/preact/hooks/dist/hooks.mjs node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs \
     node_modules/@preact/signals/LICENSE node_modules/@preact/signals/dist/signals.mjs \
     node_modules/@preact/signals-core/LICENSE node_modules/@preact/signals-core/dist/signals-core.mjs /image
-# Nothing that is needed was left behind.
+# Verify that every program loads from the copied files.
 WORKDIR /image
 RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/node/main.js --help >/dev/null \
@@ -58,7 +58,7 @@ RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && chmod +x dist/cli/main.js \
  && mkdir /data /programs && ln -s /app/dist/cli/main.js /programs/kvorum
 
-# Nothing is run here: this part may be for another processor.
+# This stage has no RUN instruction, so it builds for any architecture without emulation.
 FROM node:24-bookworm-slim
 ARG VERSION=dev
 ARG REVISION=unknown
@@ -73,15 +73,15 @@ COPY --from=build /image ./
 COPY LICENSE ./
 COPY --from=build /programs /usr/local/bin
 COPY cli/local/image-entrypoint.sh /usr/local/bin/
-# Kubernetes lays a worker's volume over it.
+# On Kubernetes, the worker's volume is mounted here.
 COPY --from=build --chown=1000:1000 /data /data
-# The operator keeps the definition current, since Helm installs one but never upgrades it.
+# The operator upgrades the CRDs, because Helm installs them but never upgrades them.
 COPY charts/kvorum/crds charts/kvorum/crds
 # The user `node` of the base image, by number: Kubernetes can only check a number against runAsNonRoot.
 USER 1000:1000
 EXPOSE 8080
-# Both programs handle SIGTERM themselves, so they may be process 1. Whether they are well is asked over HTTP by whoever
-# runs the image: /livez, /readyz and /startupz.
+# The worker and the operator handle SIGTERM, so they can run as PID 1. There is no HEALTHCHECK: probe /livez, /readyz
+# and /startupz over HTTP.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["image-entrypoint.sh"]
 CMD ["node", "--max-semi-space-size=32", "--heap-growing-percent=200", "dist/node/main.js"]

@@ -115,17 +115,17 @@ const program = {
 /** Validates the settings and returns one message per problem. */
 export function validateControllerSettings(values: ControllerSettingValues): string[] {
   const problems = [...limitsFromSettings(values).problems, ...validateClusterKeySettings(values)];
-  if (values.clusterId === null) problems.push('--cluster-id must be given');
-  if (values.dataDir === null) problems.push('--data-dir must be given');
+  if (values.clusterId === null) problems.push('--cluster-id is required');
+  if (values.dataDir === null) problems.push('--data-dir is required');
   if (values.restore !== '' && parseRestoreSpec(values.restore) === null)
-    problems.push('--restore does not describe a backup');
+    problems.push('--restore is not a valid restore specification');
   if (values.backupTarget !== '' && parseTarget(values.backupTarget) === null)
-    problems.push('--backup-target must be a folder, or an address such as s3://BUCKET/PREFIX');
+    problems.push('--backup-target must be a directory, or a URL such as s3://BUCKET/PREFIX');
   const cronProblem = validateCronExpression(values.backupSchedule);
   if (cronProblem !== '') problems.push(`--backup-schedule: ${cronProblem}`);
-  if (values.workers.length === 0) problems.push('--workers must name at least one worker');
+  if (values.workers.length === 0) problems.push('--workers must list at least one worker');
   const ids = values.workers.map(({ id }) => id);
-  if (new Set(ids).size < ids.length) problems.push('--workers names one worker twice');
+  if (new Set(ids).size < ids.length) problems.push('--workers contains a duplicate worker ID');
   if (!Number.isInteger(Math.log2(values.partitions))) problems.push('--partitions must be a power of two');
   if (values.workers.length > 0 && values.replicationFactor > values.workers.length) {
     problems.push(`--replication-factor must be at most the number of workers, ${values.workers.length}`);
@@ -137,6 +137,6 @@ export function validateControllerSettings(values: ControllerSettingValues): str
 export function readControllerConfiguration(): ControllerConfiguration {
   const { values, warnings } = readSettings(program, controllerSettings, validateControllerSettings);
   const { clusterId, dataDir } = values;
-  if (clusterId === null || dataDir === null) throw new Error('checked before');
+  if (clusterId === null || dataDir === null) throw new Error('--cluster-id and --data-dir are required');
   return { clusterId, dataDir, values, limits: limitsFromSettings(values).limits, warnings };
 }

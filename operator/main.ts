@@ -141,7 +141,7 @@ async function runLocally(
     stop: (reason) => {
       page.emit('Warning', 'ControllerHalted', reason);
       // The process keeps running, so that its status can report the problem to an administrator.
-      logger.error('the controller does nothing more', { event: 'controller_halted', reason });
+      logger.error('controller halted', { event: 'controller_halted', reason });
     },
   });
   const timers = new SystemTimers();
@@ -235,12 +235,12 @@ function stopInOrder(logger: Logger, { ticks, controller, connections, server, t
   shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
     writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
   );
-  shutdown.addStep('stop deciding', stepTimeoutMs, () => {
+  shutdown.addStep('stop the controller', stepTimeoutMs, () => {
     ticks.stop();
     controller.stop();
     connections.close();
   });
-  shutdown.addStep('stop answering', stepTimeoutMs, () => {
+  shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();
   });
@@ -272,7 +272,7 @@ function prepareOnKubernetes(): Start {
   };
   const { values, warnings } = readSettings(program, operatorSettings, (given) => {
     const problems = [...limitsFromSettings(given).problems, ...validateLeaseTiming(given)];
-    return given.cluster === null ? [...problems, '--cluster must be given'] : problems;
+    return given.cluster === null ? [...problems, '--cluster is required'] : problems;
   });
   const { logLevel: level, logFormat: format } = values;
   const logger = createLogger({ level, format, fields: { name: 'operator' }, counts: logged });
@@ -337,10 +337,10 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('give the Lease back', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () =>
+  shutdown.addStep('release the Lease', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () =>
     operator.stop(),
   );
-  shutdown.addStep('stop answering', stepTimeoutMs, () => {
+  shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();
   });

@@ -58,8 +58,8 @@ export interface StatusServerOptions {
 
 /** Error message for `/ui/` if no worker is reachable. Browsers cannot reach the addresses of pods. */
 const noDataBrowser =
-  'The workers serve the data browser, and none can be reached from here. ' +
-  'Of a store on Kubernetes `kubectl kvorum ui` shows it beside this page.';
+  'The data browser is served by the workers, and none is reachable from this host. ' +
+  'On Kubernetes, run `kubectl kvorum ui` to open it.';
 const paths = [
   '/',
   '/v1/status',
@@ -96,7 +96,8 @@ function createApp(options: StatusServerOptions): Express {
   });
   addGetRoute(app, '/v1/restart-safety', (_request, response) => {
     const workers = source.safety();
-    if (workers === null) throw new KvorumError('unavailable', 'This controller does not see the workers.');
+    if (workers === null)
+      throw new KvorumError('unavailable', 'This controller is a standby, or has not loaded the ring yet.');
     jsonResponse(response, {
       summary: formatRestartSafety(workers),
       workers,
@@ -107,7 +108,10 @@ function createApp(options: StatusServerOptions): Express {
   addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();
     if (ring === null)
-      throw new KvorumError('unavailable', 'There is no ring yet: the first is made when workers are there.');
+      throw new KvorumError(
+        'unavailable',
+        'The ring does not exist yet: it is created once the workers are up.',
+      );
     jsonResponse(response, ring);
   });
   addGetRoute(app, '/ui/', (request, response) => {
@@ -125,7 +129,7 @@ function createApp(options: StatusServerOptions): Express {
     createStatusPageRouter(viewers, (response) =>
       sendResponse(
         response,
-        problemResponse('unavailable', 'There are too many viewers: one has to close the page.'),
+        problemResponse('unavailable', 'The status page has too many viewers. Close another tab and retry.'),
       ),
     ),
   );

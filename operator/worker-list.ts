@@ -15,12 +15,12 @@ const item =
  */
 export function parseWorker(text: string): ExpectedWorker {
   const parts = item.exec(text);
-  if (parts === null) throw new SettingError(`must hold items such as ${form}, not '${text}'`);
+  if (parts === null) throw new SettingError(`must contain items of the form ${form}, not '${text}'`);
   const [, id = '', address, name = '', peerPort, clientPort, zone = ''] = parts;
   const host = address ?? name;
   const worker = { id, host, peerPort: Number(peerPort), clientPort: Number(clientPort), zone };
   if (Math.max(worker.peerPort, worker.clientPort) > 65_535) {
-    throw new SettingError(`must hold ports up to 65535, not '${text}'`);
+    throw new SettingError(`must contain ports up to 65535, not '${text}'`);
   }
   return { ...worker, ready: null, desiredState: 'stay' };
 }

@@ -1,10 +1,10 @@
-# Publishes a release, signs it, and says how it was built. Begun by a tag such as v0.2.0 on a revision that
-# `npm run release -- --prepare` has made; a run that failed half-way can be started again.
+# Publishes and signs a release, and attests its build provenance. Triggered by a tag such as v0.3.0 on a revision
+# prepared with `npm run release -- --prepare`. A failed run can safely be rerun.
 #
 # Variables and secrets of the environment `release`:
 #   KVORUM_REGISTRY        HOST or HOST/PATH, for the image and the chart
 #   KVORUM_REGISTRY_USER, KVORUM_REGISTRY_PASSWORD (secret)
-#   KVORUM_NPM_REGISTRY    address, for the client and the command line
+#   KVORUM_NPM_REGISTRY    URL, for the client and CLI packages
 #   KVORUM_NPM_TOKEN (secret)
 name: Release
 
@@ -36,8 +36,8 @@ jobs:
     timeout-minutes: 120
     environment: release
     permissions:
-      contents: write # the page of the release
-      id-token: write # signatures without a key of our own
+      contents: write # to create the GitHub release
+      id-token: write # for keyless signing
       attestations: write
     env:
       REGISTRY: ${{ vars.KVORUM_REGISTRY }}
@@ -53,7 +53,7 @@ jobs:
       - uses: docker/setup-buildx-action@v3
       - uses: sigstore/cosign-installer@v3
 
-      - name: The tag names the version
+      - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - name: Log in
         run: |
@@ -70,7 +70,7 @@ jobs:
       - uses: actions/attest-build-provenance@v2
         with:
           subject-checksums: dist/release/SHA256SUMS
-      - name: The page of the release
+      - name: Create the GitHub release
         run: >
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME"
           --notes-file dist/release/NOTES.md

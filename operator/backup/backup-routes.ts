@@ -73,7 +73,7 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   rejectOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
   addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
-    if (progress === null) throw new KvorumError('unknown-path', 'This controller knows of no such backup.');
+    if (progress === null) throw new KvorumError('unknown-path', 'The backup is neither running nor among the recent backups of this controller.');
     jsonResponse(response, toBackupJson(progress));
   });
 }
@@ -103,18 +103,18 @@ function resolveTarget(
   const { folder, proof } = (body ?? {}) as Record<string, unknown>;
   if (folder === undefined) {
     if (defaultTarget !== null) return defaultTarget;
-    throw new KvorumError('malformed-body', 'Name a folder: the store was started without --backup-target.');
+    throw new KvorumError('malformed-body', 'Specify a directory: the cluster was started without --backup-target.');
   }
   const spec = typeof folder === 'string' ? parseTarget(folder) : null;
   if (spec === null || !('folder' in spec) || !path.isAbsolute(spec.folder))
     throw new KvorumError(
       'malformed-body',
-      'A folder is named by its whole path. Others are set at the start.',
+      'The directory must be an absolute path. Configure other targets with --backup-target.',
     );
   if (!verifyWriteAccessProof(spec.folder, proof))
     throw new KvorumError(
       'forbidden',
-      'Only who can write to the folder, on the machine of the store, may ask.',
+      'A backup to a directory requires write access to that directory on the controller host.',
     );
   return withEncryptionRecipients(spec, recipients);
 }

@@ -132,7 +132,7 @@ export class BackupRunner {
       record.partitionCount,
       now,
     );
-    this.options.log('backup begun', { id, target: destination.target });
+    this.options.log('backup started', { id, target: destination.target });
     this.tickedAt = -Infinity;
     return { id };
   }
@@ -199,7 +199,7 @@ export class BackupRunner {
     this.recent.unshift(progress);
     this.recent.length = Math.min(this.recent.length, maxRecent);
     this.options.stats.recordBackup(progress, this.affectsHealth(this.location));
-    this.options.log('backup ended', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
+    this.options.log('backup finished', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
   }
 
   handleReport(worker: WorkerId, report: BackupReport): void {

@@ -4,7 +4,7 @@ import { Cron } from 'croner';
 /** Validates a cron expression. Returns the problem as a message fragment, or '' if it is valid. */
 export function validateCronExpression(pattern: string, timeZone: string | null = null): string {
   try {
-    return nextScheduledTime(pattern, timeZone, 0) === null ? 'never comes' : '';
+    return nextScheduledTime(pattern, timeZone, 0) === null ? 'the expression matches no date' : '';
   } catch (error) {
     return (error as Error).message;
   }

@@ -81,9 +81,9 @@ export class ClusterActions {
     const actual = current.type === 'done' ? (current.body as StatefulSet) : null;
     const observed = observation.statefulSet;
     if ((actual?.metadata?.uid ?? '') !== (observed?.metadata?.uid ?? ''))
-      return notApplied(retry('the StatefulSet is another one'));
+      return notApplied(retry('the StatefulSet was created or deleted concurrently'));
     if ((actual?.spec?.replicas ?? 0) !== (observed?.spec?.replicas ?? 0))
-      return notApplied(retry('its replicas were changed'));
+      return notApplied(retry('the StatefulSet was scaled concurrently'));
     if (scale.shrinks) {
       const remaining = await this.recheckDrained(scale.replicas);
       if (remaining !== '') return notApplied(retry(remaining));
@@ -173,7 +173,7 @@ export class ClusterActions {
 
   private async recheckNodeDeleted(node: string): Promise<string> {
     const response = await this.send({ method: 'GET', path: nodePath(node) });
-    return isNotFound(response, node) ? '' : `it is not certain that ${node} is gone`;
+    return isNotFound(response, node) ? '' : `cannot confirm that node ${node} was deleted`;
   }
 
   private async writeRestartTarget(
@@ -194,8 +194,7 @@ export class ClusterActions {
     const response = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
     if (response.type !== 'done') return describeApiFailure(response);
     const now = parseKvorumCluster(response.body as ApiObject, null);
-    if (now.uid !== cluster.uid || now.deleted)
-      return 'the KvorumCluster is another one, or is being deleted';
+    if (now.uid !== cluster.uid || now.deleted) return 'the KvorumCluster was recreated or is being deleted';
     return now.generation === cluster.generation ? '' : 'the KvorumCluster was changed';
   }
 
@@ -209,7 +208,7 @@ export class ClusterActions {
     if (response.type !== 'done') return describeApiFailure(response);
     const now = (response.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
     const observed = statefulSet?.metadata?.annotations?.[restartAnnotation];
-    return now === observed ? '' : 'the turn has passed to another pod';
+    return now === observed ? '' : 'another pod was selected for the restart';
   }
 
   private async recheckDrained(replicas: number): Promise<string> {
@@ -217,7 +216,7 @@ export class ClusterActions {
     if (result.status !== 'loaded') return 'the ring cannot be read';
     const names = objectNames(this.options.cluster);
     const remaining = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
-    return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still holds replicas`;
+    return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still has replicas`;
   }
 
   private send(request: ApiRequest): Promise<ApiResponse> {

@@ -92,7 +92,7 @@ export class ClusterKeySecret {
     try {
       if (this.keys.replace(text, `Secret ${name}, field ${clusterKeySecretField},`)) {
         const identities = this.keys.all.map(({ identity }) => identity).join();
-        this.options.info('cluster key', { keys: identities });
+        this.options.info('cluster key loaded', { keys: identities });
       }
       this.text = text;
       this.problem = '';

@@ -328,7 +328,7 @@ export class ClusterReconciler {
       return outcome.type === 'done' || outcome.type === 'unneeded';
     }
     if (this.rejectedObjects.get(subject) !== outcome.reason) {
-      this.options.warn('the API server refuses', { what: subject, reason: outcome.reason });
+      this.options.warn('API request rejected', { subject, reason: outcome.reason });
       this.options.events.emit('Warning', 'APIRequestRejected', `${subject}: ${outcome.reason}`);
     }
     this.rejectedObjects.set(subject, outcome.reason);
@@ -344,7 +344,7 @@ export class ClusterReconciler {
       ...(source.recordProblem === '' ? [] : [source.recordProblem]),
       ...[...this.rejectedObjects].map(([subject, reason]) => `${subject}: ${reason}`),
       ...[...this.rejectedExpansions].map(
-        ([claim, { to, reason }]) => `volume ${claim} cannot grow to ${to}: ${reason}`,
+        ([claim, { to, reason }]) => `PVC ${claim} cannot be expanded to ${to}: ${reason}`,
       ),
       ...oversizedVolumeWarnings(observation),
     ];
@@ -352,8 +352,8 @@ export class ClusterReconciler {
     const status = planStatus({ observation, view, scale, rollout, rejections: refusals });
     if (status === null || sameStatus(status, withoutAccess(observation.cluster.status))) return;
     const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
-    if (outcome.type === 'refused') this.options.warn('the status is refused', { reason: outcome.reason });
+    if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });
     else if (outcome.type === 'done')
-      this.options.info('status', { phase: status.phase, message: status.message });
+      this.options.info('status updated', { phase: status.phase, message: status.message });
   }
 }

@@ -82,7 +82,7 @@ export class ClusterWatches {
 
   private watch<T extends ApiObject>(path: string, query: Record<string, string>): ListWatch<T> {
     const { transport, timers, changed, warn } = this.options;
-    const failed = (reason: string) => warn('objects cannot be listed', { path, reason });
+    const failed = (reason: string) => warn('cannot list objects', { path, reason });
     return new ListWatch<T>({ path, query, transport, timers, changed, failed });
   }
 
@@ -99,7 +99,7 @@ export class ClusterWatches {
       this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
     } else if (!this.hasWarnedAboutNodes) {
       this.hasWarnedAboutNodes = true;
-      warn('nodes cannot be read: each counts as a zone of its own', {
+      warn('cannot list nodes; treating each node as a separate zone', {
         reason: describeApiFailure(response),
       });
     }

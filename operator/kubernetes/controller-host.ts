@@ -216,7 +216,7 @@ export class ControllerHost {
       observe: onLogEvent,
       stop: (reason) =>
         onLogEvent({
-          message: 'the controller does nothing more',
+          message: 'controller halted',
           fields: { event: 'controller_halted', reason },
         }),
       wake: () => wait(limits.tickIntervalMs),

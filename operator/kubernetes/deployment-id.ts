@@ -10,7 +10,7 @@ import { namespacePath } from './api/resource-paths.js';
 const forbidden = 403;
 
 export class DeploymentIdResolver {
-  /** The deployment ID; '' if the namespace cannot be read, and null until it has been determined. */
+  /** The deployment ID; '' if cannot read the namespace, and null until it has been determined. */
   private deploymentId: string | null = null;
 
   constructor(
@@ -32,8 +32,8 @@ export class DeploymentIdResolver {
     ) {
       this.deploymentId = '';
       const advice =
-        'a copy of this cluster elsewhere could reach it; the chart of this release grants the right';
-      this.warn('the namespace cannot be read', { reason: describeApiFailure(response), advice });
+        'a clone of this cluster could connect to its workers; upgrade the chart to grant the permission';
+      this.warn('cannot read the namespace', { reason: describeApiFailure(response), advice });
     }
     return this.deploymentId;
   }

@@ -248,7 +248,7 @@ export class KubernetesOperator {
       acquired: () => {
         this.following = '';
         this.stats.leaderChanges += 1;
-        log.info('active', { identity });
+        log.info('became the active operator', { identity });
         this.options.emit('Normal', 'Active', `${identity} became the active operator`);
         this.reconciler.start();
         this.access.start();
@@ -259,7 +259,7 @@ export class KubernetesOperator {
           void this.events.listPreviousEvents(namespace, cluster).then(mergeEvents);
       },
       lost: (reason) => {
-        log.warn('no longer active', { reason });
+        log.warn('no longer the active operator', { reason });
         this.options.emit('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
         this.reconciler.stop();
         this.access.stop();

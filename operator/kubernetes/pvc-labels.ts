@@ -28,7 +28,7 @@ export class PvcLabeler {
       if (type === 'done') continue;
       this.notBefore = timers.now() + retryMs;
       if (type === 'refused' && !this.hasWarned)
-        warn('volumes are not kept out of Velero', { claim, reason });
+        warn('cannot exclude the PVC from Velero backups', { claim, reason });
       this.hasWarned ||= type === 'refused';
       return;
     }

@@ -39,7 +39,8 @@ export class ReconcileLoop<Kind extends Resource> {
 
   private watch(resource: Kind): ListWatch<ApiObject> {
     const { transport, timers, namespace, warn } = this.options;
-    const failed = (reason: string) => warn('objects are not looked after', { resource, reason });
+    const failed = (reason: string) =>
+      warn('cannot list objects, so they are not reconciled', { resource, reason });
     const path = collectionPath(resource, namespace);
     return new ListWatch({ path, transport, timers, changed: () => undefined, failed });
   }

@@ -91,7 +91,7 @@ export class ServingCertificate {
         error instanceof PermanentError ? error.message : `Invalid certificate: ${String(error)}`;
       const problem = isNeeded ? reason : '';
       if (problem !== this.problem && isNeeded)
-        this.options.warn('clients have no certificate to see', { reason: problem });
+        this.options.warn('no usable serving certificate', { reason: problem });
       this.problem = problem;
     }
     this.checkedAt = timers.now();
@@ -103,7 +103,7 @@ export class ServingCertificate {
     const { serialNumber, validTo } = new X509Certificate(cert);
     if (serialNumber === this.loggedSerial) return;
     this.loggedSerial = serialNumber;
-    this.options.info('certificate for clients', { serialNumber, validTo });
+    this.options.info('serving certificate ready', { serialNumber, validTo });
   }
 
   private async issueWithBuiltInCa(cluster: KvorumCluster): Promise<string> {
@@ -159,7 +159,7 @@ export class ServingCertificate {
     const stored = await this.read('secrets', cluster, tls);
     const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
     const cert = text(fields.cert);
-    if (cert === '') throw new PermanentError(`Waiting for cert-manager to fill Secret ${tls}`);
+    if (cert === '') throw new PermanentError(`Waiting for cert-manager to issue Secret ${tls}`);
     if (!isCertificate(cert))
       throw new PermanentError(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
     // A publicly trusted issuer provides no CA certificate.

@@ -173,7 +173,7 @@ function parseStored(text: string): Stored {
   const { revision, checksum, ring, notes, notesChecksum } = document as Record<string, unknown>;
   if (typeof revision !== 'string' || revision === '') throw new RingJsonError('it has no revision');
   const record = parseRingJson(ring);
-  if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum differs');
+  if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum does not match');
   // Discard corrupt metadata, which could make a healthy replica ineligible to vote. Without metadata, the
   // controller queries the workers again.
   const isMetadataValid = notesChecksum === checksumOf(JSON.stringify(notes));

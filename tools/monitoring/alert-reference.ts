@@ -9,12 +9,12 @@ Each alert links to its runbook. A \`critical\` alert means that data is, or is 
 The PromQL expressions are in [alerts.yaml](../../charts/kvorum/files/alerts.yaml). To install the rules, see [Monitor a cluster](../how-to/monitoring.md).
 `;
 
-function section({ about, alerts }: AlertGroup): string {
+function section({ title, alerts }: AlertGroup): string {
   const rows = alerts.map(({ name, severity, holdsFor, meaning }) => {
     const delay = holdsFor === '0s' ? 'immediately' : holdsFor;
     return `| [${name}](../runbooks/${name}.md) | ${severity} | ${delay} | ${meaning} |\n`;
   });
-  return `## ${about}\n\n| Alert | Severity | Fires after | Condition |\n|---|---|---|---|\n${rows.join('')}`;
+  return `## ${title}\n\n| Alert | Severity | Fires after | Condition |\n|---|---|---|---|\n${rows.join('')}`;
 }
 
 /** Returns the Markdown page, with one table per group. */

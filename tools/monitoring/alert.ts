@@ -33,7 +33,7 @@ export interface AlertGroup {
   /** Name of the group in the rules file. */
   name: string;
   /** Topic of the group, for the table. */
-  about: string;
+  title: string;
   alerts: readonly Alert[];
 }
 

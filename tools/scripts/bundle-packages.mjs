@@ -17,13 +17,15 @@ for (const name of readdirSync(compiled, { recursive: true })) {
   if (!name.endsWith('.js') || name.startsWith('ui/')) continue;
   const file = path.join(compiled, name);
   const text = readFileSync(file, 'utf8');
-  const moved = text.replace(packageImport, (line, what, from) => {
+  const rewritten = text.replace(packageImport, (line, bindings, from) => {
     if (!isBundled(from)) return line;
-    const names = what.startsWith('{') ? what.replace(/\sas\s\w+|[{}\s]/g, '').split(',') : ['default'];
+    const names = bindings.startsWith('{')
+      ? bindings.replace(/\sas\s\w+|[{}\s]/g, '').split(',')
+      : ['default'];
     used.set(from, new Set([...(used.get(from) ?? []), ...names.filter((one) => one !== '')]));
-    return `import ${what} from '${path.relative(path.dirname(file), bundleOf(from))}';`;
+    return `import ${bindings} from '${path.relative(path.dirname(file), bundleOf(from))}';`;
   });
-  if (moved !== text) writeFileSync(file, moved);
+  if (rewritten !== text) writeFileSync(file, rewritten);
 }
 
 function bundleOf(name) {
@@ -34,9 +36,9 @@ mkdirSync(target);
 for (const [name, names] of used) {
   writeFileSync(bundleOf(name), `export { ${[...names].join(', ')} } from '${name}';\n`);
 }
-const licences = await bundle({
+const licenses = await bundle({
   entryPoints: [...used.keys()].map(bundleOf),
   outdir: target,
   allowOverwrite: true,
 });
-writeFileSync(path.join(target, 'LICENSES'), licences);
+writeFileSync(path.join(target, 'LICENSES'), licenses);

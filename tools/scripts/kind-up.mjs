@@ -30,14 +30,14 @@ await main(async () => {
   await buildImage(`${repository}:${tag}`);
   await installChart(tag);
   console.log(`
-Kvorum runs in the kind cluster '${clusterName}'. What next:
+Kvorum is running in the kind cluster '${clusterName}'. Next steps:
 
   kubectl get kv
   kubectl port-forward svc/${release} 8080:80 &
   curl --retry 9 --retry-connrefused -X PUT --data-binary hello localhost:8080/v1/kv/greeting
   curl localhost:8080/v1/kv/greeting
 
-npm run kind:down removes the cluster with everything in it.`);
+npm run kind:down removes the cluster and all its data.`);
 });
 
 async function createCluster() {
@@ -59,7 +59,7 @@ async function createCluster() {
     await step(`Creating the cluster '${clusterName}' (a minute or two)`, 'kind', [...create, ...image]);
   }
   const wait = ['wait', 'node', '--all', '--for=condition=Ready', '--timeout=120s'];
-  await step('Waiting for its nodes', 'kubectl', [...wait, ...context()]);
+  await step('Waiting for the nodes', 'kubectl', [...wait, ...context()]);
 }
 
 async function buildImage(image) {
@@ -70,13 +70,18 @@ async function buildImage(image) {
     });
     return;
   }
-  await step(`Building ${image} (minutes the first time)`, provider, ['build', '--tag', image, root]);
-  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
+  await step(`Building ${image} (the first build takes a few minutes)`, provider, [
+    'build',
+    '--tag',
+    image,
+    root,
+  ]);
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
   try {
     // Load from an archive, which works with every container provider.
-    const archive = path.join(folder, 'image.tar');
-    await step('Saving it', provider, ['save', '--output', archive, image]);
-    await step('Loading it into the nodes', 'kind', [
+    const archive = path.join(directory, 'image.tar');
+    await step('Saving the image', provider, ['save', '--output', archive, image]);
+    await step('Loading the image into the nodes', 'kind', [
       'load',
       'image-archive',
       archive,
@@ -84,7 +89,7 @@ async function buildImage(image) {
       clusterName,
     ]);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -100,7 +105,7 @@ async function installChart(tag) {
   const where = ['--namespace', 'default', '--kube-context', `kind-${clusterName}`];
   await step('Installing the chart', 'helm', [...install, ...where, '--wait', '--timeout', '5m']);
   const wait = ['wait', `kvorumcluster/${release}`, '--for=condition=FullyReplicated', '--timeout=300s'];
-  await step('Waiting until every key has all its copies', 'kubectl', [...wait, ...context()]);
+  await step('Waiting until the cluster is fully replicated', 'kubectl', [...wait, ...context()]);
 }
 
 function context() {

@@ -7,12 +7,12 @@ import { build } from 'esbuild';
  * esbuild plugin that enables tree shaking of the Kubernetes client. Few of its roughly 1,000 modules are
  * used, but the package does not declare `sideEffects: false`.
  */
-const shakenClient = {
+const treeShakeClient = {
   name: 'Kubernetes client',
   setup({ onResolve, resolve }) {
     onResolve({ filter: /^\.|^@kubernetes/ }, async ({ path: name, pluginData, ...from }) => {
-      if (pluginData === 'asked' || !/@kubernetes/.test(name + from.importer)) return undefined;
-      return { ...(await resolve(name, { ...from, pluginData: 'asked' })), sideEffects: false };
+      if (pluginData === 'resolving' || !/@kubernetes/.test(name + from.importer)) return undefined;
+      return { ...(await resolve(name, { ...from, pluginData: 'resolving' })), sideEffects: false };
     });
   },
 };
@@ -25,7 +25,7 @@ export async function bundle({ plugins = [], ...options }) {
     format: 'esm',
     platform: 'node',
     target: 'node20',
-    plugins: [...plugins, shakenClient],
+    plugins: [...plugins, treeShakeClient],
     // Bundled CommonJS packages need `require` to load Node.js built-in modules.
     banner: {
       js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);",
@@ -33,17 +33,17 @@ export async function bundle({ plugins = [], ...options }) {
     metafile: true,
     ...options,
   });
-  return licencesOf(Object.keys(metafile.inputs));
+  return collectLicenses(Object.keys(metafile.inputs));
 }
 
-function licencesOf(files) {
-  const packageFolder = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
-  const folders = new Set(files.flatMap((file) => packageFolder.exec(file)?.[0] ?? []));
-  const licences = [...folders].sort().map((folder) => {
-    const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name));
-    const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));
-    const text = file === undefined ? '' : `\n${readFileSync(path.join(folder, file), 'utf8')}`;
+function collectLicenses(files) {
+  const packageDirectory = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
+  const directories = new Set(files.flatMap((file) => packageDirectory.exec(file)?.[0] ?? []));
+  const licenses = [...directories].sort().map((directory) => {
+    const file = readdirSync(directory).find((name) => /^licen[cs]e/i.test(name));
+    const { name, version, license } = JSON.parse(readFileSync(path.join(directory, 'package.json'), 'utf8'));
+    const text = file === undefined ? '' : `\n${readFileSync(path.join(directory, file), 'utf8')}`;
     return `${name} ${version} (${license})\n${text}`;
   });
-  return licences.join(`\n${'-'.repeat(80)}\n`);
+  return licenses.join(`\n${'-'.repeat(80)}\n`);
 }

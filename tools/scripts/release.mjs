@@ -17,7 +17,7 @@ import { checkBackupFixture, setVersion, checkVersions, versionOf } from './rele
 
 const root = path.resolve(import.meta.dirname, '../..');
 const usage =
-  'say --prepare, --dry-run, or --registry HOST/PATH: see the beginning of tools/scripts/release.mjs';
+  'specify --prepare, --dry-run or --registry HOST/PATH; see the header of tools/scripts/release.mjs';
 
 await main(async () => {
   const { values } = parseArgs({
@@ -31,23 +31,24 @@ await main(async () => {
   if (values.prepare) return prepare();
   if (!values['dry-run'] && values.registry === undefined) throw new Error(usage);
   const version = versionOf(root);
-  const faults = [...checkVersions(root), ...checkBackupFixture(root)];
-  if (faults.length > 0) throw new Error(`there is something to do first\n${faults.join('\n')}`);
-  const missing = whatIsMissing(version);
-  if (!values['dry-run'] && missing !== undefined) throw new Error(missing);
-  const folder = path.resolve(values.into);
+  const problems = [...checkVersions(root), ...checkBackupFixture(root)];
+  if (problems.length > 0) throw new Error(`the release checks failed\n${problems.join('\n')}`);
+  const blocker = findPublishBlocker(version);
+  if (!values['dry-run'] && blocker !== undefined) throw new Error(blocker);
+  const directory = path.resolve(values.into);
   const registry = values.registry ?? 'registry.example';
-  const parts = releaseArtifacts({ root, folder, version, registry });
-  console.log(`Kvorum ${version}, in ${folder}`);
-  const leftOut = await build(parts, folder, values['dry-run']);
+  const artifacts = releaseArtifacts({ root, directory, version, registry });
+  console.log(`Kvorum ${version}, in ${directory}`);
+  const skipped = await build(artifacts, directory, values['dry-run']);
   if (values['dry-run']) {
-    console.log('\nIt would be published by');
-    for (const { publish } of Object.values(parts)) if (publish) console.log(`  ${publish.join(' ')}`);
-    if (missing !== undefined) console.log(`\nBefore that: ${missing}`);
+    console.log('\nCommands that would publish the release:');
+    for (const { publish } of Object.values(artifacts)) if (publish) console.log(`  ${publish.join(' ')}`);
+    if (blocker !== undefined) console.log(`\nRequired before publishing: ${blocker}`);
     return;
   }
-  if (leftOut.length > 0) throw new Error(`nothing is published without ${leftOut.join(', ')}`);
-  await publish(parts, folder, registry);
+  if (skipped.length > 0)
+    throw new Error(`nothing was published, because these artifacts cannot be built: ${skipped.join(', ')}`);
+  await publish(artifacts, directory, registry);
 });
 
 function prepare() {
@@ -62,7 +63,7 @@ function prepare() {
 }
 
 /** Returns the reason why the sources cannot be published yet, or undefined if they can. */
-function whatIsMissing(version) {
+function findPublishBlocker(version) {
   const notes = pendingChangesets(root).length;
   if (notes > 0) return `${notes} changesets are not released yet: run npm run release -- --prepare`;
   if (releaseNotes(root, version) === undefined) return `CHANGELOG.md has no section for ${version}`;
@@ -74,42 +75,42 @@ function whatIsMissing(version) {
  * Builds the artifacts and returns the names of those that this host cannot build. Artifacts without an
  * output file are built only in a dry run, because publishing builds them.
  */
-async function build(parts, folder, isDryRun) {
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const leftOut = [];
-  for (const [name, { file, build: make }] of Object.entries(parts)) {
+async function build(artifacts, directory, isDryRun) {
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const skipped = [];
+  for (const [name, { file, build: make }] of Object.entries(artifacts)) {
     if (make === undefined || (file === undefined && !isDryRun)) continue;
     try {
       const output = await make(file);
-      const kilobytes = () => Math.ceil(statSync(path.join(folder, file)).size / 1024);
+      const kilobytes = () => Math.ceil(statSync(path.join(directory, file)).size / 1024);
       console.log(`  ${name}: ${file === undefined ? output : `${file}, ${kilobytes()} KiB`}`);
     } catch (error) {
       if (!(error instanceof ArtifactSkipped)) throw error;
-      leftOut.push(name);
-      console.log(`  ${name}: left out, ${error.message}`);
+      skipped.push(name);
+      console.log(`  ${name}: skipped, ${error.message}`);
     }
   }
-  return leftOut;
+  return skipped;
 }
 
 /** Publishes the artifacts. Safe to rerun: npm packages already published at this version are skipped. */
-async function publish(parts, folder, registry) {
+async function publish(artifacts, directory, registry) {
   let output = '';
-  for (const [name, { file, publish: command }] of Object.entries(parts)) {
+  for (const [name, { file, publish: command }] of Object.entries(artifacts)) {
     if (command === undefined) continue;
-    const [program, ...words] = command;
-    if (program === 'npm' && isPublished(path.join(folder, file))) {
-      console.log(`${name}: is there already`);
+    const [program, ...commandArguments] = command;
+    if (program === 'npm' && isPublished(path.join(directory, file))) {
+      console.log(`${name}: already published`);
       continue;
     }
-    output += await step(`Publishing the ${name}`, program, words);
+    output += await step(`Publishing the ${name}`, program, commandArguments);
   }
-  const image = JSON.parse(readFileSync(path.join(folder, 'image.json'), 'utf8'))['containerimage.digest'];
+  const image = JSON.parse(readFileSync(path.join(directory, 'image.json'), 'utf8'))['containerimage.digest'];
   const [, chart] = /^Digest: (\S+)$/m.exec(output) ?? [];
   // Record references by digest rather than by tag, for signing.
   const published = [`${registry}/kvorum@${image}`, `${registry}/charts/kvorum@${chart}`];
-  writeFileSync(path.join(folder, 'published.txt'), `${published.join('\n')}\n`);
+  writeFileSync(path.join(directory, 'published.txt'), `${published.join('\n')}\n`);
 }
 
 function isPublished(archive) {

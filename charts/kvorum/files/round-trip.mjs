@@ -1,68 +1,72 @@
-// Run by `helm test` in a pod of its own: what was written is read back, a stale condition is refused, and
-// the key is gone afterwards. Exits with 1 and a sentence at the first answer that is not right.
+// The `helm test` program. Writes a key, reads it back, checks that a stale conditional write is rejected, and
+// deletes the key. Exits with code 1 at the first unexpected response.
 import { strict as assert } from 'node:assert';
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 
-const place = `${process.env.STORE}/v1/kv/helm-test/${randomUUID()}`;
-const folder = '/etc/kvorum';
-/** A store that asked for TLS once may speak in plain by now, and the other way round. */
-let scheme = existsSync(`${folder}/ca.crt`) ? 'https' : 'http';
+const location = `${process.env.STORE}/v1/kv/helm-test/${randomUUID()}`;
+const directory = '/etc/kvorum';
+/** The TLS mode may have changed since the installation, so `call` switches the scheme if necessary. */
+let scheme = existsSync(`${directory}/ca.crt`) ? 'https' : 'http';
 const value = `written at ${new Date().toISOString()}`;
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
-/** A store that was just installed may still be electing; what was not applied may be repeated. */
+/** Sends a request, and retries it until the timeout, because a new cluster may still be starting. */
 async function call(method, options = {}) {
-  const deadline = Date.now() + patienceMs;
-  const token = existsSync(`${folder}/token`) ? readFileSync(`${folder}/token`, 'utf8') : '';
+  const deadline = Date.now() + timeoutMs;
+  const token = existsSync(`${directory}/token`) ? readFileSync(`${directory}/token`, 'utf8') : '';
   const headers = { ...options.headers, Authorization: `Bearer ${token}` };
   for (;;) {
-    let seen;
-    const url = `${scheme}://${place}`;
+    let lastResult;
+    const url = `${scheme}://${location}`;
     try {
       const response = await fetch(url, { method, ...options, headers, signal: AbortSignal.timeout(10_000) });
       const body = await response.text();
       const { status, headers: fields } = response;
-      seen = `${status} ${body}`;
+      lastResult = `${status} ${body}`;
       if (body.includes('"tls-required"')) scheme = 'https';
       else if (status < 429) return { status, etag: fields.get('etag'), body };
     } catch (error) {
-      seen = `${error.message} ${error.cause?.message ?? ''}`;
+      lastResult = `${error.message} ${error.cause?.message ?? ''}`;
       scheme = scheme === 'https' ? 'http' : 'https';
     }
-    if (Date.now() > deadline) throw new Error(`${method} ${url}: ${seen}`);
+    if (Date.now() > deadline) throw new Error(`${method} ${url}: ${lastResult}`);
     await new Promise((resolve) => setTimeout(resolve, 500));
   }
 }
 
 const first = await call('GET');
 if (first.status === 401 || first.status === 403) {
-  console.log(`refused  this pod, whose namespace has no right to these keys: it answers\n${first.body}`);
+  console.log(`rejected this pod, whose namespace has no permission for the test keys\n${first.body}`);
   process.exit(0);
 }
 
 const written = await call('PUT', { body: value, headers: { 'Content-Type': 'text/plain' } });
 assert.ok(
   written.status === 201 || written.status === 200,
-  `PUT answered ${written.status}: ${written.body}`,
+  `PUT returned ${written.status}: ${written.body}`,
 );
-assert.ok(written.etag, 'PUT answered without an ETag');
-console.log(`written  ${scheme}://${place} as ${written.etag}`);
+assert.ok(written.etag, 'PUT returned without an ETag');
+console.log(`written  ${scheme}://${location} as ${written.etag}`);
 
 const read = await call('GET');
-assert.equal(read.status, 200, `GET answered ${read.status}: ${read.body}`);
-assert.equal(read.body, value, 'GET returned something else than what was written');
+assert.equal(read.status, 200, `GET returned ${read.status}: ${read.body}`);
+assert.equal(read.body, value, 'GET returned a different value than was written');
 console.log('read     the same value');
 
-const refused = await call('PUT', { body: 'must not be stored', headers: { 'If-Match': '"0-1"' } });
-assert.equal(refused.status, 412, `a PUT on a stale condition answered ${refused.status}: ${refused.body}`);
-console.log('refused  a write on a stale condition');
+const rejected = await call('PUT', { body: 'must not be stored', headers: { 'If-Match': '"0-1"' } });
+assert.equal(
+  rejected.status,
+  412,
+  `a PUT on a stale condition returned ${rejected.status}: ${rejected.body}`,
+);
+console.log('rejected a stale conditional write');
 
 const deleted = await call('DELETE');
 assert.ok(
   deleted.status === 204 || deleted.status === 404,
-  `DELETE answered ${deleted.status}: ${deleted.body}`,
+  `DELETE returned ${deleted.status}: ${deleted.body}`,
 );
 const gone = await call('GET');
-assert.equal(gone.status, 404, `GET of a deleted key answered ${gone.status}`);
-console.log('deleted  the key\nall is well');
+assert.equal(gone.status, 404, `GET of a deleted key returned ${gone.status}`);
+console.log('deleted  the key\ntest passed');

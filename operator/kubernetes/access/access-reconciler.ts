@@ -196,7 +196,7 @@ export class AccessReconciler {
     const access = { mode, version, hash, enforcedBy: '', message: '', ...known };
     if (!(await this.writeAccess(cluster, access))) return null;
     this.written = { uid: uidOf(cluster.object), version, hash };
-    this.options.info('who may do what has changed', { version: String(version), mode });
+    this.options.info('access policy changed', { version: String(version), mode });
     return { version, hash, body };
   }
 
@@ -266,7 +266,7 @@ export class AccessReconciler {
   private isWritten(response: ApiResponse, resource: Resource, name: string): boolean {
     const isStale = response.type === 'refused' && (response.status === 409 || response.status === 404);
     if (response.type !== 'done' && !isStale)
-      this.options.warn('a status is not written', { resource, name, reason: describeApiFailure(response) });
+      this.options.warn('cannot write the status', { resource, name, reason: describeApiFailure(response) });
     return response.type === 'done';
   }
 }

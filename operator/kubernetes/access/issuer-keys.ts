@@ -104,7 +104,7 @@ export class IssuerKeyFetcher {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       const issuer = name === '' ? 'the API server' : name;
-      if (source.problem !== reason) this.options.warn('tokens cannot be checked', { issuer, reason });
+      if (source.problem !== reason) this.options.warn('cannot fetch public keys', { issuer, reason });
       source.problem = reason;
     }
     const hasChanged = JSON.stringify(source) !== before;
@@ -123,7 +123,7 @@ export class IssuerKeyFetcher {
     const response = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
     if (response.type === 'done' && typeof response.body === 'object' && response.body !== null)
       return response.body;
-    throw new IssuerError(`${path}: ${response.type === 'done' ? 'no JSON' : describeApiFailure(response)}`);
+    throw new IssuerError(`${path}: ${response.type === 'done' ? 'the response is not JSON' : describeApiFailure(response)}`);
   }
 
   private async fetchIssuerKeys(name: string): Promise<CacheEntry['found']> {
@@ -149,5 +149,5 @@ function findPublishedKeys(name: string, before: readonly TokenIssuer[]): CacheE
 
 function parseKeySet(keySet: unknown): PublicKey[] {
   if (isFields(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
-  throw new IssuerError('its response is not a JSON Web Key Set');
+  throw new IssuerError('the response is not a JSON Web Key Set');
 }

@@ -14,7 +14,7 @@ import {
 import { parseFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 
-/** Phase of a KvorumBackup. `Completed`, `Partial` and `FailedAttempt` are terminal. */
+/** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
 export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
 
 export type BackupStatus = z.infer<typeof backupStatus> & { phase?: BackupObjectPhase | undefined };

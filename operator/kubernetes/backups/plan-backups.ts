@@ -125,7 +125,7 @@ export function buildBackupStatus(
     ...{ startedAt: formatTime(begunAtMs), completedAt: formatTime(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
-    // `Complete`: all partitions are included at one consistent cut. `VerifiedBackup`: it was read back from the
+    // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the
     // target.
     conditions: [condition('Complete', phase === 'Completed'), condition('Verified', phase !== 'Failed')],
   };

@@ -118,7 +118,7 @@ export class TestRestoreReconciler {
     const response = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
     if (response.type === 'done')
       emit('Normal', 'TestRestoreStarted', `Started a test restore of ${latest.name}`);
-    else warn('no test restore', { reason: describeApiFailure(response) });
+    else warn('cannot create the test restore Job', { reason: describeApiFailure(response) });
   }
 
   private async recordResult(

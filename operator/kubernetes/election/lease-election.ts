@@ -209,7 +209,7 @@ export class LeaseElection {
     if (response.type !== 'done' && !isNotFound(response, this.options.name)) return;
     const lease = response.type === 'done' ? (response.body as Lease) : null;
     if (lease?.spec?.holderIdentity === identity) this.held = lease;
-    else this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'nobody'}: ${problem}`);
+    else this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'no operator'}: ${problem}`);
   }
 
   private put(lease: Lease): Promise<ApiResponse> {

@@ -59,7 +59,7 @@ export class ConfigMapRingStore implements RingStore {
 
   private async parse(object: ConfigMap): Promise<RingLoadOutcome> {
     const revision = object.metadata?.resourceVersion ?? '';
-    if (revision === '') return { status: 'failed', reason: 'the answer is no ConfigMap' };
+    if (revision === '') return { status: 'failed', reason: 'the response is not a ConfigMap' };
     let ring: DecodedRing;
     try {
       ring = this.decode(object);
@@ -91,8 +91,8 @@ export class ConfigMapRingStore implements RingStore {
     const response = await this.write(revision, ring);
     const outcome = this.outcome(response);
     if (outcome.status === 'swapped') return { status: 'loaded', ...ring, revision: outcome.revision };
-    const reason = outcome.status === 'conflict' ? 'it changes' : outcome.reason;
-    return { status: 'failed', reason: `ConfigMap ${this.options.name} cannot be taken over: ${reason}` };
+    const reason = outcome.status === 'conflict' ? 'it was modified concurrently' : outcome.reason;
+    return { status: 'failed', reason: `ConfigMap ${this.options.name} cannot be adopted: ${reason}` };
   }
 
   private write(expected: Revision | null, ring: DecodedRing): Promise<ApiResponse> {
@@ -119,7 +119,7 @@ export class ConfigMapRingStore implements RingStore {
     if (response.type === 'done') {
       const revision = (response.body as ConfigMap).metadata?.resourceVersion ?? '';
       return revision === ''
-        ? { status: 'unknown', reason: 'an answer without resourceVersion' }
+        ? { status: 'unknown', reason: 'the response has no resourceVersion' }
         : { status: 'swapped', revision };
     }
     if (response.type === 'refused' && response.status === 409) {

@@ -169,7 +169,9 @@ export function grow(trial: Trial): Promise<void> {
       const asked = items.filter(({ spec }) => spec.resources.requests.storage === size).length;
       if (asked > 0 && asked === items.length) return `${asked} claims ask for ${size}`;
       const { status, message } = (await kubernetes.condition('Degraded')) ?? {};
-      return status === 'True' && message?.includes(`cannot grow to ${size}`) === true ? message : undefined;
+      return status === 'True' && message?.includes(`cannot be expanded to ${size}`) === true
+        ? message
+        : undefined;
     });
     return { harmedAt, remarks: [remark.slice(0, 200)] };
   });

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { Harness } from '../../../tools/bench/harness/harness.js';
-import { retry } from '../../../tools/bench/harness/helpers.js';
+import { retry } from '../../../tools/bench/harness/timing.js';
 import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
 import { api } from '../../../tools/bench/scenarios/api.js';
 import { throughput, type Measurement } from '../../../tools/bench/scenarios/throughput.js';

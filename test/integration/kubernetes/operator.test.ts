@@ -193,7 +193,7 @@ describe('operator', () => {
     cluster.patchSpec({ storage: { size: '30Gi' } });
     await reached(cluster, () => cluster.condition('Degraded') === 'True');
     expect(cluster.status.conditions?.find(({ type }) => type === 'Degraded')?.message).toMatch(
-      /cannot grow to 30Gi/,
+      /cannot be expanded to 30Gi/,
     );
     expect(cluster.condition('Available')).toBe('True');
     expect(claims(cluster).every((size) => size === '20Gi')).toBe(true);

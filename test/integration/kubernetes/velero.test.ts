@@ -34,7 +34,7 @@ it('labels the ring and all volumes, including existing ones, and tolerates a mi
   });
   await reached(() => powerless.operator.isActive);
   await cluster.time.run(200_000);
-  expect(cluster.log.filter((line) => line.includes('kept out of Velero'))).toHaveLength(1);
+  expect(cluster.log.filter((line) => line.includes('cannot exclude the PVC'))).toHaveLength(1);
   expect(cluster.status).toMatchObject({ phase: 'Running' });
   expect(cluster.condition('Degraded')).toBe('False');
 

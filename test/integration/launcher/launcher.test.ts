@@ -188,7 +188,7 @@ describe('every entry point', () => {
       expect(run(program, ['--nonsense']).stderr).toContain(`unknown option '--nonsense'`);
     }
     expect(run('node/main.js', []).stderr).toContain('--id must be given');
-    expect(run('operator/main.js', []).stderr).toContain('--workers must name at least one worker');
+    expect(run('operator/main.js', []).stderr).toContain('--workers must list at least one worker');
     expect(run('cli/local/main.js', ['--partitions', '100']).stderr).toContain('must be a power of two');
   });
 });

@@ -70,7 +70,7 @@ describeWith('chromium')('the status page of an operator without a cluster', () 
       expect(await watched.policyViolations()).toEqual([]);
       expect(watched.complaints).toEqual([]);
       await page.getByRole('link', { name: 'Data' }).click();
-      await page.getByText('`kubectl kvorum ui` shows it beside this page.').waitFor();
+      await page.getByText('run `kubectl kvorum ui` to open it.').waitFor();
       expect(await page.evaluate('document.contentType')).toBe('text/plain');
       await watched.close();
     },

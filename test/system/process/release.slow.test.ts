@@ -49,7 +49,7 @@ function typed(program: string, ...words: string[]) {
 
 it('a dry run reports what it skipped and what it would publish', () => {
   for (const processor of ['amd64', 'arm64'])
-    expect(output).toContain(`\n  image for ${processor}: left out, neither docker nor podman runs here\n`);
+    expect(output).toContain(`\n  image for ${processor}: skipped, neither docker nor podman is available\n`);
   expect(output).toMatch(/^ {2}docker buildx build --platform linux\/amd64,linux\/arm64 .* --push /m);
   expect(output.match(/^ {2}npm publish /gm)).toHaveLength(2);
   expect(existsSync(path.join(built, 'NOTES.md'))).toBe(true);

@@ -56,10 +56,10 @@ describe('commands', () => {
   it.each([
     ['curl localhost:7401/v1/kv/a    # 412', 'comment'],
     ['# first', 'comment'],
-    ['curl localhost:7401/v1/kv?key=a', 'takes this ?'],
-    ['ls *.kept-1', 'takes this *'],
-    ['curl [::1]:7401/', 'takes this ['],
-    ['echo "it works!now"', 'earlier command'],
+    ['curl localhost:7401/v1/kv?key=a', 'treats this ?'],
+    ['ls *.kept-1', 'treats this *'],
+    ['curl [::1]:7401/', 'treats this ['],
+    ['echo "it works!now"', 'history expansion'],
     ['helm install kv charts/kvorum …', 'cannot be pasted'],
   ])('are reported if a shell would misinterpret them: %s', (command, fault) => {
     expect(faultsOfCommands('echo first', command)).toEqual([expect.stringContaining(fault)]);

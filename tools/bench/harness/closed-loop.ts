@@ -1,5 +1,6 @@
 /** Closed-loop load generator: each client sends its next request after the previous response. */
-import { secondsSince, sleep, times } from './helpers.js';
+import { times } from './indexing.js';
+import { secondsSince, sleep } from './timing.js';
 import { LatencyHistogram } from './latency-histogram.js';
 
 type Step = () => Promise<void>;

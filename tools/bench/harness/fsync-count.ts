@@ -5,7 +5,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { sleep } from './helpers.js';
+import { sleep } from './timing.js';
 import { killOnExit } from './process-group.js';
 import { threadIds } from './procfs.js';
 

@@ -5,7 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Connection, Endpoint } from '../systems/system.js';
 import type { Load } from './closed-loop.js';
-import { randomIndex, retry, times } from './helpers.js';
+import { randomIndex, times } from './indexing.js';
+import { retry } from './timing.js';
 
 const keyBytes = 24;
 /** Stamp of a key with an unacknowledged write. Either the old or the new value may be stored. */

@@ -1,5 +1,5 @@
 /** Scrapes and queries Prometheus metrics. */
-import { retry } from './helpers.js';
+import { retry } from './timing.js';
 
 /** Returns the concatenated metrics of the processes at `urls`. Retries, because they may be overloaded. */
 export async function scrape(urls: readonly URL[]): Promise<string> {

@@ -1,6 +1,7 @@
 /** Open-loop load generators, which send requests at a fixed rate to measure the latency that clients see. */
 import { HttpConnection } from '../wire/http-connection.js';
-import { randomIndex, roundRobin, sleep, times } from './helpers.js';
+import { randomIndex, roundRobin, times } from './indexing.js';
+import { sleep } from './timing.js';
 import { LatencyHistogram } from './latency-histogram.js';
 import { sum } from './statistics.js';
 

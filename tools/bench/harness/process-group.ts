@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { secondsSince, sleep } from './helpers.js';
+import { secondsSince, sleep } from './timing.js';
 import { cpuMicros, descendants, memoryMegabytes } from './procfs.js';
 import { sum } from './statistics.js';
 

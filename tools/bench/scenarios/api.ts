@@ -5,7 +5,8 @@
  */
 import { measure, type Load } from '../harness/closed-loop.js';
 import type { Harness } from '../harness/harness.js';
-import { randomIndex, retry, secondsSince, sleep, times } from '../harness/helpers.js';
+import { randomIndex, times } from '../harness/indexing.js';
+import { retry, secondsSince, sleep } from '../harness/timing.js';
 import { defineScenario, duration, integer, type OptionValues } from '../harness/scenario.js';
 import { sum, summarize, summarizeRatios } from '../harness/statistics.js';
 import { check, type Row } from '../report/table.js';

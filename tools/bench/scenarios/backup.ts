@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { measure } from '../harness/closed-loop.js';
-import { secondsSince, sleep } from '../harness/helpers.js';
+import { secondsSince, sleep } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import { PacedWriter } from '../harness/open-loop.js';
 import { killOnExit } from '../harness/process-group.js';

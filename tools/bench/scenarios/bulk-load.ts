@@ -2,7 +2,7 @@
  * Writes many keys with single PUTs. Reports worker memory during the load, and the startup time after a
  * graceful shutdown and after killing all processes.
  */
-import { secondsSince } from '../harness/helpers.js';
+import { secondsSince } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import { memoryMegabytes } from '../harness/procfs.js';
 import { defineScenario, integer } from '../harness/scenario.js';

@@ -9,7 +9,7 @@ import { cpus } from 'node:os';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import type { Harness } from '../harness/harness.js';
-import { sleep } from '../harness/helpers.js';
+import { sleep } from '../harness/timing.js';
 import { increase, scrape } from '../harness/metrics.js';
 import { PooledClient, Responses } from '../harness/open-loop.js';
 import { killOnExit } from '../harness/process-group.js';

@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import type { Profiler, Runtime } from 'node:inspector';
 import path from 'node:path';
 import { measure } from '../harness/closed-loop.js';
-import { sleep } from '../harness/helpers.js';
+import { sleep } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import { increase, scrape } from '../harness/metrics.js';
 import { readProcFile, threadIds } from '../harness/procfs.js';

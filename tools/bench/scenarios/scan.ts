@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { sleep } from '../harness/helpers.js';
+import { sleep } from '../harness/timing.js';
 import { LatencyHistogram } from '../harness/latency-histogram.js';
 import { PacedWriter } from '../harness/open-loop.js';
 import { defineScenario, duration, integer } from '../harness/scenario.js';

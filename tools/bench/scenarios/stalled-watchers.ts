@@ -4,7 +4,8 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { roundRobin, secondsSince, sleep, times } from '../harness/helpers.js';
+import { roundRobin, times } from '../harness/indexing.js';
+import { secondsSince, sleep } from '../harness/timing.js';
 import { PacedWriter } from '../harness/open-loop.js';
 import { defineScenario, duration, integer } from '../harness/scenario.js';
 import { sum } from '../harness/statistics.js';

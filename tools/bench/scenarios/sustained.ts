@@ -6,7 +6,7 @@
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ClosedLoop, type Sample } from '../harness/closed-loop.js';
-import { secondsSince, sleep } from '../harness/helpers.js';
+import { secondsSince, sleep } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import { LatencyHistogram } from '../harness/latency-histogram.js';
 import { defineScenario, duration, flag, integer } from '../harness/scenario.js';

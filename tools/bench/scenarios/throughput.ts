@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { measure, type Sample } from '../harness/closed-loop.js';
 import { countFsyncs } from '../harness/fsync-count.js';
 import type { Harness } from '../harness/harness.js';
-import { sleep } from '../harness/helpers.js';
+import { sleep } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import {
   defineScenario,

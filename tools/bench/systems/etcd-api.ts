@@ -1,5 +1,5 @@
 /** Multi-key, watch and TTL operations for etcd. Uses gRPC, because the JSON gateway doubles etcd's cost. */
-import { roundRobin } from '../harness/helpers.js';
+import { roundRobin } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
 import * as messages from '../wire/etcd-messages.js';
 import { GrpcConnection, type GrpcStream } from '../wire/grpc-connection.js';

@@ -7,7 +7,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { roundRobin, times } from '../harness/helpers.js';
+import { roundRobin, times } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
 import { decodePutRevision, decodeRangeValue, encodePut, encodeRange } from '../wire/etcd-messages.js';
 import { GrpcConnection } from '../wire/grpc-connection.js';

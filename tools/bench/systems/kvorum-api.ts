@@ -1,6 +1,7 @@
 /** Multi-key, watch and TTL operations for Kvorum. Uses the REST API as a generic HTTP client would. */
 import type { Harness } from '../harness/harness.js';
-import { retry, roundRobin, times } from '../harness/helpers.js';
+import { roundRobin, times } from '../harness/indexing.js';
+import { retry } from '../harness/timing.js';
 import { EventConnection } from '../wire/event-connection.js';
 import { HttpConnection } from '../wire/http-connection.js';
 import { Cluster, keyValueConnection } from './kvorum.js';

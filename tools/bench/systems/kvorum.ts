@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import type { Harness } from '../harness/harness.js';
-import { roundRobin } from '../harness/helpers.js';
+import { roundRobin } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
 import { memoryMegabytes, resetPeakMemory } from '../harness/procfs.js';
 import { HttpConnection, type Credentials } from '../wire/http-connection.js';

@@ -9,7 +9,7 @@ const recentlySeen = `label_replace(${heartbeatAge} < 10, "peer", "$1", "worker"
 
 export const availabilityAlerts: AlertGroup = {
   name: 'kvorum-availability',
-  about: 'Availability',
+  title: 'Availability',
   alerts: [
     {
       name: 'KvorumQuorumLost',

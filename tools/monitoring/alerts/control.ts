@@ -8,7 +8,7 @@ const failover = { labels: clusterLabels, window: '30m' };
 
 export const controlAlerts: AlertGroup = {
   name: 'kvorum-control',
-  about: 'Control plane',
+  title: 'Control plane',
   alerts: [
     {
       name: 'KvorumControllerDown',

@@ -10,7 +10,7 @@ const copied = ['kvorum_snapshot_transfer_bytes_total', 'kvorum_catch_up_bytes_t
 
 export const durabilityAlerts: AlertGroup = {
   name: 'kvorum-durability',
-  about: 'Durability',
+  title: 'Durability',
   alerts: [
     {
       name: 'KvorumUnderReplicated',

@@ -7,7 +7,7 @@ const perProcess = { labels: processLabels, window: '5m' };
 
 export const latencyAlerts: AlertGroup = {
   name: 'kvorum-latency',
-  about: 'Latency',
+  title: 'Latency',
   alerts: [
     {
       name: 'KvorumHighWriteLatency',

@@ -6,7 +6,7 @@ const size = select('kvorum_disk_size_bytes');
 
 export const resourceAlerts: AlertGroup = {
   name: 'kvorum-resources',
-  about: 'Resources',
+  title: 'Resources',
   alerts: [
     {
       name: 'KvorumDiskFull',

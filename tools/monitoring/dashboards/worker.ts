@@ -14,7 +14,7 @@ import {
 
 /** A worker's own series identify it by `instance`; the controller's series about it use `worker`. */
 const own = 'instance="$worker"';
-const about = 'worker="$worker"';
+const workerMatcher = 'worker="$worker"';
 
 const answers: Row = {
   title: 'Summary',
@@ -22,7 +22,7 @@ const answers: Row = {
     statPanel({
       title: 'Availability: heartbeat age',
       description: 'Time since the last heartbeat. By default, the controller probes the worker after 1.5 s.',
-      queries: [{ expr: `max(${select('kvorum_cluster_worker_heartbeat_age_seconds', about)})` }],
+      queries: [{ expr: `max(${select('kvorum_cluster_worker_heartbeat_age_seconds', workerMatcher)})` }],
       unit: 's',
       steps: [okThreshold, { value: 1.5, color: 'orange' }, { value: 5, color: 'red' }],
     }),

@@ -28,13 +28,13 @@ export function headersPrefix() {
 export async function withCompatibleHeaders(prefix, compile) {
   const file = prefix === undefined ? undefined : path.join(prefix, wrapFile);
   const text = file !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : '';
-  const sound = text.replaceAll(hookCall, '');
-  if (sound === text) return compile(prefix);
+  const patched = text.replaceAll(hookCall, '');
+  if (patched === text) return compile(prefix);
   const copy = mkdtempSync(path.join(tmpdir(), 'kvorum-headers-'));
   try {
     const headers = path.join('include', 'node');
     cpSync(path.join(prefix, headers), path.join(copy, headers), { recursive: true });
-    writeFileSync(path.join(copy, wrapFile), sound);
+    writeFileSync(path.join(copy, wrapFile), patched);
     return await compile(copy);
   } finally {
     rmSync(copy, { recursive: true, force: true });

@@ -7,20 +7,20 @@ import { headersPrefix, withCompatibleHeaders } from './headers.mjs';
 import { runQuietly } from './run-quietly.mjs';
 
 /** Minimum SQLite version. Older versions can corrupt the WAL when it is reset. */
-const sqliteVersionMin = [3, 51, 3];
+const minSqliteVersion = [3, 51, 3];
 
 /** Installs packages and rebuilds the SQLite binding as needed. Throws an error with remediation advice. */
 export async function installIfMissing(root) {
   if (!packagesAreCurrent(root)) await install(root);
-  if (sqliteFault(root) !== undefined) await rebuildBinding(root);
+  if (checkSqlite(root) !== undefined) await rebuildBinding(root);
 }
 
 /** Compares the lock file with npm's record of installed packages. */
 function packagesAreCurrent(root) {
   const installed = readPackages(path.join(root, 'node_modules', '.package-lock.json'));
-  const wanted = readPackages(path.join(root, 'package-lock.json'));
-  if (installed === undefined || wanted === undefined) return false;
-  return Object.entries(wanted).every(([location, entry]) => {
+  const locked = readPackages(path.join(root, 'package-lock.json'));
+  if (installed === undefined || locked === undefined) return false;
+  return Object.entries(locked).every(([location, entry]) => {
     if (location === '') return true;
     const found = installed[location];
     return found === undefined ? entry.optional === true : found.version === entry.version;
@@ -41,23 +41,23 @@ async function install(root) {
 async function rebuildBinding(root) {
   const title = 'Compiling the SQLite binding for this Node.js (a few minutes)';
   const { code, output } = await runNpm(root, title, ['rebuild', 'better-sqlite3']);
-  const fault = sqliteFault(root);
-  if (code !== 0 || fault !== undefined) {
+  const problem = checkSqlite(root);
+  if (code !== 0 || problem !== undefined) {
     throw new Error(
-      `the SQLite binding (better-sqlite3) cannot be used: ${fault}\n${output}${missingTools()}`,
+      `the SQLite binding (better-sqlite3) cannot be used: ${problem}\n${output}${missingTools()}`,
     );
   }
 }
 
 /** Returns the reason why the SQLite binding is unusable, or undefined if it works. */
-function sqliteFault(root) {
+function checkSqlite(root) {
   try {
     const Database = createRequire(path.join(root, 'package.json'))('better-sqlite3');
     const database = new Database(':memory:');
     const version = database.prepare('SELECT sqlite_version()').pluck().get();
     database.close();
-    if (isAtLeast(version.split('.').map(Number), sqliteVersionMin)) return undefined;
-    return `its SQLite is ${version}, at least ${sqliteVersionMin.join('.')} is needed`;
+    if (isAtLeast(version.split('.').map(Number), minSqliteVersion)) return undefined;
+    return `its SQLite is ${version}, at least ${minSqliteVersion.join('.')} is needed`;
   } catch (error) {
     return error.message;
   }
@@ -87,13 +87,13 @@ function missingTools() {
   if (!works('c++') && !works('g++') && !works('clang++')) missing.push('a C++ compiler (g++ or clang++)');
   if (headersPrefix() === undefined) {
     missing.push(
-      "Node.js's headers, or a network from which node-gyp can fetch them (npm_config_nodedir names them)",
+      "Node.js's headers, or a network from which node-gyp can fetch them (set npm_config_nodedir to their location)",
     );
   }
   if (missing.length === 0) return '';
   return (
-    '\nWhere no ready-made SQLite binding can be downloaded it is compiled.' +
-    `\nThis machine lacks: ${missing.join(', ')}.` +
+    '\nThe SQLite binding is compiled if no prebuilt binary can be downloaded.' +
+    `\nMissing prerequisites: ${missing.join(', ')}.` +
     '\nOn Debian and Ubuntu: apt-get install build-essential python3'
   );
 }

@@ -22,7 +22,7 @@ const allowedLayers = {
 
 const programs = ['node', 'operator', 'client', 'cli'];
 const adapterFile = /^(sqlite|tcp|express|kubernetes)-[a-z0-9-]+\.(js|ts)$/;
-const adapterFolders = ['operator/kubernetes', 'operator/local'];
+const adapterDirectories = ['operator/kubernetes', 'operator/local'];
 
 /**
  * Returns the layering violation caused by importing `specifier` from `filePath` (relative to the repository
@@ -33,38 +33,37 @@ export function findLayeringViolation(filePath, specifier) {
   const layer = importer.split('/')[0];
   const allowed = allowedLayers[layer];
   if (allowed === undefined || importer.startsWith('client/examples/')) return undefined;
-  if (!specifier.startsWith('.')) return packageFault(layer, specifier);
+  if (!specifier.startsWith('.')) return checkPackageImport(layer, specifier);
   const target = path.posix.normalize(path.posix.join(path.posix.dirname(importer), specifier));
   const targetLayer = target.split('/')[0];
   if (targetLayer !== layer && !allowed.includes(targetLayer)) {
     return `'${layer}' must not import from '${targetLayer}'`;
   }
-  return adapterFault(importer, target, layer);
+  return checkAdapterImport(importer, target, layer);
 }
 
-function packageFault(layer, specifier) {
-  if (layer === 'core' || layer === 'client')
-    return `'${layer}' imports nothing: no packages and no Node modules`;
+function checkPackageImport(layer, specifier) {
+  if (layer === 'core' || layer === 'client') return `'${layer}' must not import packages or Node.js modules`;
   const bare = specifier.replace(/^node:/, '').split('/')[0];
   if (!specifier.startsWith('node:') && builtinModules.includes(bare)) return `write 'node:${specifier}'`;
   return undefined;
 }
 
-function adapterFault(importer, target, layer) {
+function checkAdapterImport(importer, target, layer) {
   if (!programs.includes(layer) || importer === `${layer}/main.ts`) return undefined;
-  const importerFolder = path.posix.dirname(importer);
-  const targetFolder = path.posix.dirname(target);
-  for (const folder of adapterFolders) {
-    const inside = (name) => name === folder || name.startsWith(`${folder}/`);
-    if (inside(targetFolder) && !inside(importerFolder)) return onlyMain(target);
+  const importerDirectory = path.posix.dirname(importer);
+  const targetDirectory = path.posix.dirname(target);
+  for (const directory of adapterDirectories) {
+    const inside = (name) => name === directory || name.startsWith(`${directory}/`);
+    if (inside(targetDirectory) && !inside(importerDirectory)) return adapterMessage(target);
   }
-  if (adapterFile.test(path.posix.basename(target)) && importerFolder !== targetFolder)
-    return onlyMain(target);
+  if (adapterFile.test(path.posix.basename(target)) && importerDirectory !== targetDirectory)
+    return adapterMessage(target);
   return undefined;
 }
 
-function onlyMain(target) {
-  return `'${target}' is an adapter: only main.ts may name it, all else uses its port`;
+function adapterMessage(target) {
+  return `'${target}' is an adapter: only main.ts may import it; use its port interface instead`;
 }
 
 /** ESLint plugin that provides the `layering` rule. */
@@ -74,17 +73,17 @@ export const layeringPlugin = {
       meta: { type: 'problem', schema: [] },
       create(context) {
         const filePath = path.relative(context.cwd, context.filename);
-        const judge = (source) => {
+        const check = (source) => {
           if (source === null || typeof source?.value !== 'string') return;
-          const fault = findLayeringViolation(filePath, source.value);
-          if (fault !== undefined) context.report({ node: source, message: fault });
+          const violation = findLayeringViolation(filePath, source.value);
+          if (violation !== undefined) context.report({ node: source, message: violation });
         };
         return {
-          ImportDeclaration: (node) => judge(node.source),
-          ExportNamedDeclaration: (node) => judge(node.source),
-          ExportAllDeclaration: (node) => judge(node.source),
-          ImportExpression: (node) => judge(node.source),
-          TSImportType: (node) => judge(node.source ?? node.argument?.literal ?? null),
+          ImportDeclaration: (node) => check(node.source),
+          ExportNamedDeclaration: (node) => check(node.source),
+          ExportAllDeclaration: (node) => check(node.source),
+          ImportExpression: (node) => check(node.source),
+          TSImportType: (node) => check(node.source ?? node.argument?.literal ?? null),
         };
       },
     },

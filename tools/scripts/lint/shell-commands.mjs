@@ -3,9 +3,9 @@
 // to `!`.
 
 const scriptOnly = /(?:^|[;&|)]\s*)exit\b/m;
-const whatIsWrong = {
-  '#': 'zsh takes this comment for arguments: say it in the text',
-  '!': 'a shell takes this ! for an earlier command: put it in single quotes',
+const messages = {
+  '#': 'zsh treats this comment as arguments: move it to the text',
+  '!': 'this ! triggers history expansion: put it in single quotes',
   '…': 'a command with … cannot be pasted',
 };
 
@@ -32,37 +32,37 @@ export function codeBlocks(text) {
 export function checkPasteSafety(commands) {
   if (scriptOnly.test(commands)) return [];
   const faults = [];
-  for (const { sign, at } of unquotedSigns(commands)) {
+  for (const { character, at } of unquotedCharacters(commands)) {
     const line = commands.slice(0, at).split('\n').length - 1;
-    const fault = whatIsWrong[sign] ?? `zsh takes this ${sign} for a pattern of file names: quote it`;
+    const fault = messages[character] ?? `zsh treats this ${character} as a glob pattern: quote it`;
     if (faults.every((known) => known.line !== line)) faults.push({ line, fault });
   }
   return faults;
 }
 
 /** Yields the unquoted characters that an interactive shell would not treat literally, and ellipses. */
-function* unquotedSigns(text) {
+function* unquotedCharacters(text) {
   // Stack of open double quotes and parentheses.
   const open = [];
   for (let at = 0; at < text.length; at += 1) {
-    const sign = text[at];
+    const character = text[at];
     const isQuoted = open.at(-1) === '"';
-    const begins = at === 0 || /[\s;&|(]/.test(text[at - 1]);
+    const startsWord = at === 0 || /[\s;&|(]/.test(text[at - 1]);
     const hereDocument = isQuoted ? null : /^<<-?(['"]?)(\w+)\1.*?\n.*?^\s*\2$/ms.exec(text.slice(at));
-    if (sign === '\\') at += 1;
+    if (character === '\\') at += 1;
     else if (hereDocument !== null) at += hereDocument[0].length - 1;
-    else if (sign === '"') isQuoted ? open.pop() : open.push('"');
-    else if (sign === '$' && text[at + 1] === '(') open.push(text[(at += 1)]);
-    else if (sign === '$' && text[at + 1] === '{') at = text.indexOf('}', at);
-    else if (sign === '$') at += 1;
-    else if (sign === '!' && /[^\s=(]/.test(text[at + 1] ?? ' ')) yield { sign, at };
+    else if (character === '"') isQuoted ? open.pop() : open.push('"');
+    else if (character === '$' && text[at + 1] === '(') open.push(text[(at += 1)]);
+    else if (character === '$' && text[at + 1] === '{') at = text.indexOf('}', at);
+    else if (character === '$') at += 1;
+    else if (character === '!' && /[^\s=(]/.test(text[at + 1] ?? ' ')) yield { character, at };
     else if (isQuoted) continue;
-    else if (sign === "'") at = text.indexOf("'", at + 1);
-    else if (sign === '(') open.push('(');
-    else if (sign === ')') open.pop();
-    else if (sign === '#' && begins) yield { sign, at };
-    else if (sign === '…' || sign === '?' || sign === '*') yield { sign, at };
-    else if (sign === '[' && !/\s/.test(text[at + 1])) yield { sign, at };
+    else if (character === "'") at = text.indexOf("'", at + 1);
+    else if (character === '(') open.push('(');
+    else if (character === ')') open.pop();
+    else if (character === '#' && startsWord) yield { character, at };
+    else if (character === '…' || character === '?' || character === '*') yield { character, at };
+    else if (character === '[' && !/\s/.test(text[at + 1])) yield { character, at };
     if (at < 0) return;
   }
 }

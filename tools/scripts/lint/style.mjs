@@ -31,19 +31,18 @@ function sourceFiles(root) {
 
 /** Returns the style violations in one file. Exported for testing. */
 export function checkFileStyle(file, text) {
-  const faults = [];
-  const report = (line, fault) => faults.push(`${file}:${line}: ${fault}`);
-  if (!kebabCase.test(path.basename(file))) report(1, 'file names are kebab-case');
+  const problems = [];
+  const report = (line, problem) => problems.push(`${file}:${line}: ${problem}`);
+  if (!kebabCase.test(path.basename(file))) report(1, 'file names must be kebab-case');
   for (const part of file.replace(/\..*$/, '').split(/[/-]/)) {
-    if (vagueNames.has(part)) report(1, `'${part}' says nothing: name the file for what it holds`);
+    if (vagueNames.has(part)) report(1, `'${part}' is too vague: name the file after its contents`);
   }
   // Test files need no header, because their titles describe them.
   if (!file.endsWith('.test.ts') && !/^(#!.*\n)?(\/\*\*|\/\/|\/\*)/.test(text))
-    report(1, 'a file opens with a few lines on its role');
+    report(1, 'missing header comment');
   text.split('\n').forEach((line, index) => {
-    if (leftover.test(line)) report(index + 1, 'a leftover or a silenced check');
-    if (skippedTest.test(line) && file !== maySkip)
-      report(index + 1, 'a test that is skipped, or that keeps others from running');
+    if (leftover.test(line)) report(index + 1, 'leftover marker or suppressed check');
+    if (skippedTest.test(line) && file !== maySkip) report(index + 1, 'skipped or focused test');
   });
-  return faults;
+  return problems;
 }

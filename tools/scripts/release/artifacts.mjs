@@ -19,72 +19,80 @@ import { releaseNotes } from './notes.mjs';
 export class ArtifactSkipped extends Error {}
 
 /** Image architectures, mapping Docker names to Node.js names. */
-const processors = { amd64: 'x64', arm64: 'arm64' };
-const platforms = Object.keys(processors).map((processor) => `linux/${processor}`);
+const architectures = { amd64: 'x64', arm64: 'arm64' };
+const platforms = Object.keys(architectures).map((architecture) => `linux/${architecture}`);
 
 /**
- * Returns the artifacts by name. Each may have a `build` function, the `file` that it writes to `folder`, and
+ * Returns the artifacts by name. Each may have a `build` function, the `file` that it writes to `directory`, and
  * a `publish` command. `registry` (HOST or HOST/PATH) receives the image and the chart.
  */
-export function releaseArtifacts({ root, folder, version, registry }) {
-  const inFolder = (name) => path.join(folder, name);
+export function releaseArtifacts({ root, directory, version, registry }) {
+  const outputPath = (name) => path.join(directory, name);
   const image = `${registry}/kvorum`;
   const revision = tryCapture('git', ['-C', root, 'rev-parse', 'HEAD'])?.trim() ?? 'unknown';
-  const about = ['--build-arg', `VERSION=${version}`, '--build-arg', `REVISION=${revision}`];
-  const attested = ['--provenance=mode=max', '--sbom=true', '--metadata-file', inFolder('image.json')];
+  const buildArguments = ['--build-arg', `VERSION=${version}`, '--build-arg', `REVISION=${revision}`];
+  const attested = ['--provenance=mode=max', '--sbom=true', '--metadata-file', outputPath('image.json')];
   const chart = `kvorum-${version}.tgz`;
   const client = `kvorum-client-${version}.tgz`;
   const commandLine = `kvorum-cli-${version}.tgz`;
-  const run = (program, ...words) => execFileSync(program, words, { cwd: root, encoding: 'utf8' });
+  const run = (program, ...commandArguments) =>
+    execFileSync(program, commandArguments, { cwd: root, encoding: 'utf8' });
   const pack = (workspace, file) => packWorkspace(root, workspace, file, `${image}:${version}`);
   return {
-    'what the image is built from': {
+    'image build context': {
       file: `kvorum-image-${version}.tar.gz`,
-      build: (file) => run('git', 'archive', '--output', inFolder(file), 'HEAD', ...imageContext(root)),
+      build: (file) => run('git', 'archive', '--output', outputPath(file), 'HEAD', ...imageContext(root)),
     },
-    'image for amd64': { build: () => buildImage(root, 'amd64', version, about) },
-    'image for arm64': { build: () => buildImage(root, 'arm64', version, about) },
+    'image for amd64': { build: () => buildImage(root, 'amd64', version, buildArguments) },
+    'image for arm64': { build: () => buildImage(root, 'arm64', version, buildArguments) },
     image: {
       publish: [
-        ...['docker', 'buildx', 'build', '--platform', platforms.join(), ...about, ...attested],
+        ...['docker', 'buildx', 'build', '--platform', platforms.join(), ...buildArguments, ...attested],
         ...['--tag', `${image}:${version}`, '--push', root],
       ],
     },
     chart: {
       file: chart,
-      build: () => packChart(root, folder, registry),
-      publish: [helm(), 'push', inFolder(chart), `oci://${registry}/charts`],
+      build: () => packChart(root, directory, registry),
+      publish: [helm(), 'push', outputPath(chart), `oci://${registry}/charts`],
     },
     client: {
       file: client,
-      build: () => pack('client', inFolder(client)),
-      publish: ['npm', 'publish', inFolder(client), '--access', 'public'],
+      build: () => pack('client', outputPath(client)),
+      publish: ['npm', 'publish', outputPath(client), '--access', 'public'],
     },
     'command line': {
       file: commandLine,
-      build: () => pack('cli', inFolder(commandLine)),
-      publish: ['npm', 'publish', inFolder(commandLine), '--access', 'public'],
+      build: () => pack('cli', outputPath(commandLine)),
+      publish: ['npm', 'publish', outputPath(commandLine), '--access', 'public'],
     },
-    'list of packages in it (SBOM)': {
+    'software bill of materials': {
       file: `kvorum-${version}.cdx.json`,
       build(file) {
-        const words = ['sbom', '--package-lock-only', '--omit', 'dev', '--sbom-format', 'cyclonedx'];
-        writeFileSync(inFolder(file), run('npm', ...words));
+        const commandArguments = [
+          'sbom',
+          '--package-lock-only',
+          '--omit',
+          'dev',
+          '--sbom-format',
+          'cyclonedx',
+        ];
+        writeFileSync(outputPath(file), run('npm', ...commandArguments));
       },
     },
-    'notes for users': {
+    'release notes': {
       file: 'NOTES.md',
-      build: (file) => writeFileSync(inFolder(file), `${releaseNotes(root, version) ?? ''}\n`),
+      build: (file) => writeFileSync(outputPath(file), `${releaseNotes(root, version) ?? ''}\n`),
     },
     checksums: {
       file: 'SHA256SUMS',
       build(file) {
-        const names = readdirSync(folder).filter((name) => name !== file);
+        const names = readdirSync(directory).filter((name) => name !== file);
         const sum = (name) =>
           createHash('sha256')
-            .update(readFileSync(inFolder(name)))
+            .update(readFileSync(outputPath(name)))
             .digest('hex');
-        writeFileSync(inFolder(file), names.map((name) => `${sum(name)}  ${name}\n`).join(''));
+        writeFileSync(outputPath(file), names.map((name) => `${sum(name)}  ${name}\n`).join(''));
       },
     },
   };
@@ -101,25 +109,25 @@ function imageContext(root) {
  * Builds the image for one architecture as a check. Resolves to a message stating whether it runs on this
  * host.
  */
-async function buildImage(root, processor, version, about) {
+async function buildImage(root, architecture, version, buildArguments) {
   const engine = ['docker', 'podman'].find((name) => tryCapture(name, ['info']) !== undefined);
-  if (engine === undefined) throw new ArtifactSkipped('neither docker nor podman runs here');
-  const isOwn = processors[processor] === process.arch;
-  const platform = ['--platform', `linux/${processor}`];
-  const own = Object.keys(processors).find((name) => processors[name] === process.arch);
+  if (engine === undefined) throw new ArtifactSkipped('neither docker nor podman is available');
+  const isNative = architectures[architecture] === process.arch;
+  const platform = ['--platform', `linux/${architecture}`];
+  const native = Object.keys(architectures).find((name) => architectures[name] === process.arch);
   const dockerfile = readFileSync(path.join(root, 'Dockerfile'), 'utf8');
   for (const [, isBuilder, base] of dockerfile.matchAll(/^FROM (--platform=\$BUILDPLATFORM )?(\S+)/gm)) {
-    const needed = isBuilder === undefined ? processor : own;
+    const needed = isBuilder === undefined ? architecture : native;
     const found = tryCapture(engine, ['image', 'inspect', '--format', '{{.Architecture}}', base])?.trim();
     if (found === needed) continue;
     if (tryCapture(engine, ['pull', '--quiet', '--platform', `linux/${needed}`, base]) === undefined)
-      throw new ArtifactSkipped(`${engine} cannot get ${base} for ${needed}`);
+      throw new ArtifactSkipped(`${engine} cannot pull ${base} for ${needed}`);
   }
-  const tag = isOwn ? `kvorum:${version}` : `kvorum:${version}-${processor}`;
-  await step(`Building ${tag}`, engine, ['build', ...platform, '--tag', tag, ...about, root]);
+  const tag = isNative ? `kvorum:${version}` : `kvorum:${version}-${architecture}`;
+  await step(`Building ${tag}`, engine, ['build', ...platform, '--tag', tag, ...buildArguments, root]);
   const runs = tryCapture(engine, ['run', '--rm', ...platform, tag, 'kvorum', '--version']) !== undefined;
-  if (isOwn && !runs) throw new Error(`${tag} does not run`);
-  return runs ? 'built, and runs' : 'built, and not tried: it does not run on this processor';
+  if (isNative && !runs) throw new Error(`${tag} does not run`);
+  return runs ? 'built, and runs' : 'built, but not tested: this host cannot run the architecture';
 }
 
 function helm() {
@@ -127,15 +135,15 @@ function helm() {
 }
 
 /** Packages the Helm chart with its default image repository set to the release registry. */
-function packChart(root, folder, registry) {
-  if (tryCapture(helm(), ['version']) === undefined) throw new ArtifactSkipped('there is no helm here');
-  const source = path.join(folder, 'chart', 'kvorum');
+function packChart(root, directory, registry) {
+  if (tryCapture(helm(), ['version']) === undefined) throw new ArtifactSkipped('helm is not installed');
+  const source = path.join(directory, 'chart', 'kvorum');
   mkdirSync(path.dirname(source), { recursive: true });
   cpSync(path.join(root, 'charts', 'kvorum'), source, { recursive: true });
   const values = path.join(source, 'values.yaml');
   const ours = readFileSync(values, 'utf8').replace(/^( {2}repository: )kvorum$/m, `$1${registry}/kvorum`);
   writeFileSync(values, ours);
-  execFileSync(helm(), ['package', source, '--destination', folder], { encoding: 'utf8' });
+  execFileSync(helm(), ['package', source, '--destination', directory], { encoding: 'utf8' });
   rmSync(path.dirname(source), { recursive: true });
 }
 

@@ -3,19 +3,19 @@
 # host. The rest of the image is JavaScript, so no emulation is needed.
 #   sqlite-binding.sh [amd64|arm64]
 set -eu
-own=$(dpkg --print-architecture)
-wanted=${1:-$own}
-place=node_modules/better-sqlite3
-if [ "$wanted" = "$own" ]; then
-  npm --prefix "$place" run build-release
+native=$(dpkg --print-architecture)
+target=${1:-$native}
+package=node_modules/better-sqlite3
+if [ "$target" = "$native" ]; then
+  npm --prefix "$package" run build-release
   exec node -e "new (require('better-sqlite3'))(':memory:').close()"
 fi
-case $wanted in
+case $target in
   arm64) tools=aarch64-linux-gnu processor=arm64 machine=AArch64 ;;
   amd64) tools=x86_64-linux-gnu processor=x64 machine=X86-64 ;;
-  *) echo "no image is made for $wanted" >&2 && exit 1 ;;
+  *) echo "unsupported architecture: $target" >&2 && exit 1 ;;
 esac
 apt-get update -qq
 apt-get install -qq --yes --no-install-recommends "g++-$(echo "$tools" | tr _ -)"
-CC=$tools-gcc CXX=$tools-g++ npm --prefix "$place" run build-release -- --arch="$processor"
-readelf --file-header "$place/build/Release/better_sqlite3.node" | grep "$machine"
+CC=$tools-gcc CXX=$tools-g++ npm --prefix "$package" run build-release -- --arch="$processor"
+readelf --file-header "$package/build/Release/better_sqlite3.node" | grep "$machine"

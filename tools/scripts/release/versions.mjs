@@ -6,7 +6,7 @@ const inPackage = /^ {2}"version": "(.+)"/gm;
 const inExample = /registry\.example\/kvorum:(\d[\w.-]*)/g;
 
 /** Files that contain the version, each with a pattern that captures it in its first group. */
-const places = [
+const locations = [
   ['package.json', inPackage],
   ['cli/package.json', inPackage],
   ['client/package.json', inPackage],
@@ -24,7 +24,7 @@ export function versionOf(root) {
 /** Returns one message for each location whose version is missing or differs from package.json. */
 export function checkVersions(root) {
   const version = versionOf(root);
-  return places.flatMap(([file, pattern]) => {
+  return locations.flatMap(([file, pattern]) => {
     const found = [...readFileSync(path.join(root, file), 'utf8').matchAll(pattern)].map(([, text]) => text);
     if (found.length === 0) return [`${file}: there is no version`];
     return found.filter((text) => text !== version).map((text) => `${file}: ${text} instead of ${version}`);
@@ -43,7 +43,7 @@ export function checkBackupFixture(root) {
 }
 
 export function setVersion(root, version) {
-  for (const [name, pattern] of places) {
+  for (const [name, pattern] of locations) {
     const file = path.join(root, name);
     const text = readFileSync(file, 'utf8');
     // The version is at the end of the match, apart from an optional closing quote.
