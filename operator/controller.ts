@@ -10,8 +10,7 @@ import { ControllerMachine } from '../core/control/controller-machine.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
 import type { Limits } from '../core/limits.js';
 import type { SerializedPolicy } from '../core/protocol/messages/access-policy-message.js';
-import { workerReportCodec, type WorkerReport } from '../core/protocol/messages/control-message.js';
-import { decode, WireError } from '../core/protocol/wire/wire.js';
+import type { WorkerReport } from '../core/protocol/messages/control-message.js';
 import { LogArchiveRunner } from './backup/log-archive-runner.js';
 import { BackupRunner } from './backup/backup-runner.js';
 import { KeyRestoreRunner } from './backup/key-restore-runner.js';
@@ -198,21 +197,8 @@ export class Controller implements ControllerInbox {
     if (report.type === 'backup') return this.backups.handleReport(worker, report.report);
     if (report.type === 'log') return this.log.handleReport(worker, report.report);
     if (report.type === 'keyRestore') return this.keyRestores.handleReport(worker, report.report);
-    if (report.type !== 'relayed') {
-      this.step({ type: 'report', worker, report, via });
-      return;
-    }
-    try {
-      const inner = decode(workerReportCodec, report.payload);
-      if (inner.type === 'relayed') return;
-      this.step({ type: 'report', worker: report.worker, report: inner, via: worker });
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error;
-      this.options.observe({
-        message: 'relayed report not readable',
-        fields: { worker, cause: error.message },
-      });
-    }
+    // The connection adapter has already unwrapped relayed reports.
+    if (report.type !== 'relayed') this.step({ type: 'report', worker, report, via });
   }
 
   private isRunning(): boolean {

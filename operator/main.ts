@@ -26,13 +26,10 @@ import { TcpWorkerConnections } from './network/tcp-worker-connections.js';
 import { EventFile } from './local/event-file.js';
 import { startLocalBackups } from './local/local-backups.js';
 import { LocalRingStore } from './local/local-ring-store.js';
-import { LocalWorkers } from './local/local-workers.js';
 import { fetchPublicJson } from './network/fetch-json.js';
-import { createActivityFetcher } from './status-page/fetch-worker-activity.js';
 import { StatusPage, type StatusPageOptions } from './status-page/status-page.js';
 import { createStatusServer, type StatusSource } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
-import { SystemClock } from '../platform/time/clock.js';
 import { EndOfTick } from '../platform/time/end-of-tick.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { listenOn } from '../platform/listen.js';
@@ -64,44 +61,54 @@ import type { ControllerView } from '../core/control/status/controller-view.js';
 import { restartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { SettingValues } from '../platform/configuration/setting.js';
+import { createActivityFetcher } from './status-page/activity-poller.js';
+import type { DialerOptions } from '../platform/stream/stream-dialer.js';
+import type { ControllerInbox } from './ports.js';
 
 const ringFile = 'ring.json';
 const stepTimeoutMs = 2_000;
 
-const logged = createLogCounts();
+const logCounts = createLogCounts();
+const timers = new SystemTimers();
+const stats = new OperatorStats();
+const backup = () => backupHealth(stats, timers.wall());
 
-function metricsOf(values: { metrics: boolean; metricsPerPartition: boolean }): Metrics {
+function createMetrics(values: { metrics: boolean; metricsPerPartition: boolean }): Metrics {
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
-  registerProcessMetrics(metrics, logged);
+  registerProcessMetrics(metrics, logCounts);
   return metrics;
 }
 
-interface Start {
+interface Startup {
   logger: Logger;
   run: () => Promise<void>;
 }
 
-function prepareLocally(): Start {
+function prepareLocally(): Startup {
   const configuration = readControllerConfiguration();
   const { logLevel: level, logFormat: format } = configuration.values;
-  const logger = createLogger({ level, format, fields: { name: 'controller' }, counts: logged });
+  const logger = createLogger({ level, format, fields: { name: 'controller' }, counts: logCounts });
   return { logger, run: () => runLocally(configuration, logger) };
 }
 
-function connectingOf(
-  { values, limits }: Pick<ControllerConfiguration, 'values' | 'limits'>,
-  clock: SystemClock,
-  logger: Logger,
-  metrics: StreamMetrics,
-) {
-  const settings = streamSettings(limits, clock, new EndOfTick(), metrics.traffic);
-  return {
-    keys: watchKeyFile(values.clusterKeyFile, logger),
-    settings,
-    ...handshakeTimes(limits),
+type ConnectionOptions = Pick<DialerOptions, 'keys' | 'logger'> & { limits: Limits; metrics: StreamMetrics };
+
+/** Returns the connections of one controller to the workers. */
+function connectWorkers(
+  self: { id: string; clusterId: string; runId: string },
+  { keys, limits, logger, metrics }: ConnectionOptions,
+  inbox: () => ControllerInbox,
+): TcpWorkerConnections {
+  const options: DialerOptions = {
+    self: { role: 'controller', ...self, storeId: '', bootCount: 0, pid: process.pid },
+    settings: streamSettings(limits, timers, new EndOfTick(), metrics.traffic),
+    connectTimeoutMs: limits.peerConnectTimeoutMs,
+    helloTimeoutMs: limits.peerIdleTimeoutMs,
+    keys,
     logger,
     metrics,
   };
+  return new TcpWorkerConnections(options, inbox);
 }
 
 async function runLocally(
@@ -110,17 +117,13 @@ async function runLocally(
 ) {
   for (const warning of warnings) logger.warn('setting ignored', { warning });
   prepareDataDirectory(dataDir, /^ring\.json/);
-  const clock = new SystemClock();
-  const metrics = metricsOf(values);
+  const metrics = createMetrics(values);
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const id = `controller-${runId.slice(0, 8)}`;
-  const stats = new OperatorStats();
-  const self = { role: 'controller' as const, clusterId, id, storeId: '', bootCount: 0, runId };
-  const connecting = connectingOf({ values, limits }, clock, logger, new StreamMetrics(metrics));
-  const connections = new TcpWorkerConnections(
-    { self: { ...self, pid: process.pid }, ...connecting },
-    () => controller,
-  );
+
+  const keys = watchKeyFile(values.clusterKeyFile, logger);
+  const options = { keys, limits, logger, metrics: new StreamMetrics(metrics) };
+  const connections = connectWorkers({ id, clusterId, runId }, options, () => controller);
   const controller: Controller = new Controller({
     ...{ id, clusterId, deploymentId: values.deploymentId },
     limits,
@@ -129,13 +132,13 @@ async function runLocally(
     confirmedLossToken: () => values.acceptDataLoss,
     restore: values.restore,
     release: packageVersion(),
-    clock,
+    clock: timers,
     ringStore: new LocalRingStore(path.join(dataDir, ringFile), limits.ringUpdateTimeoutMs),
     connections,
     stats,
-    observe: (note) => {
-      logger.info(note.message, note.fields);
-      events.handle(note);
+    observe: (event) => {
+      logger.info(event.message, event.fields);
+      events.handle(event);
     },
     wake: () => ticks.wake(),
     stop: (reason) => {
@@ -144,46 +147,43 @@ async function runLocally(
       logger.error('controller halted', { event: 'controller_halted', reason });
     },
   });
-  const timers = new SystemTimers();
-  const seen = {
-    controller: id,
-    heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
-    controllerView: () => controller.controllerView(),
-    active: () => id,
-    backup: () => backupHealth(stats, timers.wall()),
-  };
-  const fetchActivity = createActivityFetcher(connecting.keys);
-  const page = localPage(dataDir, { streamId: runId, source: seen, fetchActivity, timers });
+
+  const controllerView = () => controller.controllerView();
+  const { heartbeatTimeoutMs } = limits;
+  const source = { controller: id, heartbeatTimeoutMs, controllerView, active: () => id, backup };
+  const fetchActivity = createActivityFetcher(keys);
+  const page = createLocalStatusPage(dataDir, { streamId: runId, source, fetchActivity, timers });
   const input = {
     counts: () => controller.status().partitions,
     shouldReportLoss: () => controller.ring() !== null,
   };
   const events = new ClusterEvents(timers, input, page.emit);
-  registerControllerMetrics(metrics, {
-    controllerView: () => controller.controllerView(),
-    isLeader: () => controller.controllerView().halted === '',
-    stats,
-    now: () => clock.now(),
-  });
-  const backups = {
-    clusterId,
-    ...startLocalBackups(controller, values, timers, stats, connecting.keys),
-  };
-  const source = { ...sourceOf(controller, connections), backup: seen.backup };
-  const shown = { source, viewers: page.viewers, allowedOrigins: values, backups };
-  const server = createStatusServer({ id, metrics, logger, ...shown });
+  const isLeader = () => controllerView().halted === '';
+  registerControllerMetrics(metrics, { controllerView, isLeader, stats, now: () => timers.now() });
+  const backups = { clusterId, ...startLocalBackups(controller, values, timers, stats, keys) };
+  const routes = { source: localStatusSource(controller, connections), viewers: page.viewers, backups };
+  const server = createStatusServer({ id, metrics, logger, allowedOrigins: values, ...routes });
   const port = await listenOn(server, values.host, values.port);
   page.emit('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
-  new LocalWorkers(values.workers, values.clientTls, controller).start();
+  controller.workersExpected(values.workers.map((worker) => ({ ...worker, isSecure: values.clientTls })));
   const everyMs = limits.tickIntervalMs;
   const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTickFactor * everyMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
-  stopInOrder(logger, { ticks, controller, connections, server, timers });
+  const shutdown = new Shutdown(logger, (code) => process.exit(code));
+  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
+    writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
+  );
+  shutdown.addStep('stop the controller', stepTimeoutMs, () => {
+    ticks.stop();
+    controller.stop();
+    connections.close();
+  });
+  shutDownOnSignals(shutdown, server);
 }
 
-function sourceOf(controller: Controller, connections: TcpWorkerConnections): StatusSource {
+function localStatusSource(controller: Controller, connections: TcpWorkerConnections): StatusSource {
   return {
     status: () => controller.status(),
     ring: () => controller.ring(),
@@ -191,14 +191,15 @@ function sourceOf(controller: Controller, connections: TcpWorkerConnections): St
     dataBrowser: () => dataBrowserOf(controller.status()),
     pidOf: (worker) => connections.pidOf(worker),
     notReady: () => notReadyLocally(controller),
+    backup,
   };
 }
 
 /** Creates the status page, with the events persisted by the previous controller. */
-function localPage(dataDir: string, options: StatusPageOptions): StatusPage {
-  const told = new EventFile(path.join(dataDir, `${ringFile}.events`));
-  const page = new StatusPage({ ...options, persist: (events) => told.write(events) });
-  page.mergeEvents(told.read());
+function createLocalStatusPage(dataDir: string, options: StatusPageOptions): StatusPage {
+  const eventFile = new EventFile(path.join(dataDir, `${ringFile}.events`));
+  const page = new StatusPage({ ...options, persist: (events) => eventFile.write(events) });
+  page.mergeEvents(eventFile.read());
   page.startPolling();
   return page;
 }
@@ -212,34 +213,14 @@ function dataBrowserOf({ workers }: ClusterStatus): string | null {
   return ready === undefined ? null : `${ready.url}/ui/`;
 }
 
-function handshakeTimes({ peerConnectTimeoutMs, peerIdleTimeoutMs }: Limits) {
-  return { connectTimeoutMs: peerConnectTimeoutMs, helloTimeoutMs: peerIdleTimeoutMs };
-}
-
 function notReadyLocally(controller: Controller): string | null {
-  const { halted, record, waitingFor: awaited } = controller.controllerView();
+  const { halted, record, waitingFor } = controller.controllerView();
   if (halted !== '') return halted;
-  return record === null ? awaited : null;
+  return record === null ? waitingFor : null;
 }
 
-interface Parts {
-  ticks: Ticker;
-  controller: Controller;
-  connections: TcpWorkerConnections;
-  server: Server;
-  timers: SystemTimers;
-}
-
-function stopInOrder(logger: Logger, { ticks, controller, connections, server, timers }: Parts): void {
-  const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
-    writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
-  );
-  shutdown.addStep('stop the controller', stepTimeoutMs, () => {
-    ticks.stop();
-    controller.stop();
-    connections.close();
-  });
+/** Adds closing `server` as the last step of `shutdown`, and starts the shutdown on a termination signal. */
+function shutDownOnSignals(shutdown: Shutdown, server: Server): void {
   shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
     server.close();
     server.closeAllConnections();
@@ -251,7 +232,7 @@ const operatorSettings = { ...processSettings, ...kubernetesSettings };
 type OperatorValues = SettingValues<typeof operatorSettings>;
 
 /** The status that a standby operator reports. It has no information about the workers. */
-const nothingKnown: ClusterStatus = {
+const standbyStatus: ClusterStatus = {
   ringVersion: 0,
   epochCounter: 0,
   partitionCount: 0,
@@ -265,7 +246,7 @@ const nothingKnown: ClusterStatus = {
   minRollbackVersion: null,
 };
 
-function prepareOnKubernetes(): Start {
+function prepareOnKubernetes(): Startup {
   const program = {
     name: 'kvorum-operator',
     description: 'Runs the Kubernetes operator of a Kvorum cluster.',
@@ -275,7 +256,7 @@ function prepareOnKubernetes(): Start {
     return given.cluster === null ? [...problems, '--cluster is required'] : problems;
   });
   const { logLevel: level, logFormat: format } = values;
-  const logger = createLogger({ level, format, fields: { name: 'operator' }, counts: logged });
+  const logger = createLogger({ level, format, fields: { name: 'operator' }, counts: logCounts });
   for (const warning of warnings) logger.warn('setting ignored', { warning });
   return { logger, run: () => runOnKubernetes(values, logger) };
 }
@@ -285,11 +266,11 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   const { readKubeConfiguration } = await import('./kubernetes/api/kube-configuration.js');
   const { ClientTransport } = await import('./kubernetes/api/client-transport.js');
   const { config, namespace } = readKubeConfiguration();
-  const metrics = metricsOf(values);
+  const metrics = createMetrics(values);
   const { limits } = limitsFromSettings(values);
-  const timers = new SystemTimers();
+
   const identity = values.podName ?? `${hostname()}-${process.pid}`;
-  const stats = new OperatorStats();
+
   const operator = new KubernetesOperator({
     transport: new InstrumentedTransport(new ClientTransport(config), timers, stats),
     stats,
@@ -301,7 +282,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     leaseDurationMs: values.leaderElectLeaseDurationMs,
     leaseRetryMs: values.leaderElectRetryPeriodMs,
     limits,
-    createConnections: linksFactory(logger, new StreamMetrics(metrics)),
+    createConnections: connectionFactory(logger, new StreamMetrics(metrics)),
     watchProcess: watchProcessExit,
     port: values.port,
     log: logger,
@@ -311,28 +292,27 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     managesDefinitions: values.crdFile !== 'none',
     fetchPublic: fetchPublicJson,
   });
-  const backup = () => backupHealth(stats, timers.wall());
-  const source = { ...operatorSource(operator), backup };
-  registerControllerMetrics(metrics, {
-    controllerView: () => operator.controllerView(),
-    isLeader: () => operator.isActive,
-    stats,
-    now: () => timers.now(),
-  });
+  const source = operatorStatusSource(operator);
+  const controllerView = () => operator.controllerView();
+  const isLeader = () => operator.isActive;
+  registerControllerMetrics(metrics, { controllerView, isLeader, stats, now: () => timers.now() });
+  const { heartbeatTimeoutMs } = limits;
+  const active = () => operator.active();
   const page = new StatusPage({
     streamId: randomId(),
-    source: {
-      controller: identity,
-      heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
-      controllerView: () => operator.controllerView(),
-      active: () => operator.active(),
-      backup,
-    },
+    source: { controller: identity, heartbeatTimeoutMs, controllerView, active, backup },
     fetchActivity: createActivityFetcher(operator.keys),
     timers,
   }).startPolling();
-  const shown = { viewers: page.viewers, allowedOrigins: values };
-  const server = createStatusServer({ id: identity, source, metrics, logger, ...shown });
+  const { viewers } = page;
+  const server = createStatusServer({
+    id: identity,
+    source,
+    metrics,
+    logger,
+    viewers,
+    allowedOrigins: values,
+  });
   const port = await listenOn(server, values.host, values.port);
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
@@ -340,47 +320,31 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   shutdown.addStep('release the Lease', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () =>
     operator.stop(),
   );
-  shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
-    server.close();
-    server.closeAllConnections();
-  });
-  stopOnSignals((reason) => void shutdown.stop(reason, 0));
+  shutDownOnSignals(shutdown, server);
 }
 
-function operatorSource(operator: KubernetesOperator): StatusSource {
+function operatorStatusSource(operator: KubernetesOperator): StatusSource {
   return {
-    status: () => operator.status() ?? nothingKnown,
+    status: () => operator.status() ?? standbyStatus,
     ring: () => operator.ring(),
     safety: () => safetyOf(operator.controllerView()),
     dataBrowser: () => null,
     pidOf: () => null,
     notReady: () => operator.notReady(),
+    backup,
   };
 }
 
 /** Returns a factory of worker connections. Each controller that the operator starts gets its own. */
-function linksFactory(logger: Logger, metrics: StreamMetrics): ControllerHostOptions['createConnections'] {
-  const clock = new SystemClock();
-  return (id, cluster, limits, inbox, keys) =>
-    new TcpWorkerConnections(
-      {
-        self: {
-          role: 'controller',
-          clusterId: clusterIdOf(cluster),
-          id,
-          storeId: '',
-          bootCount: 0,
-          runId: formatBootId(randomId(), cluster.deploymentId, localCapabilities),
-          pid: process.pid,
-        },
-        keys,
-        settings: streamSettings(limits, clock, new EndOfTick(), metrics.traffic),
-        ...handshakeTimes(limits),
-        logger,
-        metrics,
-      },
-      inbox,
-    );
+function connectionFactory(
+  logger: Logger,
+  metrics: StreamMetrics,
+): ControllerHostOptions['createConnections'] {
+  return (id, cluster, limits, inbox, keys) => {
+    const runId = formatBootId(randomId(), cluster.deploymentId, localCapabilities);
+    const self = { id, clusterId: clusterIdOf(cluster), runId };
+    return connectWorkers(self, { keys, limits, logger, metrics }, inbox);
+  };
 }
 
 const start = getDeploymentMode(process.env) === 'kubernetes' ? prepareOnKubernetes() : prepareLocally();

@@ -1,17 +1,9 @@
 /** Implements `Timers` with the system clocks and `setTimeout`. */
 import type { Timers } from './ports.js';
+import { SystemClock, systemTimers } from '../platform/time/clock.js';
 
-export class SystemTimers implements Timers {
-  now(): number {
-    return performance.now();
-  }
-
-  wall(): number {
-    return Date.now();
-  }
-
+export class SystemTimers extends SystemClock implements Timers {
   after(delayMs: number, run: () => void): () => void {
-    const timer = setTimeout(run, delayMs);
-    return () => clearTimeout(timer);
+    return systemTimers.after(delayMs, run);
   }
 }

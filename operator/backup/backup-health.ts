@@ -4,6 +4,7 @@
 import type { BackupSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { BackupStats } from '../metrics/backup-stats.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
+import { formatTime } from '../timestamps.js';
 
 type Health = Pick<BackupSnapshot, 'state' | 'message'>;
 type HealthInput = Pick<OperatorStats, 'backups' | 'log'>;
@@ -54,8 +55,4 @@ function assessHealth(stats: BackupStats, log: HealthInput['log'], wallMs: numbe
     state: 'none',
     message: dueMs === null ? 'No backup has been created' : 'Waiting for the first scheduled backup',
   };
-}
-
-function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

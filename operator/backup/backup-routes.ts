@@ -73,7 +73,11 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   rejectOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
   addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
-    if (progress === null) throw new KvorumError('unknown-path', 'The backup is neither running nor among the recent backups of this controller.');
+    if (progress === null)
+      throw new KvorumError(
+        'unknown-path',
+        'The backup is neither running nor among the recent backups of this controller.',
+      );
     jsonResponse(response, toBackupJson(progress));
   });
 }
@@ -103,7 +107,10 @@ function resolveTarget(
   const { folder, proof } = (body ?? {}) as Record<string, unknown>;
   if (folder === undefined) {
     if (defaultTarget !== null) return defaultTarget;
-    throw new KvorumError('malformed-body', 'Specify a directory: the cluster was started without --backup-target.');
+    throw new KvorumError(
+      'malformed-body',
+      'Specify a directory: the cluster was started without --backup-target.',
+    );
   }
   const spec = typeof folder === 'string' ? parseTarget(folder) : null;
   if (spec === null || !('folder' in spec) || !path.isAbsolute(spec.folder))

@@ -122,13 +122,13 @@ export class BackupRunner {
     if (this.progress(id) !== null) return { refused: 'Another backup was started in the same second.' };
     const destination = { id, run: randomId(), ...this.destinationOf(target) };
     const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + timeoutMs };
-    const mark = new ConsistentCutAdapter(this.options.takeCut);
+    const cut = new ConsistentCutAdapter(this.options.takeCut);
     this.target = destination.target;
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
     this.run = new BackupMachine(
-      { ...destination, ...times, release, clusterId, life, cut: mark, encryption },
+      { ...destination, ...times, release, clusterId, life, cut, encryption },
       record.partitionCount,
       now,
     );

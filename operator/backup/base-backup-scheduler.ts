@@ -55,9 +55,9 @@ export class BaseBackupScheduler {
    */
   tick(now: number, keepMs: number): void {
     const { backups, stats } = this.options;
-    const { sinceMs, latestRestorePointMs: markedMs } = this.archive;
+    const { sinceMs, latestRestorePointMs: latestCutMs } = this.archive;
     if (sinceMs === 0 || stats.fromMs < sinceMs) stats.fromMs = 0;
-    if (stats.fromMs > 0) stats.latestPointMs = Math.max(stats.latestPointMs, markedMs);
+    if (stats.fromMs > 0) stats.latestPointMs = Math.max(stats.latestPointMs, latestCutMs);
     // The backup in progress will be the latest base, so the target is listed when it completes.
     if (backups.current !== null) this.nextListAt = now;
     if (backups.current !== null || this.isListing) return;
@@ -127,7 +127,7 @@ export class BaseBackupScheduler {
 
   private handleListing(found: readonly BackupSummary[], keepMs: number): void {
     const { stats, clock } = this.options;
-    const { sinceMs, latestRestorePointMs: markedMs } = this.archive;
+    const { sinceMs, latestRestorePointMs: latestCutMs } = this.archive;
     const successful = found.flatMap(({ id, outcome, markMs }) =>
       outcome === 'good' ? [{ id, atMs: markMs ?? 0 }] : [],
     );
@@ -135,9 +135,9 @@ export class BaseBackupScheduler {
     const bases = successful.filter(({ atMs }) => atMs >= sinceMs);
     const [oldest] = bases;
     // Retention may have deleted the log that follows an older base.
-    stats.fromMs = oldest === undefined ? 0 : Math.max(oldest.atMs, markedMs - keepMs);
+    stats.fromMs = oldest === undefined ? 0 : Math.max(oldest.atMs, latestCutMs - keepMs);
     const latestMs = successful.at(-1)?.atMs;
-    const logMs = oldest === undefined ? stats.latestPointMs : markedMs;
+    const logMs = oldest === undefined ? stats.latestPointMs : latestCutMs;
     stats.latestPointMs = latestMs === undefined ? 0 : Math.max(latestMs, logMs);
     this.archive.baseId = bases.at(-1)?.id ?? '';
     if (oldest !== undefined && this.archive.baseId !== this.obsoleteId) return;

@@ -104,20 +104,20 @@ export class LogArchiveRunner {
     }
     if (record === null) return null;
     const target = toAsciiJson(spec.target);
-    const folder = timelineDirectory(clusterId, life, deploymentId);
+    const directory = timelineDirectory(clusterId, life, deploymentId);
     const { everyMs } = spec;
-    const key = JSON.stringify([target, folder, branch, everyMs]);
+    const key = JSON.stringify([target, directory, branch, everyMs]);
     if (this.running?.key === key) return this.running;
     this.end();
-    const mark = new ConsistentCutAdapter(takeCut);
+    const cut = new ConsistentCutAdapter(takeCut);
     const archive = new LogArchive({
       run: this.nextSessionId(),
       target,
-      directory: folder,
+      directory,
       release,
       branch,
       everyMs,
-      cut: mark,
+      cut,
     });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
@@ -135,8 +135,8 @@ export class LogArchiveRunner {
 
   private updateStats(running: RunningArchive): void {
     const { stats, log } = this.options;
-    const { latestRestorePointMs: markedMs, lossCount, reason } = running.archive;
-    stats.markedMs = markedMs;
+    const { latestRestorePointMs: latestCutMs, lossCount, reason } = running.archive;
+    stats.latestCutMs = latestCutMs;
     stats.problem = reason;
     if (lossCount > running.losses) {
       stats.gaps += lossCount - running.losses;

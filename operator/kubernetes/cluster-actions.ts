@@ -8,6 +8,8 @@ import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-obje
 import {
   describeApiFailure,
   isNotFound,
+  applyRequest,
+  patchRequest,
   type ApiResponse,
   type ApiRequest,
   type ApiTransport,
@@ -15,7 +17,6 @@ import {
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import { veleroExcludeLabels } from './objects/velero.js';
-import { fieldManager } from './field-manager.js';
 import { objectNames } from './objects/object-names.js';
 import {
   replicaHostOrdinals,
@@ -56,8 +57,8 @@ export class ClusterActions {
   constructor(private readonly options: ClusterActionsOptions) {}
 
   async apply({ resource, name, body }: DesiredObject): Promise<ActionOutcome> {
-    const path = objectPath(resource, this.options.namespace, name);
-    return toActionOutcome(await this.send(applyRequest(path, body)));
+    const path = this.path(resource, name);
+    return this.write(applyRequest(path, body));
   }
 
   /**
@@ -69,7 +70,7 @@ export class ClusterActions {
     observation: ObservedState,
     scale: ScalePlan,
   ): Promise<{ outcome: ActionOutcome; applied: StatefulSet | null }> {
-    const path = objectPath('statefulsets', this.options.namespace, desired.name);
+    const path = this.path('statefulsets', desired.name);
     const [current, problem] = await Promise.all([
       this.send({ method: 'GET', path }),
       this.recheckCluster(observation),
@@ -108,24 +109,20 @@ export class ClusterActions {
           (await this.recheckCluster(observation)) || (await this.recheckRestartTarget(observation));
         if (problem !== '') return retry(problem);
         const { id, uid, resourceVersion } = step;
-        const path = objectPath('pods', this.options.namespace, id);
-        const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid, resourceVersion } };
-        return toActionOutcome(await this.send({ method: 'DELETE', path, body }));
+        return this.deleteIf('pods', id, { uid, resourceVersion });
       }
     }
   }
 
   async expandVolume({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
-    const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
+    const path = this.path('persistentvolumeclaims', claim);
     const body = { spec: { resources: { requests: { storage: to } } } };
-    return toActionOutcome(await this.send(patchRequest(path, body)));
+    return this.write(patchRequest(path, body));
   }
 
   async excludeFromVelero(claim: string): Promise<ActionOutcome> {
-    const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
-    return toActionOutcome(
-      await this.send(patchRequest(path, { metadata: { labels: veleroExcludeLabels } })),
-    );
+    const path = this.path('persistentvolumeclaims', claim);
+    return this.write(patchRequest(path, { metadata: { labels: veleroExcludeLabels } }));
   }
 
   /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
@@ -135,8 +132,8 @@ export class ClusterActions {
     const kept = await this.recheckVolumeLost(lost);
     if (kept !== null) return kept;
     const { claim, claimUid, worker, podUid } = lost;
-    const gone = await this.deleteByUid('persistentvolumeclaims', claim, claimUid);
-    return gone.type === 'done' ? this.deleteByUid('pods', worker, podUid) : gone;
+    const gone = await this.deleteIf('persistentvolumeclaims', claim, { uid: claimUid });
+    return gone.type === 'done' ? this.deleteIf('pods', worker, { uid: podUid }) : gone;
   }
 
   /**
@@ -144,7 +141,7 @@ export class ClusterActions {
    * it. A volume that other nodes can attach is kept: its pod is only waiting for a node with free capacity.
    */
   private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
-    const path = objectPath('persistentvolumeclaims', this.options.namespace, claim);
+    const path = this.path('persistentvolumeclaims', claim);
     const found = await this.send({ method: 'GET', path });
     if (found.type !== 'done') return toActionOutcome(found);
     const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
@@ -159,16 +156,18 @@ export class ClusterActions {
    * Marks a pod as not ready, unless it changed since it was observed: the kubelet's status takes precedence.
    */
   async markNotReady({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
-    const path = `${objectPath('pods', this.options.namespace, pod)}/status`;
-    return toActionOutcome(
-      await this.send(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } })),
-    );
+    const path = `${this.path('pods', pod)}/status`;
+    return this.write(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
   }
 
-  private async deleteByUid(resource: Resource, name: string, uid: string): Promise<ActionOutcome> {
-    const path = objectPath(resource, this.options.namespace, name);
-    const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid } };
-    return toActionOutcome(await this.send({ method: 'DELETE', path, body }));
+  private async deleteIf(
+    resource: Resource,
+    name: string,
+    preconditions: { uid: string; resourceVersion?: string },
+  ): Promise<ActionOutcome> {
+    const path = this.path(resource, name);
+    const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
+    return this.write({ method: 'DELETE', path, body });
   }
 
   private async recheckNodeDeleted(node: string): Promise<string> {
@@ -182,10 +181,8 @@ export class ClusterActions {
   ): Promise<ActionOutcome> {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
     const annotations = { [restartAnnotation]: mark === null ? null : `${mark.pod}/${mark.uid}` };
-    const path = objectPath('statefulsets', this.options.namespace, name);
-    return toActionOutcome(
-      await this.send(patchRequest(path, { metadata: { resourceVersion, annotations } })),
-    );
+    const path = this.path('statefulsets', name);
+    return this.write(patchRequest(path, { metadata: { resourceVersion, annotations } }));
   }
 
   /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */
@@ -201,10 +198,7 @@ export class ClusterActions {
   /** Returns a reason to abort if the restart annotation changed since the observation; otherwise ''. */
   private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
-    const response = await this.send({
-      method: 'GET',
-      path: objectPath('statefulsets', this.options.namespace, name),
-    });
+    const response = await this.send({ method: 'GET', path: this.path('statefulsets', name) });
     if (response.type !== 'done') return describeApiFailure(response);
     const now = (response.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
     const observed = statefulSet?.metadata?.annotations?.[restartAnnotation];
@@ -219,19 +213,17 @@ export class ClusterActions {
     return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still has replicas`;
   }
 
+  private path(resource: Resource, name: string): string {
+    return objectPath(resource, this.options.namespace, name);
+  }
+
+  private async write(request: ApiRequest): Promise<ActionOutcome> {
+    return toActionOutcome(await this.send(request));
+  }
+
   private send(request: ApiRequest): Promise<ApiResponse> {
     return this.options.transport.request(request);
   }
-}
-
-function applyRequest(path: string, body: object): ApiRequest {
-  const query = { fieldManager, force: 'true' };
-  return { method: 'PATCH', path, query, body, contentType: 'application/apply-patch+yaml' };
-}
-
-function patchRequest(path: string, body: object): ApiRequest {
-  const query = { fieldManager };
-  return { method: 'PATCH', path, query, body, contentType: 'application/merge-patch+json' };
 }
 
 function withVersion(body: object, resourceVersion: string): object {

@@ -9,19 +9,20 @@ import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
+  createRequest,
   type ApiResponse,
   type ApiTransport,
+  type LogFunction,
 } from './api/api-transport.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
-import { ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
-import { fieldManager } from './field-manager.js';
-import { clusterKeySecretField, commonLabels, objectNames } from './objects/object-names.js';
+import { ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
+import { clusterKeySecretField, objectNames } from './objects/object-names.js';
 
 export interface ClusterKeySecretOptions {
   transport: ApiTransport;
   timers: Timers;
-  info: (message: string, fields: Record<string, string>) => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  info: LogFunction;
+  warn: LogFunction;
 }
 
 const rereadMs = 10_000;
@@ -70,21 +71,11 @@ export class ClusterKeySecret {
    * use.
    */
   private create(cluster: KvorumCluster, name: string): Promise<ApiResponse> {
-    const { namespace } = cluster;
     if (this.text === '') this.text = generateClusterKey();
-    const metadata = {
-      name,
-      namespace,
-      labels: commonLabels(cluster.name, 'operator'),
-      ownerReferences: [ownerReference(cluster)],
-    };
+    const metadata = ownedMetadata(cluster, name);
     const data = { [clusterKeySecretField]: Buffer.from(this.text).toString('base64') };
-    return this.options.transport.request({
-      method: 'POST',
-      path: collectionPath('secrets', namespace),
-      query: { fieldManager },
-      body: { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data },
-    });
+    const body = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data };
+    return this.options.transport.request(createRequest(collectionPath('secrets', cluster.namespace), body));
   }
 
   private loadKeys({ data }: Secret, name: string): void {

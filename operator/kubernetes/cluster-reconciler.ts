@@ -5,8 +5,7 @@
  */
 import { isTerminating } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
-import type { Timers } from '../ports.js';
-import type { ApiTransport } from './api/api-transport.js';
+import type { ApiContext, LogFunction } from './api/api-transport.js';
 import type { ServingCertificate } from './serving-certificate.js';
 import { PvcLabeler } from './pvc-labels.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
@@ -17,7 +16,6 @@ import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import { crdUpgradeCommand } from './crd-guard.js';
-import { errorFields } from './error-fields.js';
 import type { EventRecorder } from './event-recorder.js';
 import { DeploymentIdResolver } from './deployment-id.js';
 import { objectNames } from './objects/object-names.js';
@@ -28,11 +26,9 @@ import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
 import { expandingPvcs, oversizedVolumeWarnings } from './plans/plan-volume-expansion.js';
 import { reportStatefulSetApplied, reportRolloutStep } from './reconcile-events.js';
+import { errorFields } from './reconcile-loop.js';
 
-export interface ClusterReconcilerOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface ClusterReconcilerOptions extends ApiContext {
   cluster: string;
   defaultImage: string | null;
   clusterKey: ClusterKeySecret;
@@ -42,8 +38,8 @@ export interface ClusterReconcilerOptions {
   host: ControllerHost;
   events: EventRecorder;
   stats: OperatorStats;
-  warn: (message: string, fields: Record<string, string>) => void;
-  info: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
+  info: LogFunction;
 }
 
 interface Applied {

@@ -6,18 +6,17 @@
  * second writer would cause conflicts during failover.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Timers } from '../ports.js';
 import { isTerminating, uidOf, type ApiObject, type ConfigMap } from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
+  fieldManager,
   type ApiResponse,
-  type ApiTransport,
+  type ApiContext,
 } from './api/api-transport.js';
 import type { ListWatch } from './api/list-watch.js';
 import { collectionPath, objectPath } from './api/resource-paths.js';
-import { fieldManager } from './field-manager.js';
 import { ownerReference } from './objects/cluster-spec.js';
 import { commonLabels, objectNames } from './objects/object-names.js';
 import {
@@ -31,10 +30,7 @@ import { schemaMarker, updateSpecRecord } from './objects/spec-record.js';
 import { veleroExcludeLabels } from './objects/velero.js';
 import { patchStatus } from './patch-status.js';
 
-export interface ClusterSourceOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface ClusterSourceOptions extends ApiContext {
   cluster: string;
   /** The schema revision of the KvorumCluster CRD that this operator was built for. */
   revision: number;

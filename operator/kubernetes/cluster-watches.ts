@@ -11,19 +11,15 @@ import {
   type StatefulSet,
   type VolumeClaim,
 } from './api/api-objects.js';
-import { describeApiFailure, type ApiTransport } from './api/api-transport.js';
-import type { Timers } from '../ports.js';
+import { describeApiFailure, type ApiContext, type LogFunction } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { commonLabels, objectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
 import { collectionPath, nodesPath } from './api/resource-paths.js';
 
-export interface ClusterWatchesOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface ClusterWatchesOptions extends ApiContext {
   cluster: string;
   changed: () => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 const zonePollMs = 60_000;

@@ -193,13 +193,8 @@ export class ControllerHost {
     this.count += 1;
     const id = `${identity}-${this.count}`;
     const clusterId = clusterIdOf(cluster);
-    const own: { controller: Controller | null } = { controller: null };
-    const inbox = (): ControllerInbox => {
-      if (own.controller === null) throw new Error('a stream speaks before there is a controller');
-      return own.controller;
-    };
-    const connections = createConnections(id, cluster, limits, inbox, this.options.keys);
-    const controller = new Controller({
+    const connections = createConnections(id, cluster, limits, () => controller, this.options.keys);
+    const controller: Controller = new Controller({
       id,
       clusterId,
       deploymentId: cluster.deploymentId,
@@ -221,7 +216,7 @@ export class ControllerHost {
         }),
       wake: () => wait(limits.tickIntervalMs),
     });
-    own.controller = controller;
+
     const running: RunningController = {
       key,
       controller,

@@ -9,6 +9,7 @@ import {
   isNotFound,
   isPermanentFailure,
   type ApiTransport,
+  type LogFunction,
 } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { crdPath, crdCollectionPath } from './api/resource-paths.js';
@@ -25,7 +26,7 @@ export interface CrdGuardOptions {
   checked: () => void;
   /** Called once per downgrade, with a message for users. */
   outdated: (message: string) => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 /** The command that messages suggest for upgrading the CRDs manually. */

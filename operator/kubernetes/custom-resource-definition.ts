@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { describeApiFailure, type ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, applyRequest, type ApiTransport } from './api/api-transport.js';
 import { nameOf, type ApiObject } from './api/api-objects.js';
 import { crdPath, kvorumGroup } from './api/resource-paths.js';
 import { asObject, asArray } from './objects/untrusted-fields.js';
@@ -99,12 +99,7 @@ export async function applyCrd(
   resourceVersion?: string,
 ): Promise<string | null> {
   const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
-  const response = await transport.request({
-    method: 'PATCH',
-    path: crdPath(nameOf(definition)),
-    query: { fieldManager: definitionManager, force: 'true' },
-    body: { ...definition, metadata },
-    contentType: 'application/apply-patch+yaml',
-  });
+  const url = crdPath(nameOf(definition));
+  const response = await transport.request(applyRequest(url, { ...definition, metadata }, definitionManager));
   return response.type === 'done' ? null : describeApiFailure(response);
 }

@@ -3,7 +3,7 @@
  * volume does not carry over. It is read once, before any other reconciliation, because it is part of the
  * workers' pod template and a different value would restart all of them.
  */
-import { describeApiFailure, isNotFound, type ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, type ApiTransport, type LogFunction } from './api/api-transport.js';
 import { uidOf, type ApiObject } from './api/api-objects.js';
 import { namespacePath } from './api/resource-paths.js';
 
@@ -16,7 +16,7 @@ export class DeploymentIdResolver {
   constructor(
     private readonly transport: ApiTransport,
     private readonly namespace: string,
-    private readonly warn: (message: string, fields: Record<string, string>) => void,
+    private readonly warn: LogFunction,
   ) {}
 
   async read(): Promise<string | null> {

@@ -8,9 +8,8 @@ import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
 import type { Timers } from '../ports.js';
 import { itemsOf, type ApiList, type Json } from './api/api-objects.js';
-import type { ApiTransport } from './api/api-transport.js';
+import { createRequest, type ApiTransport } from './api/api-transport.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
-import { fieldManager } from './field-manager.js';
 import { commonLabels, formatLabelSelector } from './objects/object-names.js';
 import { collectionPath, kvorumGroup, kvorumVersion } from './api/resource-paths.js';
 
@@ -101,7 +100,7 @@ export class EventRecorder {
       for (let body = this.queue.shift(); body !== undefined; body = this.queue.shift()) {
         const namespace = this.cluster?.namespace ?? '';
         const path = collectionPath('events', namespace);
-        await this.options.transport.request({ method: 'POST', path, query: { fieldManager }, body });
+        await this.options.transport.request(createRequest(path, body));
       }
     } finally {
       this.sending = false;

@@ -1,5 +1,5 @@
 /**
- * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes part in leader
+ * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes reconciler in leader
  * election. The elected replica also runs the controller and the reconcilers.
  */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
@@ -13,9 +13,9 @@ import { OperatorStats } from '../metrics/operator-stats.js';
 import { ClusterEvents } from '../events/cluster-events.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
-import type { Timers, ProcessExitWatcher } from '../ports.js';
+import type { ProcessExitWatcher } from '../ports.js';
 import { AccessReconciler } from './access/access-reconciler.js';
-import type { ApiTransport } from './api/api-transport.js';
+import type { ApiContext } from './api/api-transport.js';
 import type { Resource } from './api/resource-paths.js';
 import { BackupReconciler } from './backups/backup-reconciler.js';
 import { TestRestoreReconciler } from './backups/test-restore-reconciler.js';
@@ -46,10 +46,7 @@ export interface OperatorLog {
   warn(message: string, fields?: Record<string, unknown>): void;
 }
 
-export interface KubernetesOperatorOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface KubernetesOperatorOptions extends ApiContext {
   cluster: string;
   identity: string;
   defaultImage: string | null;
@@ -99,6 +96,7 @@ export class KubernetesOperator {
     this.stats = stats;
     const warn = (message: string, fields: Record<string, string>) => log.warn(message, fields);
     const info = (message: string, fields: Record<string, string>) => log.info(message, fields);
+    const api = { transport, timers, namespace };
     this.events = new EventRecorder({ transport, timers, identity, onEvent: options.emit });
     const clusterEvents = new ClusterEvents(
       timers,
@@ -118,26 +116,19 @@ export class KubernetesOperator {
     const { keys } = clusterKey;
     const controllers = { limits, createConnections, keys, onLogEvent };
     this.host = new ControllerHost({ transport, timers, identity, stats, ...controllers });
-    this.watches = new ClusterWatches({
-      transport,
-      timers,
-      namespace,
-      cluster,
-      warn,
-      changed: () => this.changed(),
-    });
+    this.watches = new ClusterWatches({ ...api, cluster, warn, changed: () => this.changed() });
     this.guards = this.createGuards();
     this.source = this.createSource();
     const { source, watches, host, events } = this;
     const { defaultImage } = options;
-    const parts = { source, watches, host, events, warn, info, stats };
+    const components = { source, watches, host, events, warn, info, stats };
     this.reconciler = new ClusterReconciler({
-      ...{ transport, timers, namespace, cluster, defaultImage, clusterKey },
+      ...{ ...api, cluster, defaultImage, clusterKey },
       certificate: new ServingCertificate({ transport, timers, info, warn }),
-      ...parts,
+      ...components,
     });
     const { fetchPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
-    const api = { transport, timers, namespace };
+
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new AccessReconciler({
@@ -146,7 +137,7 @@ export class KubernetesOperator {
       ...{ fetchPublic, info, warn },
     });
     const emit: ClusterEventSink = (type, reason, text) => events.emit(type, reason, text);
-    const shared = { transport, timers, namespace, cluster, warn, emit, schemaVersion };
+    const shared = { ...api, cluster, warn, emit, schemaVersion };
     this.backups = new BackupReconciler({
       ...{ ...shared, backups: () => host.backups(), stats: stats.backups },
       tests: new TestRestoreReconciler({ ...shared, stats: stats.backups, cluster: () => this.cluster() }),
@@ -175,10 +166,7 @@ export class KubernetesOperator {
     try {
       await Promise.all([this.host.writeFinalRestorePoint(), this.host.finish(finishMs)]);
     } finally {
-      this.backups.stop();
-      this.restores.stop();
-      this.reconciler.stop();
-      this.access.stop();
+      for (const reconciler of [this.backups, this.restores, this.reconciler, this.access]) reconciler.stop();
       this.watches.stop();
       for (const guard of this.guards.values()) guard.stop();
       await this.election.stop();

@@ -1,7 +1,6 @@
 /** Patches the status subresource of an object. Only the operator writes these statuses. */
-import type { ApiResponse, ApiTransport } from './api/api-transport.js';
+import { patchRequest, type ApiResponse, type ApiTransport } from './api/api-transport.js';
 import { objectPath, type Resource } from './api/resource-paths.js';
-import { fieldManager } from './field-manager.js';
 import { withPreviousNames } from './schemas/renamed-fields.js';
 
 export interface StatusPatch {
@@ -18,11 +17,8 @@ export function patchStatus(
   body: StatusPatch,
   query: Record<string, string> = {},
 ): Promise<ApiResponse> {
-  return transport.request({
-    method: 'PATCH',
-    path: `${objectPath(resource, namespace, name)}/status`,
-    query: { fieldManager, ...query },
-    body: { ...body, status: withPreviousNames(resource, body.status) },
-    contentType: 'application/merge-patch+json',
-  });
+  const path = `${objectPath(resource, namespace, name)}/status`;
+  return transport.request(
+    patchRequest(path, { ...body, status: withPreviousNames(resource, body.status) }, query),
+  );
 }

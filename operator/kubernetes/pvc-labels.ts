@@ -5,11 +5,12 @@
  */
 import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';
+import type { LogFunction } from './api/api-transport.js';
 
 export interface PvcLabelerOptions {
   actions: Pick<ClusterActions, 'excludeFromVelero'>;
   timers: Pick<Timers, 'now'>;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 const retryMs = 60_000;

@@ -3,22 +3,17 @@
  * while this operator is active. Each reconciliation starts `pauseMs` after the previous one finished, and
  * only once all watched kinds have been listed. It therefore never runs if a CRD or a permission is missing.
  */
-import type { Timers } from '../ports.js';
 import type { ApiObject } from './api/api-objects.js';
-import type { ApiTransport } from './api/api-transport.js';
+import type { ApiContext, LogFunction } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { collectionPath, type Resource } from './api/resource-paths.js';
-import { errorFields } from './error-fields.js';
 
-export interface ReconcileLoopOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface ReconcileLoopOptions extends ApiContext {
   /**
    * Returns the `schemaVersion` of the resource's `CrdGuard`. Reconciliation pauses while it is null.
    */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 const pauseMs = 2_000;
@@ -90,4 +85,9 @@ export class ReconcileLoop<Kind extends Resource> {
       this.isReconciling = false;
     }
   }
+}
+
+/** Returns the log fields for an unexpected exception that a reconciliation loop survives. */
+export function errorFields(error: unknown): Record<string, string> {
+  return { error: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }

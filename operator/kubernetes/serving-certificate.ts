@@ -18,25 +18,22 @@ import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
+  fieldManager,
+  applyRequest,
   type ApiResponse,
   type ApiTransport,
+  type LogFunction,
 } from './api/api-transport.js';
 import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
-import {
-  clusterIdOf,
-  clientSecurityModes,
-  ownerReference,
-  type KvorumCluster,
-} from './objects/cluster-spec.js';
-import { fieldManager } from './field-manager.js';
-import { commonLabels, objectNames } from './objects/object-names.js';
+import { clusterIdOf, ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
+import { objectNames } from './objects/object-names.js';
 
 export interface ServingCertificateOptions {
   transport: ApiTransport;
   timers: Timers;
-  info: (message: string, fields: Record<string, string>) => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  info: LogFunction;
+  warn: LogFunction;
 }
 
 const recheckMs = 10_000;
@@ -69,7 +66,7 @@ export class ServingCertificate {
   async reconcile(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
-    const isNeeded = clientSecurityModes(cluster).tls !== 'none';
+    const isNeeded = cluster.spec.tls !== 'none';
     const inputs = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
     if (inputs === this.checkedInputs && timers.now() - this.checkedAt < recheckMs) return true;
     try {
@@ -148,13 +145,8 @@ export class ServingCertificate {
   private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
     const { tls } = objectNames(cluster.name);
     const { namespace } = cluster;
-    const response = await this.options.transport.request({
-      method: 'PATCH',
-      path: objectPath('certificates', namespace, tls),
-      query: { fieldManager, force: 'true' },
-      body: certificateRequest(cluster),
-      contentType: 'application/apply-patch+yaml',
-    });
+    const request = applyRequest(objectPath('certificates', namespace, tls), certificateRequest(cluster));
+    const response = await this.options.transport.request(request);
     requireSuccess(response, `Certificate ${tls}`);
     const stored = await this.read('secrets', cluster, tls);
     const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
@@ -196,10 +188,7 @@ export class ServingCertificate {
   ): Promise<void> {
     const { namespace } = cluster;
     const metadata = {
-      name,
-      namespace,
-      labels: commonLabels(cluster.name, 'operator'),
-      ownerReferences: [ownerReference(cluster)],
+      ...ownedMetadata(cluster, name),
       ...(before === null ? {} : { resourceVersion: before.resourceVersion }),
     };
     const isNew = before === null;

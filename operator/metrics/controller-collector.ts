@@ -57,7 +57,7 @@ function takeSample({ controllerView, now }: ControllerMetricsSource): ClusterSa
     at: now(),
     status: buildClusterStatus(found),
     repairs: found.view === null ? noRepairs : countRepairBacklog(found.view),
-    heartbeatAges: workers.map(({ id, lastSeenAt: heardAt }) => [id, (found.now - heardAt) / 1_000]),
+    heartbeatAges: workers.map(({ id, lastSeenAt }) => [id, (found.now - lastSeenAt) / 1_000]),
     halted: found.halted !== '',
   };
 }

@@ -5,7 +5,7 @@ export const rpoGraceMs = 15_000;
 
 export class LogArchiveStats {
   /** Time of the latest archived consistent cut; 0 if none is known. Restoring it requires a base backup. */
-  markedMs = 0;
+  latestCutMs = 0;
   /** Start of the current recovery window; 0 if the log has no known base backup. */
   fromMs = 0;
   /** The latest time that can be restored, from the log archive or from a full backup; 0 if none is known. */
@@ -30,7 +30,7 @@ export class LogArchiveStats {
   reset(): void {
     this.activeSinceMs = 0;
     this.objectiveMs = 0;
-    this.markedMs = 0;
+    this.latestCutMs = 0;
     this.fromMs = 0;
     this.latestPointMs = 0;
     this.problem = '';
@@ -38,7 +38,7 @@ export class LogArchiveStats {
 
   /** The current point-in-time recovery window; null if none is known. */
   get restorable(): { fromMs: number; toMs: number } | null {
-    const { fromMs, markedMs: toMs } = this;
+    const { fromMs, latestCutMs: toMs } = this;
     return fromMs === 0 || toMs < fromMs ? null : { fromMs, toMs };
   }
 
@@ -49,7 +49,7 @@ export class LogArchiveStats {
    */
   lagMs(wallMs: number): number {
     if (this.activeSinceMs === 0) return 0;
-    const bound = Math.min(this.activeSinceMs, this.markedMs === 0 ? Infinity : this.markedMs);
+    const bound = Math.min(this.activeSinceMs, this.latestCutMs === 0 ? Infinity : this.latestCutMs);
     return Math.max(0, wallMs - (this.latestPointMs === 0 ? bound : this.latestPointMs));
   }
 

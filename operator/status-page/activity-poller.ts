@@ -14,9 +14,17 @@ import {
 import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
+import { fetchFromProcess } from '../../platform/http/internal-client.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /** Fetches a worker's activity since the time slot `since`. Rejects if there is no readable response. */
 export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
+
+/** Returns a fetcher that reads the workers' `/v1/activity` endpoint. */
+export function createActivityFetcher(keys: ClusterKeys): ActivityFetcher {
+  const limits = { timeoutMs: 1_000, maxBytes: 1024 * 1024 };
+  return (url, since) => fetchFromProcess(keys, { url: `${url}/v1/activity?since=${since}`, ...limits });
+}
 
 export interface PolledWorker {
   id: WorkerId;

@@ -16,15 +16,18 @@ import type { SerializedPolicy } from '../../../core/protocol/messages/access-po
 import { isEpochInRange } from '../../../core/ring/epoch-bounds.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
-import type { Timers } from '../../ports.js';
 import { isTerminating, nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
-import { describeApiFailure, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
+import {
+  describeApiFailure,
+  type ApiResponse,
+  type ApiContext,
+  type LogFunction,
+} from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
 import type { ClusterSource, EffectiveCluster } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
-import { errorFields } from '../error-fields.js';
-import { clientSecurityModes, parseKvorumCluster } from '../objects/cluster-spec.js';
+import { parseKvorumCluster } from '../objects/cluster-spec.js';
 import { patchStatus } from '../patch-status.js';
 import { sameStatus } from '../plans/plan-status.js';
 import {
@@ -42,19 +45,17 @@ import {
   type ParsedAccessObjects,
 } from './compile-policy.js';
 import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
+import { errorFields } from '../reconcile-loop.js';
 
-export interface AccessReconcilerOptions extends Pick<IssuerKeyFetcherOptions, 'fetchPublic'> {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface AccessReconcilerOptions extends ApiContext, Pick<IssuerKeyFetcherOptions, 'fetchPublic'> {
   cluster: string;
   source: Pick<ClusterSource, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
   /** Returns the `schemaVersion` of the KvorumAccess CRD's `CrdGuard`. */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'reportedPolicies'>;
-  info: (message: string, fields: Record<string, string>) => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  info: LogFunction;
+  warn: LogFunction;
 }
 
 interface Version {
@@ -135,9 +136,9 @@ export class AccessReconciler {
     const { source, watches, cluster: name, host, schemaVersion } = this.options;
     const cluster = source.current();
     if (cluster === null || isTerminating(cluster.object)) return true;
-    const parsed = parseKvorumCluster(cluster.object, null);
-    const modes = { ...clientSecurityModes(parsed), audit: parsed.spec.audit ?? undefined };
-    const { auth: mode } = modes;
+    const { auth: mode, tls, audit } = parseKvorumCluster(cluster.object, null).spec;
+    const modes = { auth: mode, tls, audit: audit ?? undefined };
+
     const isListed = watches.accesses.isListedUnder(schemaVersion);
     const objects = isListed ? watches.accesses.all().filter((object) => belongsToCluster(name, object)) : [];
     const accessObjects = parseAccessObjects(objects);

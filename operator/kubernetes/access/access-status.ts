@@ -9,6 +9,7 @@ import { asObject, isFields, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
 import { clusterAccessStatus } from '../schemas/cluster.js';
 import { parseFields } from '../schemas/parse-fields.js';
+import { formatTime } from '../../timestamps.js';
 
 /** The status of a KvorumAccess. */
 export interface AccessStatus {
@@ -93,7 +94,7 @@ export function buildAccessStatus(object: ApiObject, input: AccessStatusInput): 
   const { status, reason, message } = readyCondition(nameOf(object), input);
   const { conditions = [] } = parseFields(accessObjectStatus, asObject(object).status).fields;
   const before = conditions.find(({ type }) => type === 'Ready');
-  const now = new Date(input.wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const now = formatTime(input.wallMs);
   const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;
   return {
     observedGeneration,

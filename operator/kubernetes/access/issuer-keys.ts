@@ -9,7 +9,7 @@ import type { PublicKey, TokenIssuer } from '../../../platform/access/jwt-verifi
 import { defaultAudience } from '../../../platform/access/access-schema.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { Timers } from '../../ports.js';
-import { describeApiFailure, type ApiTransport } from '../api/api-transport.js';
+import { describeApiFailure, type ApiTransport, type LogFunction } from '../api/api-transport.js';
 
 export interface IssuerKeyFetcherOptions {
   transport: ApiTransport;
@@ -17,7 +17,7 @@ export interface IssuerKeyFetcherOptions {
   /** Fetches JSON from a URL outside the Kubernetes cluster. */
   fetchPublic: (url: string) => Promise<unknown>;
   changed: () => void;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 export interface IssuerKeySets {
@@ -123,7 +123,9 @@ export class IssuerKeyFetcher {
     const response = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
     if (response.type === 'done' && typeof response.body === 'object' && response.body !== null)
       return response.body;
-    throw new IssuerError(`${path}: ${response.type === 'done' ? 'the response is not JSON' : describeApiFailure(response)}`);
+    throw new IssuerError(
+      `${path}: ${response.type === 'done' ? 'the response is not JSON' : describeApiFailure(response)}`,
+    );
   }
 
   private async fetchIssuerKeys(name: string): Promise<CacheEntry['found']> {

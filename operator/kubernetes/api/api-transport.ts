@@ -3,6 +3,7 @@
  * uses HTTPS; tests use an in-memory API server with virtual time.
  */
 import type { ApiObject } from './api-objects.js';
+import type { Timers } from '../../ports.js';
 
 export type ContentType =
   | 'application/json'
@@ -21,6 +22,26 @@ export interface ApiRequest {
   /** Value of the `Accept` header, for endpoints that do not use `application/json`. */
   accept?: string;
   timeoutMs?: number;
+}
+
+/** The operator's field manager name, as it appears in `managedFields`. */
+export const fieldManager = 'kvorum-operator';
+
+/** Returns a server-side apply request that takes ownership of conflicting fields. */
+export function applyRequest(path: string, body: object, manager = fieldManager): ApiRequest {
+  const query = { fieldManager: manager, force: 'true' };
+  return { method: 'PATCH', path, query, body, contentType: 'application/apply-patch+yaml' };
+}
+
+/** Returns a JSON merge patch request. */
+export function patchRequest(path: string, body: object, query: Record<string, string> = {}): ApiRequest {
+  const contentType = 'application/merge-patch+json';
+  return { method: 'PATCH', path, query: { fieldManager, ...query }, body, contentType };
+}
+
+/** Returns a request that creates an object in the collection at `path`. */
+export function createRequest(path: string, body: object): ApiRequest {
+  return { method: 'POST', path, query: { fieldManager }, body };
 }
 
 /** The result of a request. With `unanswered`, it is unknown whether the request took effect. */
@@ -54,6 +75,16 @@ export interface ApiTransport {
   request(request: ApiRequest): Promise<ApiResponse>;
   /** Starts a watch and returns a function that cancels it. The handler is not called after cancellation. */
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void;
+}
+
+/** Writes a structured log line. */
+export type LogFunction = (message: string, fields: Record<string, string>) => void;
+
+/** The dependencies of a component that manages objects in one namespace. */
+export interface ApiContext {
+  transport: ApiTransport;
+  timers: Timers;
+  namespace: string;
 }
 
 /** Returns a one-line description of a failed request. */

@@ -13,6 +13,7 @@ import {
 } from '../schemas/backup.js';
 import { parseFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { parseTime } from '../../timestamps.js';
 
 /** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
 export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
@@ -99,11 +100,6 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     decryptionSecret: testRestore?.decryptionKey?.secretName ?? '',
     status: parseFields(scheduleStatus, status).fields,
   };
-}
-
-function parseTime(text: string | undefined): number {
-  const time = Date.parse(text ?? '');
-  return Number.isNaN(time) ? 0 : time;
 }
 
 function parseTimeout(text: string): number {

@@ -9,7 +9,6 @@ import { nextScheduledTime } from '../../backup/cron-schedule.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
 import { collectionPath, kvorumGroup, kvorumVersion, objectPath } from '../api/resource-paths.js';
-import { fieldManager } from '../field-manager.js';
 import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
 import { restoredByVeleroMessage, veleroExcludeLabels } from '../objects/velero.js';
 import { patchStatus } from '../patch-status.js';
@@ -35,6 +34,7 @@ import {
   expiredBackupObjects,
 } from './plan-backups.js';
 import type { TestRestoreReconciler } from './test-restore-reconciler.js';
+import { createRequest } from '../api/api-transport.js';
 
 export interface BackupReconcilerOptions extends ReconcileLoopOptions {
   cluster: string;
@@ -157,7 +157,7 @@ export class BackupReconciler {
         const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
         const body = { ...head, metadata, spec: { cluster, timeout } };
         const path = collectionPath('kvorumbackups', namespace);
-        const created = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
+        const created = await transport.request(createRequest(path, body));
         // A 409 means that the object already exists, which counts as success.
         if (created.type === 'unanswered' || (created.type === 'refused' && created.status !== 409)) return;
       }

@@ -15,6 +15,7 @@ import {
   type KvorumBackup,
   type KvorumBackupSchedule,
 } from './backup-objects.js';
+import { formatTime } from '../../timestamps.js';
 
 /** Scheduled times that were missed by more than this are skipped instead of being run late. */
 const maxLatenessMs = 3_600_000;
@@ -105,7 +106,7 @@ export function excessFailedBackups(backups: readonly KvorumBackup[]): KvorumBac
   );
 }
 
-const formatTime = (ms: number) => (ms === 0 ? null : new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z'));
+const optionalTime = (ms: number) => (ms === 0 ? null : formatTime(ms));
 
 /** Builds the status of a KvorumBackup, preserving the transition times of unchanged conditions. */
 export function buildBackupStatus(
@@ -117,12 +118,12 @@ export function buildBackupStatus(
   const condition = (type: string, isTrue: boolean): Required<Condition> => {
     const known = before.conditions?.find((one) => one.type === type);
     const status = endedAtMs === 0 ? 'Unknown' : isTrue ? 'True' : 'False';
-    const since = known?.status === status ? known.lastTransitionTime : (formatTime(wallMs) ?? '');
+    const since = known?.status === status ? known.lastTransitionTime : formatTime(wallMs);
     return { type, status, reason: phase, message: reason, observedGeneration: 1, lastTransitionTime: since };
   };
   return {
-    ...{ id, phase, message: reason, recoveryPoint: markMs === null ? null : formatTime(markMs) },
-    ...{ startedAt: formatTime(begunAtMs), completedAt: formatTime(endedAtMs) },
+    ...{ id, phase, message: reason, recoveryPoint: optionalTime(markMs ?? 0) },
+    ...{ startedAt: optionalTime(begunAtMs), completedAt: optionalTime(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
     // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the
@@ -137,14 +138,7 @@ export function failedBackupStatus(
   message: string,
   wallMs: number,
 ): StatusUpdate<BackupStatus> {
-  const conditions = (backup.status.conditions ?? []).map((condition) => {
-    return {
-      ...condition,
-      status: 'False',
-      reason: 'Failed',
-      message,
-      lastTransitionTime: formatTime(wallMs) ?? '',
-    };
-  });
+  const failure = { status: 'False', reason: 'Failed', message, lastTransitionTime: formatTime(wallMs) };
+  const conditions = (backup.status.conditions ?? []).map((condition) => ({ ...condition, ...failure }));
   return { ...backup.status, phase: 'Failed', message, completedAt: formatTime(wallMs), conditions };
 }

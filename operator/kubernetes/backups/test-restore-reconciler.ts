@@ -6,11 +6,14 @@
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
-import type { Timers } from '../../ports.js';
 import { itemsOf, type ApiList, type Condition } from '../api/api-objects.js';
-import { describeApiFailure, type ApiTransport } from '../api/api-transport.js';
+import {
+  describeApiFailure,
+  createRequest,
+  type ApiContext,
+  type LogFunction,
+} from '../api/api-transport.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
-import { fieldManager } from '../field-manager.js';
 import { patchStatus } from '../patch-status.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
@@ -22,16 +25,14 @@ import {
   type Job,
   type TestRestoreReport,
 } from './test-restore-job.js';
+import { parseTime } from '../../timestamps.js';
 
-export interface TestRestoreReconcilerOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface TestRestoreReconcilerOptions extends ApiContext {
   /** Returns the KvorumCluster, or null if it is not known yet. */
   cluster: () => KvorumCluster | null;
   stats: BackupStats;
   emit: ClusterEventSink;
-  warn: (message: string, fields: Record<string, string>) => void;
+  warn: LogFunction;
 }
 
 /** Interval at which Jobs are polled. */
@@ -115,7 +116,7 @@ export class TestRestoreReconciler {
       decryptionSecret: identity,
     });
     const path = collectionPath('jobs', namespace);
-    const response = await transport.request({ method: 'POST', path, query: { fieldManager }, body });
+    const response = await transport.request(createRequest(path, body));
     if (response.type === 'done')
       emit('Normal', 'TestRestoreStarted', `Started a test restore of ${latest.name}`);
     else warn('cannot create the test restore Job', { reason: describeApiFailure(response) });
@@ -192,9 +193,4 @@ function jobName({ name }: Pick<KvorumBackupSchedule, 'name'>): string {
 function latestSuccessful(backups: readonly KvorumBackup[]): KvorumBackup | undefined {
   const successful = backups.filter(({ status }) => status.phase === 'Completed' && (status.id ?? '') !== '');
   return successful.sort((a, b) => ((a.status.id ?? '') < (b.status.id ?? '') ? 1 : -1))[0];
-}
-
-function parseTime(text: string | undefined): number {
-  const time = Date.parse(text ?? '');
-  return Number.isNaN(time) ? 0 : time;
 }

@@ -11,15 +11,16 @@
  * concurrently as long as their clocks advance at the same rate.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
-import { describeApiFailure, isNotFound, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
-import type { Timers } from '../../ports.js';
-import { fieldManager } from '../field-manager.js';
+import {
+  describeApiFailure,
+  isNotFound,
+  fieldManager,
+  type ApiResponse,
+  type ApiContext,
+} from '../api/api-transport.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 
-export interface LeaseElectionOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface LeaseElectionOptions extends ApiContext {
   name: string;
   labels: Record<string, string>;
   /** Returns the owner reference of the Lease, or null if it has no owner. */

@@ -2,16 +2,13 @@
  * Detects that the operator that holds the Lease has exited, so that a standby can take over before the Lease
  * expires. It uses two signals: the state of the holder's pod, and a connection to the holder's port.
  */
-import type { Timers, ProcessExitWatcher } from '../../ports.js';
+import type { ProcessExitWatcher } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
-import { isNotFound, type ApiResponse, type ApiTransport } from '../api/api-transport.js';
+import { isNotFound, type ApiResponse, type ApiContext } from '../api/api-transport.js';
 import { hasPodTerminated } from '../objects/pod-failure-reason.js';
 import { objectPath } from '../api/resource-paths.js';
 
-export interface LeaseHolderMonitorOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  namespace: string;
+export interface LeaseHolderMonitorOptions extends ApiContext {
   watchProcess: ProcessExitWatcher;
   /** The port on which operators listen. */
   port: number;

@@ -4,10 +4,11 @@
  */
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
-import { ownerReference, type KvorumCluster } from './cluster-spec.js';
+import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
 import { commonLabels, volumePort as port } from './object-names.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
+import { containerSecurityContext, podSecurityContext } from './desired-pod.js';
 
 export interface BackupPvcServer {
   /** Name of the StatefulSet and of the Service. */
@@ -17,7 +18,6 @@ export interface BackupPvcServer {
   replicas: 0 | 1;
 }
 
-const userId = 1000;
 const directory = '/backups';
 const volume = 'backups';
 
@@ -45,10 +45,7 @@ export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: r
 export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPvcServer): DesiredObject[] {
   const { name, replicas } = served;
   const labels = { ...commonLabels(cluster.name, 'backups'), 'kvorum.dev/volume': name };
-  const metadata = {
-    ...{ name, namespace: cluster.namespace, labels },
-    ownerReferences: [ownerReference(cluster)],
-  };
+  const metadata = ownedMetadata(cluster, name, labels);
   const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
   const template = { metadata: { labels }, spec: serverPod(cluster, served) };
   return [
@@ -75,11 +72,7 @@ function serverPod({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer
   return {
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    securityContext: {
-      ...{ runAsNonRoot: true, runAsUser: userId, runAsGroup: userId, fsGroup: userId },
-      fsGroupChangePolicy: 'OnRootMismatch',
-      seccompProfile: { type: 'RuntimeDefault' },
-    },
+    securityContext: podSecurityContext,
     tolerations: pod.tolerations,
     ...(Object.keys(pod.nodeSelector).length === 0 ? {} : { nodeSelector: pod.nodeSelector }),
     ...(imagePullSecrets.length === 0 ? {} : { imagePullSecrets }),
@@ -91,11 +84,7 @@ function serverPod({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer
         ports: [{ name: 'volume', containerPort: port, protocol: 'TCP' }],
         readinessProbe: { tcpSocket: { port: 'volume' }, periodSeconds: 5 },
         resources: { requests: { cpu: '10m', memory: '64Mi' } },
-        securityContext: {
-          allowPrivilegeEscalation: false,
-          readOnlyRootFilesystem: true,
-          capabilities: { drop: ['ALL'] },
-        },
+        securityContext: containerSecurityContext,
         volumeMounts: [{ name: volume, mountPath: directory }, ...key.mounts],
       },
     ],

@@ -1,7 +1,7 @@
 /** The host names of a cluster's serving certificate, and the cert-manager Certificate that requests it. */
 import { isIP } from 'node:net';
-import { ownerReference, type KvorumCluster } from './cluster-spec.js';
-import { commonLabels, objectNames } from './object-names.js';
+import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
+import { objectNames } from './object-names.js';
 
 /**
  * Returns the certificate's host names. The first is its primary name; `localhost` is for port forwarding.
@@ -20,18 +20,13 @@ export function certificateHosts({ name, namespace, spec }: KvorumCluster): stri
 
 /** Returns the cert-manager Certificate object. cert-manager renews the certificate automatically. */
 export function certificateRequest(cluster: KvorumCluster): object {
-  const { name, namespace, spec } = cluster;
+  const { name, spec } = cluster;
   const { tls } = objectNames(name);
   const hosts = certificateHosts(cluster);
   return {
     apiVersion: 'cert-manager.io/v1',
     kind: 'Certificate',
-    metadata: {
-      name: tls,
-      namespace,
-      labels: commonLabels(name, 'operator'),
-      ownerReferences: [ownerReference(cluster)],
-    },
+    metadata: ownedMetadata(cluster, tls),
     spec: {
       secretName: tls,
       issuerRef: spec.issuer,

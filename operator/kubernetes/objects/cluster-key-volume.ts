@@ -1,18 +1,14 @@
 /** Mounts the cluster key Secret into pods. */
-import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import type { Json, PodSpec } from '../api/api-objects.js';
+import type { PodSpec } from '../api/api-objects.js';
 import { clusterKeySecretField, objectNames } from './object-names.js';
+import type { PodMounts } from './backup-volume.js';
 
 const keyFileVariable = 'KVORUM_CLUSTER_KEY_FILE';
 const volumeName = 'cluster-key';
 const mountPath = '/etc/kvorum/cluster-key';
 
 /** Returns the volume, mount and environment variable that give a container the key of `cluster`. */
-export function clusterKeyMounts(cluster: string): {
-  volumes: Json<V1Volume>[];
-  mounts: Json<V1VolumeMount>[];
-  variables: Record<string, string>;
-} {
+export function clusterKeyMounts(cluster: string): PodMounts {
   // Only the pod's group may read the key.
   const secret = { secretName: objectNames(cluster).clusterKey, defaultMode: 0o440 };
   return {

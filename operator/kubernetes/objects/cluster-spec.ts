@@ -8,7 +8,14 @@ import { desiredReplicationFactor } from '../../../core/ring/replication-factor.
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { backupSettings } from '../../../platform/configuration/backup-settings.js';
 import { parseDurationMs } from '../../../platform/configuration/setting.js';
-import { nameOf, uidOf, type ApiObject, type Json, type OwnerReference } from '../api/api-objects.js';
+import {
+  nameOf,
+  uidOf,
+  type ApiObject,
+  type Json,
+  type OwnerReference,
+  type Metadata,
+} from '../api/api-objects.js';
 import { kvorumGroup, kvorumVersion } from '../api/resource-paths.js';
 import {
   clusterSpec,
@@ -19,7 +26,7 @@ import {
 import { parseFields, type ParsedFields } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
-import { objectNames } from './object-names.js';
+import { objectNames, commonLabels } from './object-names.js';
 import { toRestoreSource } from './restore-source.js';
 
 /** The spec of a KvorumCluster with all defaults applied. `schemas/cluster.ts` documents the fields. */
@@ -153,28 +160,12 @@ function resolveBackup(
   };
 }
 
-/** Returns the client authentication and TLS modes of a cluster. */
-export function clientSecurityModes({ spec: { auth, tls } }: KvorumCluster): ClientSecurityModes {
-  return { auth, tls };
-}
-
 /** Returns `base` with the overrides from the spec. The controller and the workers both use these limits. */
 export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
-  const {
-    heartbeatIntervalMs,
-    heartbeatTimeoutMs,
-    replacementDelayMs,
-    maxConcurrentTransfers,
-    maxTransferRate,
-  } = spec;
-  return {
-    ...base,
-    heartbeatIntervalMs,
-    heartbeatTimeoutMs,
-    replacementDelayMs,
-    maxConcurrentTransfers,
-    maxTransferRate,
-  };
+  const { heartbeatIntervalMs, heartbeatTimeoutMs, replacementDelayMs } = spec;
+  const { maxConcurrentTransfers, maxTransferRate } = spec;
+  const timing = { heartbeatIntervalMs, heartbeatTimeoutMs, replacementDelayMs };
+  return { ...base, ...timing, maxConcurrentTransfers, maxTransferRate };
 }
 
 /** Returns the problems that involve several fields, or that the schema cannot express. */
@@ -235,6 +226,15 @@ export function ownerReference(cluster: Pick<KvorumCluster, 'name' | 'uid'>): Ow
     uid,
     controller: true,
   };
+}
+
+/** Returns the metadata of an object that is garbage-collected with `cluster`. */
+export function ownedMetadata(
+  cluster: KvorumCluster,
+  name: string,
+  labels = commonLabels(cluster.name, 'operator'),
+): Metadata {
+  return { name, namespace: cluster.namespace, labels, ownerReferences: [ownerReference(cluster)] };
 }
 
 /**

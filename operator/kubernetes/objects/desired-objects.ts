@@ -1,7 +1,7 @@
 /** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
 import type { ApiObject, Json } from '../api/api-objects.js';
-import { clientSecurityModes, ownerReference, type KvorumCluster } from './cluster-spec.js';
+import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
 import { dataVolume, commonLabels, objectNames, opsPort, workerSelector } from './object-names.js';
@@ -21,12 +21,7 @@ function objectHeader(
   name: string,
   labels: Readonly<Record<string, string>> = {},
 ): ApiObject {
-  const metadata = {
-    name,
-    namespace: cluster.namespace,
-    labels: { ...commonLabels(cluster.name, 'worker'), ...labels },
-    ownerReferences: [ownerReference(cluster)],
-  };
+  const metadata = ownedMetadata(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
   return { apiVersion, kind, metadata };
 }
 
@@ -68,7 +63,7 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
           selector,
           ports: [
             { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
-            ...(clientSecurityModes(cluster).tls === 'none' ? [] : [httpsPort]),
+            ...(cluster.spec.tls === 'none' ? [] : [httpsPort]),
           ],
         },
       },

@@ -13,7 +13,6 @@ import { withDeprecatedVariables } from '../../../platform/configuration/depreca
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import { backupCredentialMounts, decryptionKeyMounts, type PodMounts } from './backup-volume.js';
-import { buildClientPortConfig } from './client-port-config.js';
 import { clusterIdOf, type ClusterSpec, type KvorumCluster } from './cluster-spec.js';
 import {
   clientPort,
@@ -69,7 +68,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
   const secret = (restore?.secretName ?? '') === '' ? spec.backup.secret : (restore?.secretName ?? '');
   const backup = backupCredentialMounts(secret);
   const identity = workerDecryptionMounts(cluster, restore);
-  const parts = [key, buildClientPortConfig(cluster), backup, identity];
+  const parts = [key, clientPortMounts(cluster), backup, identity];
   const variables = { ...backup.variables, ...identity.variables };
   const mounts = parts.flatMap((part) => part.mounts);
   return {
@@ -208,10 +207,28 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),
     ...variables,
-    ...buildClientPortConfig(cluster).variables,
+    ...clientPortMounts(cluster).variables,
   };
   return [
     { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
     ...Object.entries(withDeprecatedVariables(values)).map(([name, value]) => ({ name, value })),
   ];
+}
+
+/** Returns the serving certificate's mount, and the variables that configure the client port. */
+function clientPortMounts(cluster: KvorumCluster): PodMounts {
+  const directory = '/etc/kvorum/tls';
+  // The Secret may be created later or never. Workers poll for its files.
+  const secret = { secretName: objectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
+  return {
+    volumes: [{ name: 'tls', secret }],
+    mounts: [{ name: 'tls', mountPath: directory, readOnly: true }],
+    variables: {
+      // The access policy overrides this without a restart, and workers reject clients until it arrives.
+      KVORUM_TLS: 'none',
+      KVORUM_TLS_CERT: `${directory}/tls.crt`,
+      KVORUM_TLS_KEY: `${directory}/tls.key`,
+      ...(cluster.spec.allowUnauthenticatedLoopback ? { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' } : {}),
+    },
+  };
 }

@@ -6,7 +6,6 @@ import { desiredReplicationFactor } from '../../../core/ring/replication-factor.
 import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
-import { clientSecurityModes } from './cluster-spec.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
 import type { ObservedCluster, ObservedState } from './observed-state.js';
 
@@ -21,7 +20,7 @@ export function expectedWorkers(
   desiredStates: ReadonlyMap<WorkerId, DesiredWorkerState>,
 ): ExpectedWorker[] {
   const zoneOf = createZoneResolver(observation);
-  const isSecure = clientSecurityModes(observation.cluster).tls === 'required';
+  const isSecure = observation.cluster.spec.tls === 'required';
   const members = observation.controller?.ring?.members ?? {};
   return Array.from({ length: count }, (_, ordinal): ExpectedWorker => {
     const id = workerName(view.names, ordinal);

@@ -1,6 +1,5 @@
 /** Describes how the client port is insecure, and how to secure it, for the `Secured` condition. */
 import { parseAccessStatus } from '../access/access-status.js';
-import { clientSecurityModes } from '../objects/cluster-spec.js';
 import type { ObservedState } from '../objects/observed-state.js';
 
 const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/how-to/authentication.md";
@@ -10,7 +9,7 @@ export function findClientSecurityRisk({
   cluster,
   certificateProblem,
 }: Pick<ObservedState, 'cluster' | 'certificateProblem'>): { reason: string; message: string } | null {
-  const { auth, tls } = clientSecurityModes(cluster);
+  const { auth, tls } = cluster.spec;
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   if (auth !== 'enforce') {
     return {

@@ -20,13 +20,13 @@ import {
   type ObservedState,
 } from '../objects/observed-state.js';
 import { planBackupPvcServers } from './plan-backup-pvcs.js';
-import { planRestore } from './plan-restore.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
 import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
 import { planNotReadyPods, type NotReadyMark } from './plan-pod-readiness.js';
 import { planVolumeExpansion, unlabeledPvcs, type VolumeExpansion } from './plan-volume-expansion.js';
 import { expectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
+import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
 
 export interface ClusterPlan {
   view: ObservedCluster;
@@ -116,4 +116,16 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     claimLabels: template?.metadata?.labels,
     restore: planRestore(observation),
   });
+}
+
+/**
+ * Decides whether the worker pods get access to the restore source, which they need until the cluster has
+ * been created. While it is unknown whether a ring exists, the template is left unchanged, because each
+ * change restarts all pods.
+ */
+export function planRestore({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
+  const { restore } = cluster.spec;
+  if (restore === null || (controller !== null && controller.ring !== null)) return null;
+  if (statefulSet === null || controller?.isRingAbsent === true) return restore;
+  return mountsRestoreSecrets(restore, statefulSet.spec?.template?.spec) ? restore : null;
 }

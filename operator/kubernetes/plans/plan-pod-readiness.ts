@@ -6,6 +6,7 @@
  */
 import { nameOf, type Condition } from '../api/api-objects.js';
 import { markedNotReadyReason, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
+import { formatTime } from '../../timestamps.js';
 
 export interface NotReadyMark {
   pod: string;
@@ -25,7 +26,7 @@ export function planNotReadyPods(
   if (2 * reached.length < view.workers.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || worker?.state !== 'unreachable') return [];
-    const lastTransitionTime = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
+    const lastTransitionTime = formatTime(wallMs);
     const lost: Condition = {
       type: 'Ready',
       status: 'False',

@@ -9,6 +9,7 @@ import { summarizeStatus, type StatusSummary, type StatusSummaryInput } from './
 import { reportedPartitionCounts } from '../objects/observed-state.js';
 import { formatLabelSelector, workerSelector } from '../objects/object-names.js';
 import { asObject, limitDepth } from '../objects/untrusted-fields.js';
+import { formatTime } from '../../timestamps.js';
 
 /** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
 type ReportedCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
@@ -68,7 +69,7 @@ function partitionsOf({ observation }: StatusSummaryInput): ReportedCounts {
 
 function conditionsOf(cluster: KvorumCluster, summary: StatusSummary, wallMs: number): Required<Condition>[] {
   const before = cluster.status.conditions ?? [];
-  const now = new Date(wallMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  const now = formatTime(wallMs);
   return summary.conditions.map(({ type, status, reason, message }) => {
     const known = before.find((condition) => condition.type === type);
     const since = known?.status === status ? known.lastTransitionTime : undefined;

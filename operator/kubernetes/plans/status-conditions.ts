@@ -101,8 +101,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   const { cluster, controller } = observation;
   const counts = reportedPartitionCounts(controller);
   const [problem] = cluster.problems;
-  if (problem !== undefined)
-    return { phase: 'InvalidSpec', reason: 'InvalidSpec', message: problem, isProgressing: false };
+  if (problem !== undefined) return stalledPhase('InvalidSpec', problem);
   if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
     return {
       phase: 'Blocked',
@@ -111,10 +110,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
       isProgressing: false,
     };
   if (controller === null) return waitingPhase('Starting', 'Starting', 'the controller to start');
-  if (controller.haltReason !== '') {
-    const reason = 'ControllerHalted';
-    return { phase: reason, reason, message: controller.haltReason, isProgressing: false };
-  }
+  if (controller.haltReason !== '') return stalledPhase('ControllerHalted', controller.haltReason);
   const failure = restoreFailure(observation);
   if (failure !== null) return { phase: 'RestoreFailed', ...failure, isProgressing: false };
   if (controller.ring === null || counts === undefined || counts.total === 0) return creatingPhase(input);
@@ -123,14 +119,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
     if (first) return creatingPhase(input);
     return waitingPhase('Unavailable', 'PartitionsWithoutQuorum', controller.status.waitingFor);
   }
-  if (rollout.stuck) {
-    return {
-      phase: 'UpgradeStalled',
-      reason: 'UpgradeStalled',
-      message: rollout.waitingFor,
-      isProgressing: false,
-    };
-  }
+  if (rollout.stuck) return stalledPhase('UpgradeStalled', rollout.waitingFor);
   if (rollout.outdated.length > 0 || rollout.restarting !== null) {
     return { phase: 'Upgrading', reason: 'Upgrading', message: describeUpgrade(input), isProgressing: true };
   }
@@ -183,6 +172,10 @@ function isJoining(view: ObservedWorker, wallMs: number): boolean {
   );
 }
 
+function stalledPhase(reason: string, message: string): PhaseText {
+  return { phase: reason, reason, message, isProgressing: false };
+}
+
 function waitingPhase(phase: string, reason: string, waitingFor: string | null): PhaseText {
   return { phase, reason, message: `Waiting for ${waitingFor ?? 'the controller'}`, isProgressing: true };
 }
@@ -209,14 +202,7 @@ function drainingPhase({ scale, view, observation }: StatusSummaryInput): PhaseT
     (sum, { worker }) => sum + (worker?.replicas ?? 0) + (worker?.learners ?? 0),
     0,
   );
-  if (observation.cluster.spec.paused) {
-    return {
-      phase: 'Paused',
-      reason: 'Paused',
-      message: 'Scaling down is paused by spec.paused',
-      isProgressing: false,
-    };
-  }
+  if (observation.cluster.spec.paused) return stalledPhase('Paused', 'Scaling down is paused by spec.paused');
   const message =
     scale.leaving.length === 0
       ? `Scaling down to ${scale.replicas} workers`
@@ -265,15 +251,13 @@ function availableCondition({ observation }: StatusSummaryInput): StatusConditio
   if (controller === null)
     return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
   if (controller.ring === null || counts === undefined || counts.total === 0) {
-    const message =
-      controller.haltReason === ''
-        ? `Waiting for ${controller.status.waitingFor ?? 'workers'}`
-        : controller.haltReason;
+    if (controller.haltReason !== '')
+      return { type, status: 'False', reason: 'ControllerHalted', message: controller.haltReason };
     return {
       type,
       status: 'False',
-      reason: controller.haltReason === '' ? 'NoRing' : 'ControllerHalted',
-      message,
+      reason: 'NoRing',
+      message: `Waiting for ${controller.status.waitingFor ?? 'workers'}`,
     };
   }
   if (counts.withoutQuorum > 0) {

@@ -7,6 +7,7 @@ import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
 import { parseFields, type StatusUpdate } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { formatTime, parseTime } from '../../timestamps.js';
 
 export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
 
@@ -37,12 +38,12 @@ export function parseRestore(object: ApiObject): KvorumRestore {
   const { spec, status } = withCurrentNames('kvorumrestores', object);
   const { fields, problems } = parseFields(partialSpec, spec);
   const { cluster = '', sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
-  const createdAtMs = Date.parse(object.metadata?.creationTimestamp ?? '');
+
   // A default in place of an invalid or missing field would restore more or different data than requested.
   const [problem] = [...problems, ...(prefix === undefined ? ['prefix: a value is required'] : [])];
   return {
     ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: Number.isNaN(createdAtMs) ? 0 : createdAtMs,
+    createdAtMs: parseTime(object.metadata?.creationTimestamp),
     sourceCluster,
     backup: backupID,
     atMs: targetTime === undefined ? null : Date.parse(targetTime),
@@ -154,8 +155,4 @@ function condition(
   const known = conditions.find((one) => one.type === type);
   const since = known?.status === status ? known.lastTransitionTime : now;
   return { type, status, reason: phase, message, observedGeneration: 1, lastTransitionTime: since };
-}
-
-function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -10,10 +10,11 @@ import {
   describeApiFailure,
   isNotFound,
   parseStatusDetails,
+  fieldManager,
+  createRequest,
   type ApiResponse,
   type ApiTransport,
 } from '../api/api-transport.js';
-import { fieldManager } from '../field-manager.js';
 import { collectionPath, objectPath } from '../api/resource-paths.js';
 import { decodeRingContents, encodeRingContents, type DecodedRing } from './ring-encoding.js';
 
@@ -103,13 +104,7 @@ export class ConfigMapRingStore implements RingStore {
     const query = { fieldManager };
     if (expected === null) {
       const path = collectionPath('configmaps', namespace);
-      return transport.request({
-        method: 'POST',
-        path,
-        query,
-        body: { ...head, metadata, ...contents },
-        timeoutMs,
-      });
+      return transport.request({ ...createRequest(path, { ...head, metadata, ...contents }), timeoutMs });
     }
     const body = { ...head, metadata: { ...metadata, resourceVersion: expected }, ...contents };
     return transport.request({ method: 'PUT', path: this.path(), query, body, timeoutMs });

@@ -55,7 +55,7 @@ it('reports the existing backups and the recovery window after a restart', () =>
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;
   measured.recordListing([summary, { ...summary, outcome: 'partial', markMs: startMs + dayMs }]);
-  const log = Object.assign(new LogArchiveStats(), { fromMs: startMs - dayMs, markedMs: startMs });
+  const log = Object.assign(new LogArchiveStats(), { fromMs: startMs - dayMs, latestCutMs: startMs });
   expect(backupHealth({ backups: measured, log }, startMs + dayMs)).toMatchObject({
     state: 'good',
     message:

@@ -11,10 +11,7 @@ import { parseBackup, parseSchedule } from '../../../operator/kubernetes/backups
 import { failedBackupStatus } from '../../../operator/kubernetes/backups/plan-backups.js';
 import { findTestRestoreReport } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { certificateRequest } from '../../../operator/kubernetes/objects/certificate-request.js';
-import {
-  clientSecurityModes,
-  parseKvorumCluster,
-} from '../../../operator/kubernetes/objects/cluster-spec.js';
+import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
   emptySpecRecord,
@@ -54,7 +51,7 @@ it('plans for any KvorumCluster without weakening its auth and TLS modes', async
     sameStatus(status ?? {}, cluster.status);
     JSON.stringify([plan.statefulSet, plan.supportingObjects, certificateRequest(cluster)]);
     JSON.stringify(parseAccessStatus(cluster.status));
-    const { auth, tls } = clientSecurityModes(cluster);
+    const { auth, tls } = cluster.spec;
     if (auth !== 'enforce' || tls !== 'required') throw new Error(`weakened to ${auth}, ${tls}`);
   });
   expect(failures).toEqual([]);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
-import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { planRestore } from '../../../operator/kubernetes/plans/plan-restore.js';
+import { planCluster, planRestore } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { clusterOf } from '../../support/cluster-builder.js';
 import { observed, type Sketch } from './observed-state-builder.js';
 

@@ -1,2 +1,0 @@
-/** The operator's field manager name, as it appears in `managedFields`. */
-export const fieldManager = 'kvorum-operator';
