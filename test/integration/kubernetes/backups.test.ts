@@ -291,16 +291,16 @@ describe('KvorumBackupSchedule', () => {
     ['there is no target', null],
   ])('deletes old failures without a success or an operator failover when %s', async (_case, configured) => {
     target = configured;
-    create('KvorumBackupSchedule', 'hourly', { schedule: '0 * * * *' });
+    create('KvorumBackupSchedule', 'often', { schedule: '* * * * *' });
     startKeeper();
-    for (let hour = 1; hour <= 7; hour += 1) {
-      const name = `hourly-202601010${hour}00`;
-      await reached(() => statusOf(name)?.phase !== undefined, 2 * hourMs);
+    for (let minute = 1; minute <= 7; minute += 1) {
+      const name = `often-20260101000${minute}`;
+      await reached(() => statusOf(name)?.phase !== undefined, 120_000);
       if (target !== null) backups.end('Failed', 'AccessDenied');
       await reached(() => statusOf(name)?.phase === 'Failed');
     }
     await time.run(10_000);
-    expect(names().sort()).toEqual([3, 4, 5, 6, 7].map((hour) => `hourly-202601010${hour}00`));
+    expect(names().sort()).toEqual([3, 4, 5, 6, 7].map((minute) => `often-20260101000${minute}`));
   });
 
   it('retries a failed retention pass', async () => {

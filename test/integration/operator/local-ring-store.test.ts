@@ -148,7 +148,7 @@ describe('parseWorker', () => {
     }
     expect(parseWorker('w@[::1]:1:2').host).toBe('::1');
     for (const text of ['', 'w', 'w@h', 'w@h:1', 'w@h:1:99999', 'w w@h:1:2', 'w@h:1:2/', 'w@h:1:2:3']) {
-      expect(() => parseWorker(text)).toThrow(/must hold/);
+      expect(() => parseWorker(text)).toThrow(/must contain/);
     }
   });
 });
