@@ -8,9 +8,9 @@ import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } fro
 export class AgeError extends Error {
   override readonly name = 'AgeError';
 
-  /** @param kind - `locked` if none of the private keys matches the file; `damaged` for invalid input. */
+  /** @param kind - `locked` if none of the private keys matches the file; `invalid` for invalid input. */
   constructor(
-    readonly kind: 'damaged' | 'locked',
+    readonly kind: 'invalid' | 'locked',
     message: string,
     options: ErrorOptions = {},
   ) {
@@ -49,13 +49,13 @@ export function isRecipient(text: string): boolean {
 export function parseAgeIdentities(text: string): string[] {
   const lines = text.split(/\r?\n/).map((line) => line.trim());
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
-  if (keys.length === 0) throw new AgeError('damaged', 'there is no private key in it');
+  if (keys.length === 0) throw new AgeError('invalid', 'no private key found');
   for (const key of keys) {
     try {
       new Decrypter().addIdentity(key);
     } catch {
       // The line may be a secret, so the error includes neither its content nor the parser's message.
-      throw new AgeError('damaged', 'a line of it is no private key such as AGE-SECRET-KEY-1…');
+      throw new AgeError('invalid', 'a line is not a valid private key (expected AGE-SECRET-KEY-1…)');
     }
   }
   return keys;
@@ -88,7 +88,7 @@ export async function* decryptStream(
   } catch (error) {
     if ('error' in source) throw source.error;
     const { message } = error as Error;
-    throw new AgeError(message.includes('no identity matched') ? 'locked' : 'damaged', message, {
+    throw new AgeError(message.includes('no identity matched') ? 'locked' : 'invalid', message, {
       cause: error,
     });
   }

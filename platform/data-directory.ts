@@ -4,15 +4,15 @@ import path from 'node:path';
 import { StartupError } from './startup-error.js';
 
 const reasons: Record<string, string> = {
-  EACCES: 'this user may not write there',
-  EPERM: 'this user may not write there',
-  EROFS: 'the disk is mounted to be read only',
-  ENOTDIR: 'there is a file of that name',
-  EEXIST: 'there is a file of that name',
+  EACCES: 'permission denied',
+  EPERM: 'permission denied',
+  EROFS: 'the file system is read-only',
+  ENOTDIR: 'the path is not a directory',
+  EEXIST: 'the path is not a directory',
   ENOSPC: 'the disk is full',
 };
 
-const remedy = 'change that, or choose another folder with --data-dir';
+const remedy = 'fix this, or choose another directory with --data-dir';
 
 /**
  * Creates the directory and checks that it and the process's existing files are writable.
@@ -55,7 +55,7 @@ function createDirectory(directory: string): void {
 /** Converts a file system error for the path `failedPath` into a user-facing startup error. */
 export function toDataDirectoryError(failedPath: string, error: unknown): StartupError {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  return new StartupError(`${failedPath} cannot be used, ${reasons[code] ?? message}: ${remedy}`, {
+  return new StartupError(`${failedPath} cannot be used: ${reasons[code] ?? message}; ${remedy}`, {
     cause: error,
   });
 }

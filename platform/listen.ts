@@ -47,9 +47,9 @@ function addressError(error: NodeJS.ErrnoException, host: string, port: number):
     new AddressError(finding, remedy, fault, error);
   switch (error.code) {
     case 'EADDRINUSE':
-      return as('taken', `${where} is in use by another process`, 'stop that one, or choose another port');
+      return as('taken', `${where} is in use by another process`, 'stop that process, or choose another port');
     case 'EACCES':
-      return as('forbidden', `${where} may not be used by this user`, 'choose a port above 1023');
+      return as('forbidden', `permission denied to listen on ${where}`, 'choose a port above 1023');
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
     case 'EAI_AGAIN':
@@ -57,10 +57,10 @@ function addressError(error: NodeJS.ErrnoException, host: string, port: number):
     case 'ENOTFOUND':
       return as(
         'host',
-        `--host ${host} is no address of this machine`,
-        'leave it out, or give one that is, or 0.0.0.0 for all',
+        `--host ${host} is not an address of this host`,
+        'omit the flag, or specify a local address (0.0.0.0 for all)',
       );
     default:
-      return as('other', `${where} cannot be used, ${error.message}`, 'choose another address');
+      return as('other', `${where} cannot be used (${error.message})`, 'choose another address');
   }
 }

@@ -16,7 +16,7 @@ export function createPrivateDirectory(
   prefix: string,
   signals: readonly NodeJS.Signals[] = stopSignals,
 ): string {
-  return createDirectory(parent, prefix, signals).folder;
+  return createDirectory(parent, prefix, signals).directory;
 }
 
 /** Like {@link createPrivateDirectory}, but removes the directory and the signal handlers as soon as `work` settles. */
@@ -25,9 +25,9 @@ export async function withPrivateDirectory<Result>(
   prefix: string,
   work: (directory: string) => Promise<Result>,
 ): Promise<Result> {
-  const { folder, remove } = createDirectory(parent, prefix, stopSignals);
+  const { directory, remove } = createDirectory(parent, prefix, stopSignals);
   try {
-    return await work(folder);
+    return await work(directory);
   } finally {
     remove();
   }
@@ -43,5 +43,5 @@ function createDirectory(parent: string, prefix: string, signals: readonly NodeJ
     process.off('exit', remove);
   };
   process.on('exit', remove);
-  return { folder: directory, remove };
+  return { directory, remove };
 }

@@ -73,7 +73,7 @@ export async function exitWithStartupError(
   reason: string,
   isTransient = false,
 ): Promise<never> {
-  logger.error('the process refuses to start', { reason });
+  logger.error('startup failed', { reason });
   await new Promise<void>((resolve) => {
     if (process.send === undefined) resolve();
     else process.send({ type: 'refused', reason }, () => resolve());
@@ -90,7 +90,7 @@ export function exitOnUncaughtError(logger: Logger): void {
 
 /** Logs the error and exits with {@link failureExitCode}. */
 export function exitWithError(logger: Logger, error: unknown): never {
-  logger.error('the process fails', errorLogFields(error));
+  logger.error('fatal error; exiting', errorLogFields(error));
   process.exit(failureExitCode);
 }
 
@@ -126,7 +126,7 @@ export function stopOnSignals(stop: (reason: string, launcherGone: boolean) => v
   // `connected` is undefined without a launcher, and false if the launcher exited during this process's
   // startup.
   const { connected } = process as { connected?: boolean };
-  const launcherGone = () => stop('the launcher is gone', true);
+  const launcherGone = () => stop('the launcher exited', true);
   if (connected === true) process.on('disconnect', launcherGone);
   else if (connected === false) setImmediate(launcherGone);
 }

@@ -39,7 +39,7 @@ export class Shutdown {
   async stop(reason: string, code: number): Promise<void> {
     if (this.stopping) {
       if (this.now() - this.stoppingSince < duplicateSignalMs) return;
-      this.logger.warn('stopping at once', { reason });
+      this.logger.warn('stopping immediately', { reason });
       this.exit(code === 0 ? 1 : code);
       return;
     }
@@ -58,7 +58,7 @@ export class Shutdown {
     });
     try {
       const outcome = await Promise.race([Promise.resolve(step.run()), late]);
-      if (outcome === 'late') this.logger.warn('shutdown step took too long', { step: step.name });
+      if (outcome === 'late') this.logger.warn('shutdown step timed out', { step: step.name });
     } catch (error) {
       this.logger.error('shutdown step failed', { step: step.name, reason: String(error) });
     } finally {

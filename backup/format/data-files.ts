@@ -56,8 +56,7 @@ export async function readDataFile(
   if (isEncrypted(name) && identities.length === 0)
     throw new TargetError(
       'refused',
-      `The backup is encrypted, and its private key is not here: --backup-identity or ${decryptionKeyVariable} name ` +
-        'its file, and on Kubernetes it comes from the Secret CLUSTER-backup-identity.',
+      `The backup is encrypted, but no private key was provided. Specify the key file with --backup-identity or ` + `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
   const stored = tapChunks(onChunk, await target.get(name));
   return Readable.from(isEncrypted(name) ? decryptFile(identities, stored) : stored, { objectMode: false });
@@ -78,7 +77,7 @@ async function* decryptFile(
     yield* decryptStream(identities, file);
   } catch (error) {
     if (!(error instanceof AgeError) || error.kind !== 'locked') throw error;
-    const reason = 'The backup was encrypted to other keys than the one that was given';
+    const reason = 'The private key does not match any recipient of the backup';
     throw new TargetError('refused', `${reason} (${decryptionKeyVariable}).`, { cause: error });
   }
 }

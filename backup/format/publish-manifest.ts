@@ -20,7 +20,7 @@ export async function publishManifest(
     for await (const { name, bytes } of target.list(`${directory}/`)) sizes.set(name, bytes);
     const mismatch = files.find(({ name, bytes }) => sizes.get(`${directory}/${name}`) !== bytes);
     if (mismatch !== undefined)
-      return `${mismatch.name} does not lie in ${target.description} as it was written.`;
+      return `${mismatch.name} is missing from ${target.description} or has the wrong size.`;
     await putAndVerify(target, `${directory}/${manifestFileName}`, content);
     if (outcome === 'good') await writePointer(target, parentTimelineDirectory(directory), 'backup', id);
     return '';

@@ -14,7 +14,7 @@ const idempotencyColumns = `epoch INTEGER NOT NULL,
   created INTEGER NOT NULL,
   digest INTEGER NOT NULL,
   log_time REAL NOT NULL,
-  -- Of a transaction.
+  -- Set only for a transaction.
   result BLOB`;
 
 export const schemas = {
@@ -22,9 +22,9 @@ export const schemas = {
 CREATE TABLE about (
   partition INTEGER NOT NULL,
   part INTEGER NOT NULL,
-  -- No row is of a later one.
+  -- Upper bound of the epochs of all rows.
   epoch INTEGER NOT NULL,
-  -- The rows are what was committed up to here.
+  -- The rows reflect all entries committed up to this position.
   seq INTEGER NOT NULL,
   log_time REAL NOT NULL
 ) STRICT;
@@ -45,7 +45,7 @@ FROM rows WHERE ${visibleKeysSql};`,
   tail: `
 CREATE TABLE ranges (
   partition INTEGER NOT NULL,
-  -- All that was committed after this, up to that.
+  -- The file contains every entry committed in (after_seq, through_seq].
   after_seq INTEGER NOT NULL,
   through_seq INTEGER NOT NULL
 ) STRICT;

@@ -76,8 +76,8 @@ export class BackupReader {
     } catch (error) {
       const isMissing = error instanceof TargetError && error.kind === 'missing';
       if (!isMissing && !(error instanceof InvalidMetadataError)) throw error;
-      const reason = isMissing ? 'It has no manifest, so it was never whole, or was deleted.' : error.message;
-      throw new CorruptBackupError(`${directory} is no backup. ${reason}`, { cause: error });
+      const reason = isMissing ? 'Its manifest is missing, so it was never completed or has been deleted.' : error.message;
+      throw new CorruptBackupError(`${directory} is not a valid backup. ${reason}`, { cause: error });
     }
   }
 

@@ -136,7 +136,7 @@ function mergeFile(
     const kind = compacted.pragma('part.application_id', { simple: true });
     const version = compacted.pragma('part.user_version', { simple: true });
     if (kind !== fileKinds.tail || version !== schemaVersion)
-      throw new CorruptBackupError(`${name} is no part of a log, or of a later release.`);
+      throw new CorruptBackupError(`${name} is not a log archive file, or was written by a later release.`);
     compacted.exec(`BEGIN; ${mergeChangesSql}`);
     compacted.prepare(mergeIdempotencyRecordsSql).run(idempotencyTtlMs);
     compacted.exec('COMMIT');

@@ -56,7 +56,7 @@ export async function readRestorePoint(
   const named = parseRestorePointFile(name);
   if (named?.number === restorePoint.number && named.wallMs === Math.trunc(restorePoint.wallMs))
     return restorePoint;
-  throw new InvalidMetadataError('The mark does not match its file name.');
+  throw new InvalidMetadataError('The restore point does not match its file name.');
 }
 
 /**
@@ -74,7 +74,7 @@ export async function requireRestorePoint(
     if (error instanceof InvalidMetadataError)
       throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
     if (error instanceof TargetError && error.kind === 'missing')
-      throw new CorruptBackupError(`The mark ${name} is missing.`, { cause: error });
+      throw new CorruptBackupError(`The restore point ${name} is missing.`, { cause: error });
     throw error;
   }
 }
@@ -138,7 +138,7 @@ export async function* readRestorePointsBackward(
 }
 
 function missingPredecessorError({ name }: RestorePointFile): CorruptBackupError {
-  return new CorruptBackupError(`The mark that precedes ${name} is missing.`);
+  return new CorruptBackupError(`The restore point that precedes ${name} is missing.`);
 }
 
 /**
@@ -157,7 +157,7 @@ export async function restorePointsAfterBackup(
   const problem = checkBackupFormat(to.name, last);
   if (problem !== null) throw new CorruptBackupError(problem);
   if (!coversRestorePoint(backup, last))
-    throw new CorruptBackupError(`The log does not lead from backup ${backup.id} to ${to.name}.`);
+    throw new CorruptBackupError(`The log archive is not contiguous from backup ${backup.id} to ${to.name}.`);
   const upToTarget = timelinePoints.slice(0, timelinePoints.findIndex(({ name }) => name === to.name) + 1);
   const restorePoints: LoadedRestorePoint[] = [];
   for await (const restorePoint of readRestorePointsBackward(
@@ -165,13 +165,13 @@ export async function restorePointsAfterBackup(
     read,
   )) {
     if (!belongsToTimeline(restorePoint.content, backup))
-      throw new CorruptBackupError(`The mark ${restorePoint.name} belongs to another cluster or timeline.`);
+      throw new CorruptBackupError(`The restore point ${restorePoint.name} belongs to another cluster or timeline.`);
     restorePoints.push(restorePoint);
     // This restore point is still needed: its files may extend beyond its positions.
     if (isCoveredByBackup(restorePoint.content, backup)) return restorePoints;
   }
   const oldest = restorePoints.at(-1);
-  if (oldest === undefined) throw new CorruptBackupError(`The mark ${to.name} is missing.`);
+  if (oldest === undefined) throw new CorruptBackupError(`The restore point ${to.name} is missing.`);
   if (oldest.number > last.first) throw missingPredecessorError(oldest);
   return restorePoints;
 }

@@ -87,7 +87,7 @@ export class RestoredPartition {
       .raw()
       .get();
     if (found?.[0] !== this.partition)
-      throw new CorruptBackupError(`A file of partition ${this.partition} holds another partition.`);
+      throw new CorruptBackupError(`A file of partition ${this.partition} contains a different partition.`);
     return { seq: found[1], logTime: found[2] };
   }
 
@@ -102,7 +102,7 @@ export class RestoredPartition {
     for (const [after, last] of ranges) if (after <= through) through = Math.max(through, last);
     if (through < this.seq) {
       const missing = `${through + 1} to ${this.seq}`;
-      throw new CorruptBackupError(`Of partition ${this.partition} the positions ${missing} are missing.`);
+      throw new CorruptBackupError(`Entries ${missing} of partition ${this.partition} are missing.`);
     }
   }
 
@@ -198,8 +198,8 @@ export class RestoredPartition {
 
   private toIdempotencyRecord(columns: IdempotencyColumns): StoredIdempotencyRecord {
     const [seq, epoch, idempotencyKey, kind, created, digest, logTime, result] = columns;
-    const plain = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
-    const record = result === null ? plain : { ...plain, result: Buffer.from(result).toString('latin1') };
+    const fields = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
+    const record = result === null ? fields : { ...fields, result: Buffer.from(result).toString('latin1') };
     return { ...record, checksum: idempotencyRecordChecksum(this.partition, record) };
   }
 

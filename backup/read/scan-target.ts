@@ -40,7 +40,7 @@ export async function scanTarget(target: BackupTarget, prefix = ''): Promise<Sca
     const isBackup = files.has(names.manifestFileName) && looksLikeBackup(directory, files);
     if (!isBackup && !files.has(names.expiredManifestFileName) && [...files].some(names.isDataFileName))
       warnings.push(
-        `skipped ${directory}: it has no manifest, so the backup is running, was interrupted or is damaged`,
+        `skipped ${directory}: it has no manifest, so the backup is running, was interrupted or is corrupt`,
       );
     if (!isLog && !isBackup) continue;
     if (directory !== '.' && !names.isSafePath(directory)) {
@@ -78,7 +78,7 @@ async function followPointers(
       if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
       const name = await readPointer(target, pointer);
       if (name === null) {
-        warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind} cannot be detected`);
+        warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind === 'mark' ? 'restore point' : kind} cannot be detected`);
         continue;
       }
       const directory = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');

@@ -122,7 +122,7 @@ export class DirectoryTarget implements BackupTarget {
   }
 
   private resolvePath(name: string): string {
-    if (!isSafePath(name)) throw new TargetError('refused', `'${name}' cannot be the name of a file`);
+    if (!isSafePath(name)) throw new TargetError('refused', `'${name}' is not a valid file name`);
     return path.join(this.directory, ...name.split('/'));
   }
 }

@@ -45,7 +45,7 @@ export function loadBackupKeys(
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
   const invalid = recipients.find((text) => !isRecipient(text));
   if (invalid !== undefined)
-    throw new TargetError('refused', `${invalid} is no public key of age, such as age1…`);
+    throw new TargetError('refused', `${invalid} is not a valid age public key (expected age1…)`);
   return {
     recipients,
     identities: readIdentities(environment[decryptionKeyVariable] ?? ''),
@@ -62,7 +62,7 @@ function readIdentities(source: string): string[] {
     const names = readdirSync(source).filter((name) => !name.startsWith('.'));
     return names.flatMap((name) => parseAgeIdentities(readFileSync(path.join(source, name), 'utf8')));
   } catch (error) {
-    const reason = `the private key of the backups cannot be read (${decryptionKeyVariable})`;
+    const reason = `cannot read the backup decryption key (${decryptionKeyVariable})`;
     throw new TargetError('refused', `${reason}: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -73,7 +73,7 @@ async function handleRequest(
       response.end(JSON.stringify(await listFiles(directory, searchParams.get('prefix') ?? '')));
       return;
     default:
-      throw new TargetError('refused', 'it takes PUT, GET and DELETE');
+      throw new TargetError('refused', 'unsupported method: use PUT, GET or DELETE');
   }
   response.writeHead(204).end();
 }

@@ -70,7 +70,7 @@ export class PvcTarget implements BackupTarget {
    */
   private urlPath(name: string): string {
     const fullName = this.prefix + name;
-    if (!isSafePath(fullName)) throw new TargetError('refused', `'${fullName}' cannot be the name of a file`);
+    if (!isSafePath(fullName)) throw new TargetError('refused', `'${fullName}' is not a valid file name`);
     return `/${fullName}`;
   }
 
@@ -135,7 +135,7 @@ export class PvcTarget implements BackupTarget {
       headers: { Host: host, 'Content-Length': content?.length ?? 0 },
       createConnection: () => dial({ host, port }, key),
     });
-    sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('it says nothing')));
+    sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('the request timed out')));
     const responded = once(sent, 'response') as Promise<[IncomingMessage]>;
     sent.end(content);
     const [response] = await responded;

@@ -12,19 +12,19 @@ import { openTarget } from '../targets/open-target.js';
  * @throws Error with a message for the user if no intact recovery point matches, or the target is unreadable.
  */
 export async function preflightRestore(request: string, warn: (warning: string) => void): Promise<string> {
-  const wanted = parseRestoreSpec(request);
-  if (wanted === null) throw new Error('the restore request is malformed');
-  const catalog = await BackupCatalog.open(await openTarget(wanted.target));
+  const spec = parseRestoreSpec(request);
+  if (spec === null) throw new Error('the restore request is malformed');
+  const catalog = await BackupCatalog.open(await openTarget(spec.target));
   for (const warning of catalog.warnings) warn(warning);
-  const selected = await catalog.selectIntact(wanted, async (point) => {
+  const selected = await catalog.selectIntact(spec, async (point) => {
     await catalog.checkKeys(point);
     await catalog.checkFiles(point);
   });
   const { backup, restorePoint: restorePoint, wallMs } = selected;
-  const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(wanted, selected);
+  const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(spec, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;
-  const point = cut === null ? 'of no one instant' : `as it was at ${formatTimestamp(wallMs)}`;
+  const point = cut === null ? 'without a consistent cut' : `as of ${formatTimestamp(wallMs)}`;
   const log = restorePoint === null ? '' : ' and the log after it';
-  return `${id}${log}: the store ${clusterId}, ${point}, from ${backup.directory}`;
+  return `${id}${log}: cluster ${clusterId}, ${point}, from ${backup.directory}`;
 }

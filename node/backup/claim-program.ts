@@ -46,6 +46,6 @@ const logger = createLogger({ level, format, fields: { name: 'volume' }, counts:
 exitOnUncaughtError(logger);
 const server = createPvcServer(new DirectoryTarget(folder), watchKeyFile(values.clusterKeyFile, logger));
 const port = await listenOn(server, host, values.port);
-logger.info('the volume is handed out', { folder, host, port });
+logger.info('serving backup volume', { directory: folder, host, port });
 // When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.
 stopOnSignals(() => setTimeout(() => process.exit(0), shutdownDelayMs));

@@ -37,8 +37,8 @@ export function createBackupHandlers({
     report: (controller, report) => controllers.send(controller, { type: 'log', report }),
   });
   return {
-    handleCommand: (controller, order) => backups.handleCommand(controller, order),
-    handleLogCommand: (controller, order) => log.handleCommand(controller, order),
+    handleCommand: (controller, command) => backups.handleCommand(controller, command),
+    handleLogCommand: (controller, command) => log.handleCommand(controller, command),
     controllerDisconnected(controller) {
       backups.controllerDisconnected(controller);
       log.controllerDisconnected(controller);
@@ -70,9 +70,9 @@ export function createRestorer(
   { clock, store, logger, end }: { clock: Clock; store: LocalStore; logger: Logger; end: () => void },
 ): LocalStoreRestorer {
   const restartWorker = async (reason: string) => {
-    logger.info('the worker starts again', { reason });
+    logger.info('restarting worker', { reason });
     end();
-    await store.close().catch((error: unknown) => logger.warn('store not closed', errorLogFields(error)));
+    await store.close().catch((error: unknown) => logger.warn('failed to close local store', errorLogFields(error)));
     process.exit(restartExitCode);
   };
   const restart = (reason: string) => void restartWorker(reason);

@@ -79,7 +79,7 @@ export class DataFileBuilder {
       .get();
     if (state !== 'ok' || counted !== rows) {
       this.discard();
-      throw new StorageError(`a file of the backup is damaged in memory: ${String(state)}`);
+      throw new StorageError(`backup file failed its in-memory integrity check: ${String(state)}`);
     }
     const image = database.serialize({ attached: schemaName });
     this.discard();

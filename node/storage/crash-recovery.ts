@@ -27,7 +27,7 @@ const applyBytes = 4 * 1024 * 1024;
  */
 export function recoverLocalStore(log: LogFile, table: TableFile, boot = anonymousBoot): RecoveredLocalStore {
   if (log.store.storeId !== table.storeId) {
-    throw new DataLossError(`the log is of store ${log.store.storeId}, the table of ${table.storeId}`);
+    throw new DataLossError(`store ID mismatch: the log has ${log.store.storeId}, the table has ${table.storeId}`);
   }
   if (!log.store.endedCleanly) {
     log.makeDurable();
@@ -41,7 +41,7 @@ export function recoverLocalStore(log: LogFile, table: TableFile, boot = anonymo
   for (const partition of table.partitions()) {
     if (known.has(partition)) continue;
     if (isRuleEnabled('promise-survives-delete')) {
-      throw new DataLossError(`the table holds partition ${partition}, which the log has never seen`);
+      throw new DataLossError(`the table contains partition ${partition}, which is not in the log`);
     }
     table.drop(partition);
   }
@@ -68,7 +68,7 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
     throw dataLossError(partition, `the table is at ${appliedSeq}, the log ends at ${replica.lastSeq}`);
   }
   if (appliedSeq < replica.baseSeq) {
-    throw dataLossError(partition, `the table is at ${appliedSeq}, the log begins after ${replica.baseSeq}`);
+    throw dataLossError(partition, `the table is at ${appliedSeq}, the log starts after ${replica.baseSeq}`);
   }
   const corruptSeq = log.corruptSeqs.get(partition) ?? 0;
   if (corruptSeq > appliedSeq) {
@@ -86,7 +86,7 @@ function finishSnapshotInstall(table: TableFile, { partition, snapshotNumber, ba
     const stage = table.stageOf(partition);
     if (stage?.number !== snapshotNumber || !stage.complete) {
       if (isRuleEnabled('snapshot-before-log'))
-        throw dataLossError(partition, `the table lacks copy ${snapshotNumber}`);
+        throw dataLossError(partition, `the table is missing snapshot ${snapshotNumber}`);
       const empty = { number: snapshotNumber, atSeq: baseSeq, chunk: 0, rows: new Uint8Array(0), last: true };
       if (stage?.number !== snapshotNumber) table.stage(partition, empty);
     }
@@ -110,7 +110,7 @@ function commit(log: LogFile, command: LogCommand): void {
 }
 
 function throwIfFull(outcome: string): void {
-  if (outcome === 'full') throw new StorageError('no room on the disk to start');
+  if (outcome === 'full') throw new StorageError('not enough disk space to recover the local store');
 }
 
 function dataLossError(partition: number, detail: string): DataLossError {

@@ -55,7 +55,7 @@ export class LocalStoreDirectory {
       this.lock.exec('BEGIN EXCLUSIVE');
     } catch (error) {
       this.lock.close();
-      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock of the folder', error);
+      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock file of the data directory', error);
       throw new DataDirectoryLockedError(`${directory} is in use by another process`);
     }
   }
@@ -69,15 +69,15 @@ export class LocalStoreDirectory {
     const { log, table } = this.paths;
     if (findInterruptedQuarantine(this.directory) !== undefined) this.quarantine('disowned');
     if (existsSync(log)) {
-      if (!existsSync(table)) throw new DataLossError(`${table} is gone`);
+      if (!existsSync(table)) throw new DataLossError(`${table} is missing`);
       return;
     }
     for (const file of [log, table]) {
       if (!existsSync(file) && hasContent(`${file}-wal`)) {
-        throw new DataLossError(`${file} is gone, and its write-ahead log is there`);
+        throw new DataLossError(`${file} is missing, but its write-ahead log exists`);
       }
     }
-    if (existsSync(table) && !this.isEmptyTable(identity)) throw new DataLossError(`${log} is gone`);
+    if (existsSync(table) && !this.isEmptyTable(identity)) throw new DataLossError(`${log} is missing`);
     this.create(identity);
   }
 

@@ -145,7 +145,7 @@ export class LogStore implements Log {
     else this.noteTimer ??= setTimeout(() => this.flush(), noteDelayMs);
     const { queuedBytes } = this;
     if (queuedBytes > maxQueuedBytes)
-      this.fail(new StorageError(`${queuedBytes} bytes wait for the log's disk`));
+      this.fail(new StorageError(`log write queue overflow: ${queuedBytes} bytes are waiting for the disk`));
   }
 
   read(partition: number, fromSeq: number, maxBytes: number, done: (entries: Entry[]) => void): void {
@@ -275,7 +275,7 @@ export class LogStore implements Log {
       this.checkpoints.onFinished(reply.isComplete);
       if (this.checkpoints.isBlocked) this.options.onLocked(this.options.paths.log, 'read');
     } else {
-      assert(busy !== null && busy !== 'checkpoint', 'what was written was staged');
+      assert(busy !== null && busy !== 'checkpoint', 'the writer thread must commit only a staged batch');
       this.settle(busy.batch, busy.results, reply.outcome, reply.ms);
     }
     // An inline commit must not delay the responses just produced, but a threaded one can start now.

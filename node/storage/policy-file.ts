@@ -40,13 +40,13 @@ export class PolicyFile implements PolicyStore {
     this.problem = problem === '' ? '' : `version ${policy.version} of the access policy: ${problem}`;
     if (problem !== '') {
       this.rejectedCount += 1;
-      this.logger.error('who may do what is not changed', { version: policy.version, reason: problem });
+      this.logger.error('access policy rejected; keeping the current policy', { version: policy.version, reason: problem });
     }
     this.written = this.written
       .then(() => (problem === '' ? this.write(policy) : undefined))
       .catch((error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
-        this.logger.warn('who may do what is not kept on the disk', { version: policy.version, reason });
+        this.logger.warn('failed to persist access policy', { version: policy.version, reason });
       })
       // Call `done` outside the promise chain, so that its errors are not mistaken for disk errors.
       .then(() => queueMicrotask(() => done(problem === '')));
@@ -72,7 +72,7 @@ export class PolicyFile implements PolicyStore {
     try {
       const { version, hash, body } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
       const policy = { version: Number(version), hash: String(hash), body: Buffer.from(String(body)) };
-      reason = Number.isSafeInteger(policy.version) ? validatePolicy(policy) : 'it has no version';
+      reason = Number.isSafeInteger(policy.version) ? validatePolicy(policy) : 'the version is missing';
       if (reason === '') return policy;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
@@ -80,14 +80,14 @@ export class PolicyFile implements PolicyStore {
     }
     this.rejectedCount += 1;
     this.problem = `${file}: ${reason}`;
-    this.logger.error('nobody is let in until it is known anew who may do what', { file, reason });
+    this.logger.error('stored access policy is invalid; rejecting client requests until a valid one is received', { file, reason });
     return null;
   }
 }
 
 /** Returns why the policy is invalid, or '' if it is valid. */
 function validatePolicy({ hash, body }: SerializedPolicy): string {
-  if (createHash('sha256').update(body).digest('hex') !== hash) return 'it is damaged';
+  if (createHash('sha256').update(body).digest('hex') !== hash) return 'the hash does not match the content';
   try {
     parsePolicy(policyText(body));
     return '';

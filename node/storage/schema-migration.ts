@@ -52,12 +52,11 @@ export function migrate(
   const latest = migrations.at(-1)?.number ?? 0;
   if (found > latest) {
     throw new ForeignStoreError(
-      `${database.name} has schema ${found}, and this release knows up to ${latest}: nothing in it was changed; ` +
-        'start the newer release again',
+      `${database.name} has schema version ${found}, but this release supports at most ${latest}; it was not modified. ` + 'Start the newer release again',
     );
   }
   if (found > 0 && owner !== applicationId)
-    throw new ForeignStoreError(`${database.name} is not a file of this kind`);
+    throw new ForeignStoreError(`${database.name} is not a Kvorum file of the expected type`);
   if (found > 0 && found < (migrations[0]?.number ?? 0) - 1)
     throw new ForeignStoreError(obsoleteFormatMessage(database.name));
   const atOpen = migrations.findLast(({ dataFormat }) => dataFormat === undefined)?.number ?? 0;
@@ -79,7 +78,7 @@ export function migrateForDataFormat(
 ): void {
   if (dataFormat <= oldestFormat || !isRuleEnabled('format-guard-before-entry')) return;
   const needed = migrations.find((migration) => migration.dataFormat === dataFormat);
-  assert(needed !== undefined, 'a new format of data has its migration', { dataFormat });
+  assert(needed !== undefined, 'every data format must have a migration', { dataFormat });
   runThrough(needed.number, database, migrations);
 }
 

@@ -82,6 +82,6 @@ export function toStorageError(operation: string, cause: unknown): StorageError 
 /** Converts an error from opening a file to `DataLossError` or `StorageError`, if SQLite raised it. */
 export function toOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))
-    return new DataLossError(`${what} is damaged: ${describeError(error)}`, { cause: error });
+    return new DataLossError(`${what} is corrupt: ${describeError(error)}`, { cause: error });
   return sqliteCode(error) === '' ? error : toStorageError(`opening ${what}`, error);
 }

@@ -58,9 +58,9 @@ export class StorageThread<Request, Reply extends { type: string }> {
       else onReply(message as Reply);
     });
     this.thread.on('error', (error) =>
-      fail(new StorageError(`a storage thread ended: ${describeError(error)}`)),
+      fail(new StorageError(`a storage thread failed: ${describeError(error)}`)),
     );
-    this.thread.on('exit', (code) => fail(new StorageError(`a storage thread ended with code ${code}`)));
+    this.thread.on('exit', (code) => fail(new StorageError(`a storage thread exited with code ${code}`)));
   }
 
   post(request: Request, transferList: readonly Transferable[] = []): void {

@@ -108,7 +108,7 @@ export class TableStore implements Table {
       });
     });
     opened = true;
-    assert(attempt.table !== null, 'the thread is there');
+    assert(attempt.table !== null, 'the table store must have been created');
     return attempt.table;
   }
 
@@ -155,7 +155,7 @@ export class TableStore implements Table {
     const id = this.nextId;
     this.nextId += 1;
     this.pending.set(id, (result) => {
-      assert(result.type === type, 'an answer is of the kind asked for');
+      assert(result.type === type, 'the response type must match the request');
       done(result as TableResults[K] & TableResult);
     });
     return id;

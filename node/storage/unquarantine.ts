@@ -93,10 +93,10 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
   try {
     const result = runPendingUnquarantine(directory);
     if (result !== null)
-      logger.warn('a store was taken back, as asked', { event: 'store_unquarantined', ...result });
+      logger.warn('local store unquarantined on request', { event: 'store_unquarantined', ...result });
   } catch (error) {
     if (!(error instanceof UnquarantineError)) throw error;
-    logger.error('the store that was asked for is not taken back', {
+    logger.error('unquarantine request rejected', {
       event: 'unquarantine_rejected',
       reason: error.message,
     });
@@ -105,19 +105,19 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
 
 /** Resolves the store's number. It runs before locking, which would create a file in a mistyped directory. */
 function resolveNumber(directory: string, requested: number | null): number {
-  if (!existsSync(directory)) throw new UnquarantineError(`there is no folder ${directory}`);
+  if (!existsSync(directory)) throw new UnquarantineError(`directory ${directory} does not exist`);
   if (requested !== null && isFinishing(directory, requested)) return requested;
   const numbers = completeQuarantineNumbers(directory);
   const number = requested ?? numbers.at(-1);
   if (number === undefined) {
     throw new UnquarantineError(
-      `no store was put aside in ${directory}, which has to be the folder of one worker`,
+      `no quarantined store found in ${directory}; specify the data directory of a single worker`,
     );
   }
   if (numbers.includes(number)) return number;
-  const available = numbers.length === 0 ? 'there is none' : `there are ${numbers.join(', ')}`;
+  const available = numbers.length === 0 ? 'none' : `${numbers.join(', ')}`;
   throw new UnquarantineError(
-    `no store was put aside in ${directory} under the number ${number}: ${available}`,
+    `quarantined store ${number} not found in ${directory} (available: ${available})`,
   );
 }
 
@@ -145,11 +145,11 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
     if (error instanceof FileLockedError) {
       const holders = describeLockHolders(log) || describeLockHolders(table) || 'another process';
       throw new UnquarantineError(
-        `${holders} is at the store under the number ${number}: end that, then ask again`,
+        `quarantined store ${number} is locked by ${holders}; stop that process and retry`,
       );
     }
     const reason = describeError(error);
-    throw new UnquarantineError(`the store under the number ${number} cannot be read: ${reason}`, {
+    throw new UnquarantineError(`quarantined store ${number} cannot be read: ${reason}`, {
       cause: error,
     });
   }

@@ -94,19 +94,19 @@ export class JwtVerifier {
   precheck(token: string, wallMs: number): void {
     const { header, payload } = parseToken(token);
     const issuer = this.issuers.get(payload.iss ?? '');
-    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
-    if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('Its algorithm is not taken.');
+    if (issuer === undefined) throw new TokenRejectedError('The issuer of the token is not trusted.');
+    if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('The signature algorithm of the token is not supported.');
     if (matchAudiences(payload, issuer).length === 0)
       throw new TokenRejectedError(
-        `The token is not made for the audience '${issuer.audiences.join("' or '")}'.`,
+        `The token was not issued for the audience '${issuer.audiences.join("' or '")}'.`,
       );
     const isExpired = ((payload.exp ?? 0) + toleranceSeconds) * 1_000 <= wallMs;
     if (isExpired) throw new TokenRejectedError('The token has expired.');
     // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
     if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
-      throw new TokenRejectedError('The token counts from later on (nbf), by the clock of this worker.');
+      throw new TokenRejectedError('The token is not valid yet (nbf), according to the clock of this worker.');
     if (findKey(issuer, header.kid) === undefined)
-      throw new TokenRejectedError('The token is signed with a key that its issuer does not name.');
+      throw new TokenRejectedError('The token is signed with a key that its issuer does not publish.');
   }
 
   /**
@@ -117,7 +117,7 @@ export class JwtVerifier {
   async verify(token: string, wallMs: number): Promise<VerifiedClaims> {
     this.precheck(token, wallMs);
     const issuer = this.issuers.get(parseToken(token).payload.iss ?? '');
-    if (issuer === undefined) throw new TokenRejectedError('Nobody here knows who issued the token.');
+    if (issuer === undefined) throw new TokenRejectedError('The issuer of the token is not trusted.');
     try {
       const { payload, protectedHeader } = await jwtVerify(token, issuer.keySet, {
         issuer: issuer.issuer,
@@ -157,7 +157,7 @@ function decode(token: string) {
   try {
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {
-    throw new TokenRejectedError('That is no token of a kind that is known here.', { cause: error });
+    throw new TokenRejectedError('The token is malformed.', { cause: error });
   }
 }
 
@@ -180,5 +180,5 @@ function keyIdentity({ issuer }: TokenIssuer, key: PublicKey): string {
 function parseServiceAccount({ sub = '' }: JWTPayload): ServiceAccount {
   const [, namespace, name] = accountSubject.exec(sub) ?? [];
   if (namespace !== undefined && name !== undefined) return { namespace, name };
-  throw new TokenRejectedError('The token stands for no ServiceAccount.');
+  throw new TokenRejectedError('The subject of the token is not a ServiceAccount.');
 }

@@ -15,12 +15,12 @@ const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 /** Validates a pattern. Returns the problem as a message fragment, or '' if it is valid. */
 export function validateKeyPattern(pattern: string): string {
   const star = pattern.indexOf('*');
-  if (pattern === '') return `is empty: '*' stands for all keys`;
+  if (pattern === '') return `is empty: use '*' to match all keys`;
   if (star >= 0 && star < pattern.length - 1) return `has a * that is not at its end`;
-  if (pattern.includes('\0')) return 'has a zero byte in it, as no key has';
+  if (pattern.includes('\0')) return 'contains a zero byte, which keys cannot contain';
   if (ambiguousPlaceholder.test(pattern))
     return `would let one namespace match the keys of another: follow ${namespacePlaceholder} with a delimiter such as /`;
-  if (Buffer.from(pattern).toString() !== pattern) return 'is no Unicode text, as all keys are';
+  if (Buffer.from(pattern).toString() !== pattern) return 'is not valid Unicode';
   return Buffer.byteLength(pattern) > keyBytesUpperBound ? `is longer than ${keyBytesUpperBound} bytes` : '';
 }
 

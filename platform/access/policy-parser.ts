@@ -45,7 +45,7 @@ export interface ParsedDocuments {
 /** Parses the documents of an access file independently of each other. Only token subjects are allowed. */
 export function parseDocuments(text: string): ParsedDocuments {
   if (text.length > maxDocumentBytes)
-    return { grants: [], rejected: [{ name: null, reason: 'it is larger than 1 MiB' }] };
+    return { grants: [], rejected: [{ name: null, reason: 'the file is larger than 1 MiB' }] };
   const parsed: ParsedDocuments = { grants: [], rejected: [] };
   const documents = parseAllDocuments(text);
   for (const [index, document] of [...documents].entries()) {
@@ -61,7 +61,7 @@ export function parseDocuments(text: string): ParsedDocuments {
     }
   }
   if (parsed.grants.length + parsed.rejected.length === 0)
-    parsed.rejected.push({ name: '', reason: `there is no document of the kind ${kind} in it` });
+    parsed.rejected.push({ name: '', reason: `the file contains no ${kind} document` });
   return parsed;
 }
 
@@ -96,7 +96,7 @@ function requireTokenSubjects(grant: AccessGrant, where: string): AccessGrant {
   const other = grant.subjects.find((subject) => !('tokenSha256' in subject));
   if (other === undefined) return grant;
   throw new AccessDocumentError(
-    `${where}${grant.name}: outside Kubernetes nobody vouches for ${JSON.stringify(other)}; clients are known by tokenSha256`,
+    `${where}${grant.name}: the subject ${JSON.stringify(other)} is supported only on Kubernetes; use tokenSha256`,
   );
 }
 

@@ -25,7 +25,7 @@ const isKey = (value: string) => /^AGE-SECRET-KEY-/i.test(value);
 /** Returns an error message if a command-line argument contains a private key; otherwise ''. */
 export function checkNoInlinePrivateKey(commandArguments: readonly string[] = process.argv): string {
   if (!commandArguments.some((argument) => /AGE-SECRET-KEY-/i.test(argument))) return '';
-  return `a private key on the command line can be read by everybody on this machine: name its file, or set ${decryptionKeyVariable}`;
+  return `a private key on the command line is visible to all users of this host: specify a key file, or set ${decryptionKeyVariable}`;
 }
 
 /** Exports the key or its absolute path in the environment, so that child processes inherit it. */

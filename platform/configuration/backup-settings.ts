@@ -54,5 +54,5 @@ const recipient = /^age1[02-9ac-hj-np-z]{58,}$/;
 
 function parseRecipient(key: string): string {
   if (recipient.test(key)) return key;
-  throw new SettingError(`must be public keys of age, such as age1…, not '${key}'`);
+  throw new SettingError(`must be age public keys, such as age1…, not '${key}'`);
 }

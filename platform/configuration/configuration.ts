@@ -129,7 +129,7 @@ function readFileInto(
   }
   if (document === null || document === undefined) return;
   if (typeof document !== 'object' || Array.isArray(document)) {
-    sources.problems.push(`config file ${path} must hold names and values`);
+    sources.problems.push(`config file ${path} must contain a mapping of setting names to values`);
     return;
   }
   const known = new Set(Object.keys(settings).flatMap(acceptedNames));
@@ -137,9 +137,9 @@ function readFileInto(
   const texts = new Map<string, string>();
   for (const [name, value] of Object.entries(document)) {
     const text = toSettingText(value);
-    if (!known.has(name)) sources.problems.push(`${originOf(name)} is not a setting of this program`);
+    if (!known.has(name)) sources.problems.push(`${originOf(name)} is not a known setting`);
     else if (text === null)
-      sources.problems.push(`${originOf(name)} must be a plain value or a list of them`);
+      sources.problems.push(`${originOf(name)} must be a scalar or a list of scalars`);
     else texts.set(name, text);
   }
   merge(sources, settings, (name) => texts.get(name), originOf);
@@ -170,7 +170,7 @@ function readEnvironmentInto(
   // variables for Services.
   for (const name of Object.keys(environment)) {
     if (name.startsWith(environmentPrefix) && !known.has(name)) {
-      sources.warnings.push(`${name} is not a setting of this program`);
+      sources.warnings.push(`${name} is not a known setting`);
     }
   }
 }

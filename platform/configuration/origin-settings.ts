@@ -11,7 +11,7 @@ export const originSettings = {
     placeholder: 'NAMES',
     parseItem(text) {
       if (hostName.test(text)) return text;
-      throw new SettingError(`must hold names without ports, not '${text}'`);
+      throw new SettingError(`must be host names without ports, not '${text}'`);
     },
   }),
   allowedOrigins: listSetting({
@@ -20,7 +20,7 @@ export const originSettings = {
     placeholder: 'ORIGINS',
     parseItem(text) {
       if (origin.test(text)) return text;
-      throw new SettingError(`must hold origins like https://app.example, without a path, not '${text}'`);
+      throw new SettingError(`must be origins such as https://app.example, without a path, not '${text}'`);
     },
   }),
 };

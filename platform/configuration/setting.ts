@@ -50,14 +50,14 @@ function checkRange(
   text: string,
   format: (bound: number) => string = String,
 ): number {
-  if (!Number.isSafeInteger(value)) throw new SettingError(`must be a whole number, not '${text}'`);
+  if (!Number.isSafeInteger(value)) throw new SettingError(`must be an integer, not '${text}'`);
   if (value >= range.min && value <= range.max) return value;
   const upperBound = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${format(range.max)}`;
   throw new SettingError(`must be at least ${format(range.min)}${upperBound}, not '${text}'`);
 }
 
 export function parseInteger(text: string, range: Range = unbounded): number {
-  if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be a whole number, not '${text}'`);
+  if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be an integer, not '${text}'`);
   return checkRange(Number(text), range, text);
 }
 
@@ -69,7 +69,7 @@ export function parseDurationMs(text: string, range: Range = unbounded): number 
   const parts = /^(\d{1,12}(?:\.\d{1,6})?)\s*(ms|s|m|h|d)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
   if (parts === null)
-    throw new SettingError(`must be a time such as 500ms, 10s, 2m or a number of ms, not '${text}'`);
+    throw new SettingError(`must be a duration such as 500ms, 10s, 2m or a number of ms, not '${text}'`);
   return checkRange(Math.round(Number(parts[1]) * durationUnits[unit]), range, text, formatDuration);
 }
 
@@ -166,7 +166,7 @@ export function stringSetting<D extends string | null>(
     parse(input) {
       if (input === '') throw new SettingError('must not be empty');
       if (options.pattern === undefined || options.pattern.test(input)) return input;
-      throw new SettingError(`must be ${options.expected ?? 'of another form'}, not '${input}'`);
+      throw new SettingError(`must be ${options.expected ?? 'in a valid format'}, not '${input}'`);
     },
   };
 }

@@ -48,7 +48,7 @@ export function validateTlsSettings(
   { tls, tlsCert, tlsKey }: TlsValues,
   generatesCertificate = false,
 ): string[] {
-  if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key go together'];
+  if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key must be specified together'];
   const isMissing = tlsCert === '' && tls !== null && tls !== 'none' && !generatesCertificate;
-  return isMissing ? [`--tls ${tls} needs --tls-cert and --tls-key`] : [];
+  return isMissing ? [`--tls ${tls} requires --tls-cert and --tls-key`] : [];
 }

@@ -43,7 +43,7 @@ export async function fetchFromProcess(keys: ClusterKeys, options: InternalReque
     }
     return read(response, options.maxBytes);
   }
-  throw new Error('the process does not answer', { cause });
+  throw new Error('the process did not respond', { cause });
 }
 
 async function send(
@@ -76,7 +76,7 @@ async function read(response: IncomingMessage, maxBytes: number): Promise<unknow
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > maxBytes) throw new Error('the process answers too much');
+    if (length > maxBytes) throw new Error(`the response is larger than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;

@@ -50,8 +50,7 @@ export function isCrossOrigin({ host, origin }: Pick<RequestOrigin, 'host' | 'or
 }
 
 const crossOriginMessage =
-  'Pages of other sites may not use this interface. ' +
-  'If they are meant to, the program has to be started with --allowed-origins.';
+  'Cross-origin requests are not allowed. To allow an origin, add it to --allowed-origins.';
 const preflightSeconds = '7200';
 
 /**
@@ -104,10 +103,7 @@ export class OriginGuard {
     const { host, origin, fetchSite } = requestOrigin;
     if (isLocal && host !== null && host !== this.lastAcceptedHost) {
       if (!this.isAllowedHost(host)) {
-        return (
-          `'${host.slice(0, 100)}' is no name of this machine. ` +
-          `If it is meant to be, the program has to be started with --allowed-hosts.`
-        );
+        return `The host '${host.slice(0, 100)}' is not allowed. To allow it, add it to --allowed-hosts.`;
       }
       this.lastAcceptedHost = host;
     }

@@ -26,7 +26,7 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
   addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
   addGetRoute(app, '/metrics', async (_request, response) => {
     if (!metrics.enabled)
-      sendResponse(response, problemResponse('unknown-path', 'Metrics are switched off here.'));
+      sendResponse(response, problemResponse('unknown-path', 'Metrics are disabled.'));
     else response.set('Content-Type', metrics.contentType).send(await metrics.text());
   });
 }
@@ -54,10 +54,10 @@ export function installFallbackHandlers(
   links: readonly string[] = [],
 ): void {
   app.use(({ path }, response) => {
-    const others = links.length === 0 ? '' : ` There is: ${links.join(' ')}`;
+    const others = links.length === 0 ? '' : ` Available paths: ${links.join(' ')}`;
     sendResponse(
       response,
-      problemResponse('unknown-path', `There is nothing at ${path.slice(0, 200)}.${others}`),
+      problemResponse('unknown-path', `No such path: ${path.slice(0, 200)}.${others}`),
     );
   });
   app.use(failureHandler(errorBoundary));
@@ -79,7 +79,7 @@ export function addGetRoute(
 /** Responds with 405 to the remaining methods of `path`. Call it after registering the allowed ones. */
 export function rejectOtherMethods(app: Express, path: string | RegExp, methods = 'GET, HEAD'): void {
   app.all(path, (request, response) => {
-    const detail = `This path takes ${methods.replace(',', ' and')}, not ${request.method}.`;
+    const detail = `This path supports ${methods.replace(',', ' and')}, not ${request.method}.`;
     sendResponse(response, problemResponse('method-not-allowed', detail, ['Allow', methods]));
   });
 }
@@ -108,7 +108,7 @@ function failureHandler(errorBoundary: RequestErrorBoundary): ErrorRequestHandle
   // Express recognizes an error handler by its four parameters.
   return (error: unknown, request, response, _next) => {
     if (isClientError(error)) {
-      sendResponse(response, problemResponse('malformed-request', 'The request cannot be understood.'));
+      sendResponse(response, problemResponse('malformed-request', 'The request is malformed.'));
       return;
     }
     const requestId = response.get(requestIdHeader) ?? randomId();

@@ -56,7 +56,7 @@ export class ClusterKeys {
     const lines = text.split('\n').filter((line) => line.trim() !== '');
     const secrets = lines.map((line) => line.trim());
     if (secrets.length < 1 || secrets.length > maxKeys || !secrets.every((line) => keyPattern.test(line))) {
-      throw new ClusterKeyError(`${source} must hold one or two lines of 64 hexadecimal digits`);
+      throw new ClusterKeyError(`${source} must contain one or two lines of 64 hexadecimal digits`);
     }
     this.text = text;
     this.keys = secrets.map((line) => toClusterKey(Buffer.from(line, 'hex')));

@@ -100,13 +100,13 @@ export class FrameParser {
   private readPreamble(): ConnectionPurpose {
     this.consumeInto(this.head, preambleBytes);
     const view = new DataView(this.head.buffer);
-    if (magic.some((byte, index) => this.head[index] !== byte)) throw new WireError('not a kvorum stream');
+    if (magic.some((byte, index) => this.head[index] !== byte)) throw new WireError('not a Kvorum peer connection');
     const version = view.getUint16(4);
-    if (version !== streamFormatVersion) throw new WireError(`stream format ${version} is not known`);
+    if (version !== streamFormatVersion) throw new WireError(`unsupported connection format version ${version}`);
     const code = view.getUint16(6);
     if (code === connectionPurposes.stream) return 'stream';
     if (code === connectionPurposes.probe) return 'probe';
-    throw new WireError(`stream purpose ${code} is not known`);
+    throw new WireError(`unknown connection purpose ${code}`);
   }
 
   private readLength(): number {
@@ -116,7 +116,7 @@ export class FrameParser {
 
   private checkLength(length: number): number {
     if (length > this.maxFrameBytes) {
-      throw new WireError(`a frame of ${length} bytes is over ${this.maxFrameBytes}`);
+      throw new WireError(`a frame of ${length} bytes exceeds the limit of ${this.maxFrameBytes}`);
     }
     return length;
   }

@@ -19,7 +19,7 @@ import type { Limits } from '../../core/limits.js';
 import type { EndOfTick } from '../time/end-of-tick.js';
 
 /**
- * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `silent`: timeout.
+ * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `idle_timeout`: no data received.
  */
 export const closeReasons = [
   'ended',
@@ -219,7 +219,7 @@ export class FramedStream {
     if (this.closedReason !== null) return false;
     const queued = this.queuedBytes;
     if (queued <= this.settings.maxQueueBytes) return true;
-    this.finish('queue_full', `${queued} bytes were waiting`);
+    this.finish('queue_full', `${queued} bytes queued`);
     return false;
   }
 
@@ -267,7 +267,7 @@ export class FramedStream {
    */
   check(now: number, sinceCheckMs: number, wasPaused: boolean): void {
     if (!wasPaused && now - this.receivedAt > this.idleTimeoutMs) {
-      this.finish('idle_timeout', `nothing came for ${Math.round(now - this.receivedAt)} ms`);
+      this.finish('idle_timeout', `no data received for ${Math.round(now - this.receivedAt)} ms`);
     } else if (now - this.sentAt >= sinceCheckMs) {
       this.sendFrame(this.keepaliveFrame);
     }

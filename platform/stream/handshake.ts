@@ -54,7 +54,7 @@ export function encodeBlankHello({ role }: HandshakeIdentity): Uint8Array {
 export function parseHello(payload: Uint8Array): Hello {
   const version = u16.read(new Reader(payload));
   if (version !== protocolVersion) {
-    throw new ProtocolVersionError(`it speaks version ${version}, this is ${protocolVersion}`);
+    throw new ProtocolVersionError(`the peer uses protocol version ${version}, expected ${protocolVersion}`);
   }
   return decode(helloCodec, payload);
 }

@@ -53,7 +53,7 @@ export function watchKeyFile(file: string, logger: Logger): ClusterKeys {
   const keys = new KeyFile(file);
   keys.watch(
     (identities) => logger.info('cluster key changed', { keys: identities.join() }),
-    (reason) => logger.warn('cluster key not changed', { reason }),
+    (reason) => logger.warn('failed to reload cluster key; keeping the current key', { reason }),
   );
   return keys;
 }

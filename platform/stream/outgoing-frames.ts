@@ -54,7 +54,7 @@ export class OutgoingFrames {
     try {
       codec.write(this.writer, message);
       if (this.writer.at - start > maxBytes) {
-        throw new WireError(`a message of ${this.writer.at - start} bytes is over ${maxBytes}`);
+        throw new WireError(`a message of ${this.writer.at - start} bytes exceeds the limit of ${maxBytes}`);
       }
     } catch (error) {
       this.writer.at = this.messageCount === 0 ? this.openAt : start;

@@ -92,7 +92,7 @@ export class StreamDialer {
   onClosed({ reason, detail }: StreamClosure): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);
-    this.options.logger.info('stream closed', { peer: this.expectedId, reason, detail });
+    this.options.logger.info('peer connection closed', { peer: this.expectedId, reason, detail });
     this.retryDelayMs = retryMs;
     this.retry(this.retryDelayMs);
   }
@@ -101,12 +101,12 @@ export class StreamDialer {
     const { self, keys, settings, connectTimeoutMs, helloTimeoutMs } = this.options;
     const socket = dial(this.address, keys.forAttempt(this.failedHandshakes));
     const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
-    timer.start(connectTimeoutMs, 'no answer while connecting');
+    timer.start(connectTimeoutMs, 'connect timed out');
     // The peer is listening. Give it the longer handshake timeout: if it is slow, reconnecting would not
     // help.
     socket.once('connect', () => {
       this.failedHandshakes += 1;
-      timer.start(helloTimeoutMs, 'no hello');
+      timer.start(helloTimeoutMs, 'handshake timed out');
     });
     const stream = new FramedStream(socket, settings, 'stream', {
       frame: (payload) => this.onHello(stream, payload, timer),
@@ -130,7 +130,7 @@ export class StreamDialer {
     }
     const rejection = validateHelloResponse(this.options.self, hello, this.expectedId);
     if (rejection !== null) {
-      this.reject(stream, rejection, `it says that it is ${hello.role} ${hello.id} of ${hello.clusterId}`);
+      this.reject(stream, rejection, `the peer identifies as ${hello.role} ${hello.id} of cluster ${hello.clusterId}`);
       return;
     }
     timer.cancel();
@@ -139,7 +139,7 @@ export class StreamDialer {
     this.failedHandshakes = 0;
     this.retryDelayMs = retryMs;
     this.options.metrics.countOpened();
-    this.options.logger.info('stream opened', { peer: this.expectedId, ...this.address });
+    this.options.logger.info('peer connection opened', { peer: this.expectedId, ...this.address });
     this.handler.opened(stream, hello);
   }
 
@@ -155,7 +155,7 @@ export class StreamDialer {
     const failure = `${reason} ${detail}`;
     if (failure !== this.loggedFailure && !this.stopped) {
       const fields = { peer: this.expectedId, ...this.address, reason, detail };
-      this.options.logger.warn('cannot open a stream', fields);
+      this.options.logger.warn('cannot connect to peer', fields);
       this.loggedFailure = failure;
     }
     this.retry(this.retryDelayMs);

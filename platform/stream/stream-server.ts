@@ -63,7 +63,7 @@ export class StreamServer {
   async listen(address: Address): Promise<number> {
     const port = await listenOn(this.server, address.host, address.port);
     this.server.on('error', (error) => {
-      this.options.logger.error('accepting streams failed', { reason: error.message });
+      this.options.logger.error('failed to accept peer connection', { reason: error.message });
     });
     return port;
   }
@@ -78,9 +78,9 @@ export class StreamServer {
     const { keys, helloTimeoutMs, logger, metrics } = this.options;
     const onPlaintext = () => {
       metrics.countRejected('no_cluster_key');
-      logger.warn('stream refused', {
+      logger.warn('peer connection rejected', {
         from: socket.remoteAddress,
-        reason: 'it speaks without a cluster key',
+        reason: 'the peer did not use a cluster key',
       });
       socket.destroy();
     };
@@ -90,7 +90,7 @@ export class StreamServer {
   private accepted(socket: Socket): void {
     const { settings, helloTimeoutMs, metrics } = this.options;
     const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
-    timer.start(helloTimeoutMs, 'no hello');
+    timer.start(helloTimeoutMs, 'handshake timed out');
     const done = () => {
       timer.cancel();
       this.handshaking.delete(stream);
@@ -102,7 +102,7 @@ export class StreamServer {
         metrics.countClosed(reason);
         if (reason === 'ended' || reason === 'stopped') return;
         const fields = { from: socket.remoteAddress, reason, detail };
-        this.options.logger.warn('stream closed in handshake', fields);
+        this.options.logger.warn('peer connection closed during handshake', fields);
       },
     });
     this.handshaking.add(stream);
@@ -134,7 +134,7 @@ export class StreamServer {
     done();
     stream.raiseFrameLimit();
     this.options.metrics.countOpened();
-    this.options.logger.info('stream accepted', { peer: hello.id, role: hello.role });
+    this.options.logger.info('peer connection accepted', { peer: hello.id, role: hello.role });
     this.handler.opened(stream, hello);
   }
 

@@ -23,7 +23,7 @@ export function dial(address: { host: string; port: number }, { identity, secret
     checkServerIdentity: () => undefined,
     pskCallback: () => ({ identity, psk: secret }),
   });
-  explainErrors(socket, 'it does not take this cluster’s key');
+  explainErrors(socket, 'the peer rejected the cluster key');
   return socket;
 }
 
@@ -58,7 +58,7 @@ function wrapInTls(socket: Socket, keys: ClusterKeys): Socket {
     secureContext: serverContext,
     pskCallback: (_socket: unknown, identity: string) => keys.secretOf(identity),
   } as ConstructorParameters<typeof TLSSocket>[1]);
-  explainErrors(transport, 'it does not have this cluster’s key');
+  explainErrors(transport, 'the peer does not have the cluster key');
   return transport;
 }
 

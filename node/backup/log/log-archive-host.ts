@@ -74,7 +74,7 @@ export class LogArchiveSupervisor {
       for (const orphaned of this.sessions.filter(isOrphaned)) this.end(orphaned);
     // The oldest session belongs to a controller that has been replaced.
     if (this.sessions.length >= maxSessions)
-      this.end(this.sessions[0], 'another controller archives the log');
+      this.end(this.sessions[0], 'another controller has taken over log archiving');
     this.startSession(controller, command).handleCommand(command);
   }
 
@@ -108,7 +108,7 @@ export class LogArchiveSupervisor {
         if (message.type === 'failed') this.end(link.entry);
       },
       (reason) => {
-        logger.warn('the process that archives the log has ended', { reason });
+        logger.warn('log archiver process exited', { reason });
         this.end(link.entry, reason);
       },
     );

@@ -168,7 +168,7 @@ export class LogArchiveSession {
   /** Ends the session after the child has failed, and reports all outstanding work as failed. */
   onChildExit(reason: string): void {
     if (this.isEnded) return;
-    const text = sanitizeReason(`the process that archives the log has ended: ${reason}`);
+    const text = sanitizeReason(`the log archiver process exited: ${reason}`);
     const { run, pendingRestorePoint, isLookupPending } = this;
     this.reportLost(this.committedFeed.partitions, text);
     this.end();

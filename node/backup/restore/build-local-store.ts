@@ -93,7 +93,7 @@ function assertWalsEmpty(directory: string): void {
     (name) => (statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
   );
   if (nonEmpty !== undefined)
-    throw new StorageError(`${nonEmpty} could not be emptied: the disk is full, or in use`);
+    throw new StorageError(`${nonEmpty} could not be checkpointed: the disk is full, or another process is reading the file`);
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -110,8 +110,8 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   const stage = (last: boolean) => {
     const chunkId = { number: snapshotNumber, atSeq: seq, chunk, last };
     const outcome = table.stageRecords(partition, chunkId, records);
-    if (outcome === 'full') throw new StorageError('there is no room on the disk for the backup');
-    assert(outcome === 'staged', 'the parts of a copy come in their order');
+    if (outcome === 'full') throw new StorageError('not enough disk space to restore the backup');
+    assert(outcome === 'staged', 'snapshot chunks must be staged in order');
     chunk += 1;
     records = [];
     bytes = 0;

@@ -59,7 +59,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
     if (this.sessions.has(command.run)) return;
     const report = initialReport(command);
     if (this.sessions.size >= maxSessions) {
-      const reason = 'This worker brings keys back for others already.';
+      const reason = 'This worker is already running the maximum number of key restores.';
       return this.options.report(controller, { ...report, state: 'waiting', reason });
     }
     const reader = this.options.startReader?.() ?? new KeyReader();
@@ -76,7 +76,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
     const { store, limits, workDirectory } = this.options;
     const { existing, isDryRun, atMs, from } = command;
     const spec = parseRestoreSpec(command.wanted);
-    if (spec === null) throw new KeyReaderError('The backup is not described.', false);
+    if (spec === null) throw new KeyReaderError('The restore request is malformed.', false);
     const prefix = Buffer.from(command.prefix).toString('utf8');
     const { reader } = entry;
     const { id, instantMs, partitions } = await reader.begin({

@@ -71,14 +71,14 @@ export class RestoreStagingDirectory {
    * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
    * retained otherwise.
    */
-  begin(readStarted: StartedRestore): void {
+  begin(started: StartedRestore): void {
     const before = this.readStarted();
-    if (before !== null && isSame(before, readStarted)) return;
+    if (before !== null && isSame(before, started)) return;
     const { storeId } = this;
     if (storeId === '') rmSync(this.directory, { recursive: true, force: true });
     else renameSync(this.directory, `${this.directory}-${storeId}`);
     mkdirSync(this.directory, { recursive: true });
-    this.write('order.json', JSON.stringify(readStarted));
+    this.write('order.json', JSON.stringify(started));
   }
 
   complete(storeId: string): void {

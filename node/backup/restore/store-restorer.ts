@@ -123,7 +123,7 @@ export class LocalStoreRestorer implements Restorer {
     );
     if (listed !== undefined && !hostsAnyReplica(ring, { id: worker, storeId })) {
       this.staging.markForInstall(listed);
-      return restart('the ring names the store that was made from a backup');
+      return restart('the ring lists the local store that was restored from a backup');
     }
     // The ring needs no restored local store, so none will be requested again.
     this.mayBeListed = false;

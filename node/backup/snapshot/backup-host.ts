@@ -45,7 +45,7 @@ export class BackupSupervisor {
     if (entry !== undefined) return entry.session.handleCommand(command);
     if (command.type === 'finish') {
       const partitions = command.items.map(({ partition }) => partition);
-      const reason = 'this worker knows nothing of the backup';
+      const reason = 'this worker has no session for the backup';
       return this.options.report(controller, { type: 'lost', run: command.run, partitions, reason });
     }
     const id = 'busy' in command ? command.busy : command.id;
@@ -62,7 +62,7 @@ export class BackupSupervisor {
       report(controller, sessionReport),
     );
     rejected.handleCommand(command);
-    rejected.onChildExit('too many backups are being made at once');
+    rejected.onChildExit('too many concurrent backups');
   }
 
   private startSession(controller: string, location: BackupLocation): BackupSession {
@@ -75,7 +75,7 @@ export class BackupSupervisor {
         if (message.type === 'failed') this.end(location.run);
       },
       (reason) => {
-        logger.warn('the process that archives has ended', { reason });
+        logger.warn('backup writer process exited', { reason });
         link.run?.onChildExit(reason);
         this.end(location.run);
       },

@@ -46,7 +46,7 @@ export class BackupSession {
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
       onGap: (partition) => {
-        this.reportLost([partition], `the log of partition ${partition} has gone on without the backup`);
+        this.reportLost([partition], `the log of partition ${partition} was compacted before the backup read it`);
         return false;
       },
     });
@@ -163,7 +163,7 @@ export class BackupSession {
     if (removed.length > 0) {
       this.pendingFinish = null;
       const partitions = removed.map(({ partition }) => partition);
-      return this.reportLost(partitions, 'this worker has forgotten what it archived');
+      return this.reportLost(partitions, 'this worker no longer tracks the partition for this backup');
     }
     const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
     const items = [];
@@ -183,7 +183,7 @@ export class BackupSession {
     if (this.isEnded) return;
     const partitions = [...this.assigned];
     this.end();
-    const text = sanitizeReason(`the process that archives has ended: ${reason}`);
+    const text = sanitizeReason(`the backup writer process exited: ${reason}`);
     const { run, awaited } = this;
     if (partitions.length > 0) this.report({ type: 'lost', run, partitions, reason: text });
     if (awaited === 'published') this.report({ type: 'published', run, reason: text });

@@ -208,7 +208,7 @@ export class BackupWriter {
     if (read === undefined || first === undefined) return;
     if (first.seq !== read.through + 1 && isRuleEnabled('backup-without-gaps')) {
       this.drop(partition);
-      const reason = `what was committed in partition ${partition} has a gap`;
+      const reason = `the committed entries of partition ${partition} have a gap`;
       const { run } = this.options.location;
       this.report({ type: 'lost', run, partitions: [partition], reason }, read.readId);
       return;

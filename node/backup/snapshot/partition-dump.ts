@@ -84,7 +84,7 @@ export class PartitionDumper {
         .raw();
       // A partition that was never written to has no row in `replicas`.
       const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
-      if (seq < afterSeq) throw new StorageError(`partition ${partition} was taken away`);
+      if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
       database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
       if (part === 1) copyIdempotencyRecords(partition, slot, database);
       const copySlice = createSliceCopier(partition, slot, file);
@@ -131,7 +131,7 @@ function createSliceCopier(
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
       if (!hasValidChecksum(partition, row))
-        throw new CorruptPartitionError(`a row of partition ${partition} is damaged`);
+        throw new CorruptPartitionError(`a row of partition ${partition} is corrupt`);
     return isExhausted ? null : (lastKey.get(file.rows) ?? null);
   };
 }

@@ -43,7 +43,7 @@ export class EntryIndex {
       chunk = { firstSeq: this.last + 1, base: record, count: 0, offsets: new Uint32Array(16) };
       this.add(chunk);
     }
-    assert(record >= chunk.base, 'records grow');
+    assert(record >= chunk.base, 'record numbers must not decrease');
     this.store(chunk, record - chunk.base);
   }
 

@@ -3,7 +3,7 @@
  * place and changes exactly one page.
  *
  * A *record* is the numbered unit of storage. It is either a single block of complete entries, or a
- * multi-block record (*run*): entries of one transaction, including large ones, that span several blocks
+ * multi-block record: entries of one transaction, including large ones, that span several blocks
  * (*pieces*).
  *
  *   block:  head | entry bytes ... unused ... | last item | ... | first item
@@ -31,10 +31,10 @@ const payloadBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
 const maxSpareBuffers = 64;
 /**
- * Maximum number of blocks in a multi-entry run, all of which are retained while any of its entries is live.
+ * Maximum number of blocks in a record of several entries, all of which are retained while any of its entries is live.
  */
 const maxRecordBlocks = 8;
-/** Maximum number of items in a run. They must fit into its first block. */
+/** Maximum number of items in a multi-block record. They must fit into its first block. */
 const maxRecordItems = 96;
 /** Item flag of an entry that was removed by log truncation. */
 const truncatedFlag = 1;
@@ -122,7 +122,7 @@ export class BlockBuilder {
   }
 
   add(partition: number, entry: Entry): void {
-    assert(this.fits(entry), 'a block is not filled beyond its size');
+    assert(this.fits(entry), 'the entry must fit into the block');
     this.block.set(entry.bytes, blockHeaderBytes + this.bytes);
     writeItem(this.block, this.items, partition, entry);
     this.items += 1;
@@ -183,7 +183,7 @@ export class MultiBlockRecordBuilder {
   }
 
   add(partition: number, entry: Entry): void {
-    assert(this.fits(entry), 'a run is not made longer than it may be');
+    assert(this.fits(entry), 'the entry must fit into the multi-block record');
     this.entries.push({ partition, entry });
     this.bytes += entry.bytes.length;
   }
@@ -193,10 +193,10 @@ export class MultiBlockRecordBuilder {
     const { entries, bytes } = this;
     this.entries = [];
     this.bytes = 0;
-    assert(entries.length > 0, 'a run has entries');
+    assert(entries.length > 0, 'a multi-block record must not be empty');
     const first = payloadBytes - entries.length * itemBytes;
     const pieces = 1 + Math.ceil((bytes - first) / payloadBytes);
-    assert(pieces <= 0xffff, 'a large entry has a few pieces');
+    assert(pieces <= 0xffff, 'the block count of a record must fit into 16 bits');
     // Use a single buffer, so that it is posted to the writer thread in one piece.
     const memory = new Uint8Array(pieces * blockBytes);
     const blocks = Array.from({ length: pieces }, (_, piece) =>
@@ -241,7 +241,7 @@ function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8A
 export function readBlockHeader(block: unknown): BlockHeader {
   // A corrupt SQLite row header can turn the blob into a value of any type.
   if (!(block instanceof Uint8Array) || !isValidBlock(block))
-    throw new DataLossError('a block of the log is damaged');
+    throw new DataLossError('a block of the log is corrupt');
   return {
     record: getUint56(block, 1),
     piece: getUint16(block, 8),
@@ -304,7 +304,7 @@ export function readEntryBytes(
 /** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
 export function markItemsTruncated(block: Uint8Array, record: number, partition: number, seq: number): void {
   const header = readBlockHeader(block);
-  assert(header.record === record && header.piece === 0, 'the first block of a record names its entries');
+  assert(header.record === record && header.piece === 0, 'the block must be the first block of the record');
   readBlockItems(block, header).forEach((item, index) => {
     const from = itemOffset(index) + 2;
     if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | truncatedFlag;

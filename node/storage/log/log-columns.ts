@@ -43,7 +43,7 @@ export type ReplicaColumns = [...ReplicaFields, number];
 export type PeerColumns = [...PeerFields, number];
 
 function assertIntact(isIntact: boolean, name: string, subject: string): void {
-  if (!isIntact) throw new DataLossError(`${name}: the row of ${subject} is damaged`);
+  if (!isIntact) throw new DataLossError(`${name}: the metadata row of ${subject} is corrupt`);
 }
 
 function storeChecksum([storeId, clusterId, bootCount, leaseMs, clean, version, ring]: StoreFields): number {

@@ -130,11 +130,11 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
     const truncatesNothing = snapshot !== null && start + entries.length >= found.index.lastSeq;
     if (epoch < found.syncedEpoch || !truncatesNothing) return rejected(`synced in ${found.syncedEpoch}`);
   }
-  if (!isContiguous(start, entries)) return rejected('entries do not follow');
+  if (!isContiguous(start, entries)) return rejected('entries are not contiguous');
   if (snapshot === null) {
     const lastSeq = found?.index.lastSeq ?? 0;
     if (cutTo > lastSeq && isRuleEnabled('contiguous-prefix')) return rejected(`log ends at ${lastSeq}`);
-    if (cutTo < (found?.baseSeq ?? 0)) return rejected(`log begins after ${found?.baseSeq ?? 0}`);
+    if (cutTo < (found?.baseSeq ?? 0)) return rejected(`log starts after ${found?.baseSeq ?? 0}`);
   }
   const replica = found ?? log.create(partition);
   if (snapshot === null) {

@@ -109,7 +109,7 @@ export class LogFile {
     const found = this.tables.store();
     if (found !== null) {
       if (found.clusterId !== clusterId) {
-        throw new ForeignStoreError(`the log is of cluster ${found.clusterId}, not of ${clusterId}`);
+        throw new ForeignStoreError(`the log belongs to cluster ${found.clusterId}, not to ${clusterId}`);
       }
       const directory = path.dirname(this.database.name);
       if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), directory);
@@ -125,7 +125,7 @@ export class LogFile {
       ring: null,
     };
     const written = this.tables.commit({ ...emptyLogRows(), store: encodeStoreRow(row) });
-    if (written === 'full') throw new StorageError('no room on the disk for a new log');
+    if (written === 'full') throw new StorageError('not enough disk space to create the log');
     return row;
   }
 
@@ -194,7 +194,7 @@ export class LogFile {
 
   /** Keeps the staged changes if they were written, and otherwise rolls them back. Returns true if kept. */
   settle(outcome: 'done' | 'full' | 'locked'): boolean {
-    assert(this.staged, 'what is settled was staged');
+    assert(this.staged, 'settle() requires a staged transaction');
     this.staged = false;
     if (outcome !== 'done') {
       this.state.rollBack();
@@ -226,12 +226,12 @@ export class LogFile {
 
   private change(work: (state: LogState) => void): void {
     const { rows } = this.stageChanges(() => work(this.state));
-    if (!this.settle(this.write(rows))) throw new StorageError('no room on the disk for the log');
+    if (!this.settle(this.write(rows))) throw new StorageError('not enough disk space to write the log');
   }
 
   private stageChanges<T>(work: () => T): { results: T; rows: LogRows } {
-    assert(!this.failed, 'a log that failed is not used again');
-    assert(!this.staged, 'a log runs one transaction at a time');
+    assert(!this.failed, 'a failed log must not be used');
+    assert(!this.staged, 'the previous log transaction must be settled');
     try {
       const results = work();
       const rows = this.state.finish();
@@ -247,7 +247,7 @@ export class LogFile {
    * Returns the records of up to `maxCount` entries starting at `fromSeq`, or none if it is not in the log.
    */
   locate(partition: number, fromSeq: number, maxCount: number): RecordLocation[] {
-    assert(!this.staged, 'a log is asked what it holds between two transactions');
+    assert(!this.staged, 'the log must not be read while a transaction is staged');
     const replica = this.state.replica(partition);
     if (replica === undefined || fromSeq <= replica.baseSeq) return [];
     return this.state.locate(replica, fromSeq, maxCount);
@@ -338,7 +338,7 @@ export class LogFile {
     try {
       syncAll(this.database);
     } catch (error) {
-      throw toStorageError('making the log durable', error);
+      throw toStorageError('syncing the log', error);
     }
   }
 
@@ -365,7 +365,7 @@ export function configureLog(database: Database.Database, maxPages?: number): vo
 
 /** Checkpoints the entire WAL into the database file. @throws FileLockedError if another process is reading it. */
 export function checkpointAll(database: Database.Database): void {
-  if (!runTruncatingCheckpoint(database)) throw new FileLockedError(`another process reads ${database.name}`);
+  if (!runTruncatingCheckpoint(database)) throw new FileLockedError(`another process is reading ${database.name}`);
 }
 
 /**

@@ -56,7 +56,7 @@ export class LogIdentity {
     if (found === undefined) return { worker: '', deploymentId: '', changes: 0 };
     const [worker, deploymentId, changes, checksum] = found;
     if (checksum !== fieldsChecksum([worker, deploymentId, changes])) {
-      throw new DataLossError(`${this.database.name}: the row of the owner is damaged`);
+      throw new DataLossError(`${this.database.name}: the metadata row of the owner is corrupt`);
     }
     return { worker, deploymentId, changes };
   }
@@ -77,7 +77,6 @@ export class LogIdentity {
 export function assertOwnedByWorker(worker: string, owner: OwnerRow, directory: string): void {
   if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStoreError(
-    `${directory} belongs to ${owner.worker}, not to ${worker}: nothing in it was changed; ` +
-      'give each worker its own folder or volume back, then start it again',
+    `${directory} belongs to ${owner.worker}, not to ${worker}; it was not modified. ` + 'Start each worker with its own data directory or volume',
   );
 }

@@ -91,7 +91,7 @@ function parseHeader(block: Uint8Array, record: number): BlockHeader {
   try {
     return readBlockHeader(block);
   } catch (error) {
-    throw new StorageError(`record ${record} is damaged in the log`, { cause: error });
+    throw new StorageError(`record ${record} of the log is corrupt`, { cause: error });
   }
 }
 
@@ -101,7 +101,7 @@ function parseLogEntry(partition: number, seq: number, bytes: Uint8Array): Entry
     const entry = parseEntry(bytes, checksum);
     if (entry.seq === seq) return entry;
   } catch (error) {
-    throw new StorageError(`${where} is damaged in the log`, { cause: error });
+    throw new StorageError(`${where} is corrupt in the log`, { cause: error });
   }
-  throw new StorageError(`${where} is in another's place in the log`);
+  throw new StorageError(`${where} has the wrong sequence number in the log`);
 }

@@ -129,7 +129,7 @@ export class LogSlots {
 
   locate(record: number): RecordLocation {
     const registerRecord = this.records.get(record);
-    assert(registerRecord !== undefined, 'an entry that counts is in a record', { record });
+    assert(registerRecord !== undefined, 'a live entry must be in a retained record', { record });
     return { record, slots: registerRecord.slots };
   }
 
@@ -150,9 +150,9 @@ export class LogSlots {
       this.startBlock();
     }
     const { open } = this;
-    assert(open !== null, 'a block was opened');
+    assert(open !== null, 'a block must be open');
     const record = this.records.get(open.record);
-    assert(record !== undefined, 'the open block is of a record that is kept');
+    assert(record !== undefined, 'the open block must belong to a retained record');
     if (open.isPreexisting) this.grownRecord ??= { record, live: record.live };
     this.builder.add(partition, entry);
     open.isChanged = true;
@@ -224,7 +224,7 @@ export class LogSlots {
     for (const record of new Set(records)) {
       const [slot = 0] = this.locate(record).slots;
       const block = this.store.block(slot);
-      assert(block !== undefined, 'a record that is kept is in the file');
+      assert(block !== undefined, 'a retained record must exist in the file');
       markItemsTruncated(block, record, partition, seq);
       this.writtenBlocks += 1;
       this.store.save({ slot, isNew: false, block });
@@ -238,7 +238,7 @@ export class LogSlots {
   release(records: readonly number[]): void {
     for (const number of records) {
       const record = this.records.get(number);
-      assert(record !== undefined, 'what counted was in a record', { record: number });
+      assert(record !== undefined, 'a released entry must be in a retained record', { record: number });
       record.live -= 1;
       if (record.live > 0) continue;
       this.records.delete(number);

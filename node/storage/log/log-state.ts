@@ -173,7 +173,7 @@ export class LogState implements LogTransaction {
     const first = blocks[0] ?? new Uint8Array(0);
     const header = readBlockHeader(first);
     if (header.record !== record || header.piece !== 0)
-      throw new DataLossError(`record ${record} of the log is in another's place`);
+      throw new DataLossError(`record ${record} of the log is stored in the wrong slot`);
     let live = 0;
     for (const item of readBlockItems(first, header)) {
       const replica = this.findLiveReplica(record, item);

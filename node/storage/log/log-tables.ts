@@ -118,7 +118,7 @@ export class LogTables {
 
   private overwrite(slot: number, block: Uint8Array): void {
     const { changes } = this.overwriteStatement.run(block, slot);
-    assert(changes === 1, 'a slot that is overwritten is there', { slot });
+    assert(changes === 1, 'an overwritten slot must exist', { slot });
   }
 
   private rollBack(): void {

@@ -51,7 +51,7 @@ export function parseBlock(
   checksum: number,
 ): IdempotencyRow[] {
   if (!isValidBlock(partition, lastSeq, records, checksum))
-    throw new StorageError(`remembered replies of partition ${partition} are damaged in the table`);
+    throw new StorageError(`idempotency records of partition ${partition} are corrupt in the table`);
   return (JSON.parse(records) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
       const record = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };

@@ -66,7 +66,7 @@ export class PartitionSnapshotReader {
       const last = this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes);
       return { rows: writer.take(), last };
     } catch (error) {
-      throw toStorageError('reading a copy', error);
+      throw toStorageError('reading a snapshot', error);
     }
   }
 

@@ -189,7 +189,7 @@ export class TableFile {
     for (const entry of entries) {
       if (entry.seq <= replica.appliedSeq) continue;
       const isContiguous = entry.seq === replica.appliedSeq + 1 || !isRuleEnabled('contiguous-prefix');
-      assert(isContiguous, 'entries are applied without gaps');
+      assert(isContiguous, 'entries must be applied without gaps');
       const content = entryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
@@ -225,7 +225,7 @@ export class TableFile {
     try {
       return new PartitionSnapshotReader(this.database, partition);
     } catch (error) {
-      throw toStorageError('opening a copy', error);
+      throw toStorageError('opening a snapshot', error);
     }
   }
 
@@ -257,14 +257,14 @@ export class TableFile {
       stage.complete = last;
       this.slots.saveStage(stage);
     };
-    return this.transact('staging', write, last ? 'durable' : 'behind') ? 'staged' : 'full';
+    return this.transact('staging', write, last ? 'durable' : 'buffered') ? 'staged' : 'full';
   }
 
   /** Discards an incomplete stage to free its space, when the rest of the snapshot does not fit. */
   abortStage(partition: number, number: number): void {
     const existing = this.slots.stage(partition);
     if (existing?.number !== number || existing.complete) return;
-    this.transact('giving up a copy', () => this.slots.dropStage(partition), 'behind');
+    this.transact('aborting a snapshot transfer', () => this.slots.dropStage(partition), 'buffered');
   }
 
   private putRecords(stage: TableStage, records: readonly SnapshotRecord[]): void {
@@ -291,10 +291,10 @@ export class TableFile {
     const stage = this.slots.stage(partition);
     const installed = this.slots.replica(partition)?.snapshotNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
-    assert(stage?.number === stageNumber, 'a stage is installed under its own number');
-    assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a stage is installed whole');
+    assert(stage?.number === stageNumber, 'the snapshot to install must be staged');
+    assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a staged snapshot must be complete before it is installed');
     this.idempotencyRecords.invalidate(partition);
-    return this.transact('installing a copy', () => this.slots.installSnapshot(stage), 'durable')
+    return this.transact('installing a snapshot', () => this.slots.installSnapshot(stage), 'durable')
       ? 'installed'
       : 'full';
   }
@@ -336,9 +336,9 @@ export class TableFile {
   private transact(
     operation: string,
     work: () => unknown,
-    durability: 'durable' | 'behind' = 'behind',
+    durability: 'durable' | 'buffered' = 'buffered',
   ): boolean {
-    assert(!this.failed, 'a table that failed is not used again');
+    assert(!this.failed, 'a failed table must not be used');
     try {
       if (durability === 'durable') this.database.pragma('synchronous = FULL');
       this.database.exec('BEGIN IMMEDIATE');
@@ -375,7 +375,7 @@ export class TableFile {
       this.database.pragma('wal_checkpoint(PASSIVE)');
     } catch (error) {
       if (!isDiskFullError(error) && !isLockError(error))
-        throw toStorageError('moving the write-ahead log', error);
+        throw toStorageError('checkpointing the write-ahead log', error);
     }
   }
 
@@ -384,7 +384,7 @@ export class TableFile {
     try {
       return truncateWal(this.database);
     } catch (error) {
-      throw toStorageError('emptying the write-ahead log', error);
+      throw toStorageError('truncating the write-ahead log', error);
     }
   }
 
@@ -394,7 +394,7 @@ export class TableFile {
       syncAll(this.database);
       this.synced = this.positions();
     } catch (error) {
-      throw toStorageError('making the table durable', error);
+      throw toStorageError('syncing the table', error);
     }
   }
 

@@ -99,7 +99,7 @@ export class TableReader {
 }
 
 function corruptRecordError(partition: number): StorageError {
-  return new StorageError(`a remembered reply of partition ${partition} is damaged in the table`);
+  return new StorageError(`an idempotency record of partition ${partition} is corrupt in the table`);
 }
 
 function catchCorruption<T>(read: () => T): T | 'corrupt' {

@@ -9,11 +9,11 @@ const replyBlocksSql = `
 CREATE TABLE reply_blocks (
   id INTEGER PRIMARY KEY,
   slot INTEGER NOT NULL,
-  -- Position and log time of the newest reply in it.
+  -- Position and log time of the latest idempotency record in the block.
   last_seq INTEGER NOT NULL,
   log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
-  -- Of each idempotency key, four bytes.
+  -- A four-byte hash of each idempotency key.
   hashes BLOB NOT NULL,
   replies TEXT NOT NULL,
   checksum INTEGER NOT NULL,
@@ -32,7 +32,7 @@ export const tableMigrations: readonly Migration[] = [
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
   store_id TEXT NOT NULL,
-  -- Changed by each checkpoint: writing it syncs all that was written before.
+  -- Incremented by each checkpoint, whose commit syncs all earlier transactions.
   checkpoints INTEGER NOT NULL
 ) STRICT;
 CREATE TABLE replicas (

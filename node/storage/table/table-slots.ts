@@ -83,7 +83,7 @@ export class TableSlots {
   }
 
   private assertIntact(isIntact: boolean, subject: string): void {
-    if (!isIntact) throw new DataLossError(`${this.database.name}: the row of ${subject} is damaged`);
+    if (!isIntact) throw new DataLossError(`${this.database.name}: the metadata row of ${subject} is corrupt`);
   }
 
   private rawRows<T>(table: 'replicas' | 'stages' | 'discarded_slots'): T[] {

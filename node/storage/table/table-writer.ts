@@ -207,7 +207,7 @@ class TableWriter {
       this.snapshots.delete(request.handle);
       return;
     }
-    assert(snapshot !== undefined, 'a copy is read while it is open');
+    assert(snapshot !== undefined, 'a snapshot must be open to be read');
     const { rows, last } = snapshot.read(request.maxBytes);
     this.reply({ type: 'snapshotRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
   }

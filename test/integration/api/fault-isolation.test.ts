@@ -75,7 +75,7 @@ async function exceptionCount(): Promise<number> {
 async function expectTermination(): Promise<void> {
   await until(() => exitCodes.length > 0);
   expect(exitCodes[0]).toBe(1);
-  expect(api.logLines[0]).toMatch(/the process fails/);
+  expect(api.logLines[0]).toMatch(/fatal error; exiting/);
   expect(api.logLines[0]).toMatch(/injected/);
 }
 

@@ -53,7 +53,7 @@ it('an invalid key is reported and does not affect the running cluster', async (
   );
   await reached(cluster, () => cluster.condition('Secured') === 'False');
   expect(cluster.status.conditions?.find(({ type }) => type === 'Secured')?.message).toMatch(
-    /Secret kv-cluster-key, field keys, must hold one or two lines of 64 hexadecimal digits/,
+    /Secret kv-cluster-key, field keys, must contain one or two lines of 64 hexadecimal digits/,
   );
   expect(securedPods(cluster)).toHaveLength(4);
   expect(cluster.condition('Ready')).toBe('True');

@@ -171,7 +171,7 @@ describe('every entry point', () => {
     writeFileSync(path.join(folder, 'file'), '');
     const inTheWay = run(program, [...options, '--data-dir', path.join(folder, 'file')]);
     expect(inTheWay.status).toBe(2);
-    expect(inTheWay.stdout + inTheWay.stderr).toContain('file cannot be used, there is a file of that name');
+    expect(inTheWay.stdout + inTheWay.stderr).toContain('file cannot be used: the path is not a directory');
   });
 
   it('prints help, and exits with code 2 on invalid options', () => {

@@ -155,7 +155,7 @@ it('a key file is reloaded: valid changes take effect and invalid ones are repor
   expect(found.all[1]).toEqual(before);
   write('');
   expect(found.all[1]).toEqual(before);
-  expect(told).toEqual(['2 keys', 'it must hold one or two lines of 64 hexadecimal digits']);
+  expect(told).toEqual(['2 keys', 'it must contain one or two lines of 64 hexadecimal digits']);
   jest.useRealTimers();
 });
 

@@ -267,7 +267,7 @@ describe('backup failure handling', () => {
       id: '',
       partitions: [0],
     });
-    expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('taken away') }]);
+    expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('was removed') }]);
   });
 
   it('detects a truncated or modified file', async () => {
@@ -304,7 +304,7 @@ describe('backup failure handling', () => {
       source.backupFolder,
       Buffer.from(JSON.stringify(longer)),
     );
-    expect(refusal).toContain('does not lie in');
+    expect(refusal).toContain('is missing from');
     expect(await listBackups(source.target)).toEqual([]);
   });
 
@@ -345,7 +345,7 @@ describe('backup failure handling', () => {
       const packed = new Uint8Array(packGroups([{ partition: 0, epoch: 0, entries: entries(5, 3, 4) }]));
       archiver.handle({ type: 'entries', packed });
       while (!JSON.stringify(sent).includes('taken')) await nextTurn();
-      return JSON.stringify(sent).includes('has a gap');
+      return JSON.stringify(sent).includes('have a gap');
     };
     expect(await lostWith()).toBe(true);
     disableRule('backup-without-gaps');

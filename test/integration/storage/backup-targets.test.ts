@@ -92,7 +92,7 @@ describe('PVC target', () => {
     const foreign = new ClusterKeys();
     foreign.replace(generateClusterKey(), 'this test');
     const socket = dial({ host: '127.0.0.1', port }, foreign.forAttempt(0));
-    await expect(once(socket, 'secureConnect')).rejects.toThrow('does not take this cluster’s key');
+    await expect(once(socket, 'secureConnect')).rejects.toThrow('rejected the cluster key');
   });
 
   it('streams an upload to disk and deletes it when interrupted', async () => {

@@ -150,7 +150,7 @@ describe('local store built from a backup', () => {
       readers.push(reader);
       return Promise.resolve(partitionOf(partition));
     };
-    await expect(buildLocalStore(making, read, () => undefined)).rejects.toThrow('could not be emptied');
+    await expect(buildLocalStore(making, read, () => undefined)).rejects.toThrow('could not be checkpointed');
     for (const reader of readers) reader.close();
     expect(await buildLocalStore(begin(), read, () => undefined)).toBe('b2');
   });

@@ -83,10 +83,10 @@ it('rejects a missing or wrong private key before the restore starts', async () 
     (await BackupCatalog.open(target)).checkKeys({ backup, restorePoint: null });
   await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
   const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
-  await expect(checkKeys(stranger)).rejects.toThrow('encrypted to other keys');
+  await expect(checkKeys(stranger)).rejects.toThrow('does not match any recipient');
   await checkKeys(seenWith(source, pair.identity));
   expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('cannot be read (KVORUM_BACKUP_IDENTITY)');
-  expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is no public key');
+  expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
 });
 
 it('verifies file integrity without the private key, and the contents with it', async () => {

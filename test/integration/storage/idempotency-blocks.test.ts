@@ -150,7 +150,7 @@ describe('idempotency records in blocks', () => {
     const table = open();
     write(table, [keyed(1, 'a')]);
     table.database.exec("UPDATE reply_blocks SET replies = replace(replies, '5000', '6000')");
-    expect(() => seqOf(table, 'a')).toThrow('damaged');
+    expect(() => seqOf(table, 'a')).toThrow('corrupt');
     const scrub = new TableScrub(table.database);
     const found = new Set<number | null>();
     while (scrub.rounds === 0) for (const partition of scrub.step(100)) found.add(partition);

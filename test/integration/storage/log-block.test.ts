@@ -77,10 +77,10 @@ describe('log block', () => {
       if (at >= blockHeaderBytes && at < blockBytes - 2 * itemBytes) continue;
       const block = sound.slice();
       block[at] = (block[at] ?? 0) ^ 0x10;
-      expect(() => readBlockHeader(block)).toThrow('damaged');
+      expect(() => readBlockHeader(block)).toThrow('corrupt');
     }
-    expect(() => readBlockHeader(new Uint8Array(blockBytes))).toThrow('damaged');
-    expect(() => readBlockHeader(sound.subarray(1))).toThrow('damaged');
+    expect(() => readBlockHeader(new Uint8Array(blockBytes))).toThrow('corrupt');
+    expect(() => readBlockHeader(sound.subarray(1))).toThrow('corrupt');
   });
 
   it('marks the truncated entries of one partition only', () => {

@@ -349,7 +349,7 @@ describe('LogFile', () => {
     open(database).commit([...started, promise(2, 5), sync(2, 5, 0, entries(5, 1, 2))]);
     spoilEntry(database, 1, 2);
     expect([...new LogFile(database, { ...identity, verify: true }).corruptSeqs]).toEqual([[1, 2]]);
-    expect(() => open(database).read(1, 1, 1e9)).toThrow('damaged');
+    expect(() => open(database).read(1, 1, 1e9)).toThrow('corrupt');
   });
 
   it('preserves the fields of an entry', () => {

@@ -218,10 +218,10 @@ describe('log slots', () => {
       copy.exec(sql);
       return () => open(copy);
     };
-    expect(spoil('UPDATE log SET block = CAST(zeroblob(4) || substr(block, 5) AS BLOB)')).toThrow('damaged');
+    expect(spoil('UPDATE log SET block = CAST(zeroblob(4) || substr(block, 5) AS BLOB)')).toThrow('corrupt');
     expect(spoil('INSERT INTO log (block) SELECT block FROM log')).toThrow('two blocks');
     expect(spoil('UPDATE log SET slot = 69')).toThrow('slot 1 of the log is missing');
-    expect(() => readBlockHeader(null)).toThrow('damaged');
+    expect(() => readBlockHeader(null)).toThrow('corrupt');
   });
 
   it('reports the entries lost with an overwritten block', () => {

@@ -110,7 +110,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
       'UPDATE replies SET digest = 8 WHERE slot = (SELECT slot FROM replicas WHERE partition = 1)',
     );
     const table = new TableFile(database, options);
-    expect(() => seqOf(table, 1)).toThrow('damaged');
+    expect(() => seqOf(table, 1)).toThrow('corrupt');
     const scrub = new TableScrub(database);
     const corrupt = new Set<number | null>();
     while (scrub.rounds === 0) for (const partition of scrub.step(100)) corrupt.add(partition);

@@ -164,7 +164,7 @@ describe('openStore', () => {
     const image = imageOf(folder);
     await store.close();
     for (const name of ['log.db', 'table.db']) rmSync(path.join(image, name));
-    await expect(open(image, { newStoreId: 'b2' })).rejects.toThrow('its write-ahead log is there');
+    await expect(open(image, { newStoreId: 'b2' })).rejects.toThrow('its write-ahead log exists');
     expect(quarantineLocalStore(image, 'c', '').map((file) => path.basename(file))).toEqual([
       'log.db.disowned-1-wal',
       'table.db.disowned-1-wal',
@@ -293,7 +293,7 @@ describe('openStore', () => {
     while (failures.length === 0) await new Promise((done) => setTimeout(done, 20));
     expect(failures[0]).toMatchObject({
       name: 'StorageError',
-      message: expect.stringContaining('damaged'),
+      message: expect.stringContaining('corrupt'),
     });
     await store.close();
 

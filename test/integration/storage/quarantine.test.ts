@@ -147,7 +147,7 @@ describe('unquarantine', () => {
   });
 
   it('does not modify a directory that is not a worker’s data directory', () => {
-    expect(() => unquarantine(folder, null)).toThrow('the folder of one worker');
+    expect(() => unquarantine(folder, null)).toThrow('the data directory of a single worker');
     expect(readdirSync(folder)).toEqual([]);
   });
 
@@ -169,7 +169,7 @@ describe('unquarantine', () => {
     const aside = path.join(folder, 'log.db.disowned-1');
     const shell = new Database(aside);
     shell.exec('BEGIN IMMEDIATE');
-    expect(() => unquarantine(folder, 1)).toThrow('is at the store under the number 1: end that');
+    expect(() => unquarantine(folder, 1)).toThrow('quarantined store 1 is locked by');
     shell.close();
     expect(unquarantine(folder, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
@@ -177,7 +177,7 @@ describe('unquarantine', () => {
 
   it('rejects a missing, incomplete or unreadable local store', async () => {
     await fill('a1', 'b2', 'c3');
-    expect(() => unquarantine(path.join(folder, 'none'), null)).toThrow('no folder');
+    expect(() => unquarantine(path.join(folder, 'none'), null)).toThrow('does not exist');
     expect(existsSync(path.join(folder, 'none'))).toBe(false);
     expect(() => unquarantine(folder, 7)).toThrow('there are 1, 2');
     renameSync(path.join(folder, 'table.db.disowned-1'), path.join(folder, 'elsewhere'));

@@ -56,13 +56,13 @@ describe.each([
     const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
     migrate(database, applicationId, [...migrations, next]);
     expect(schemaOf(database)).toContain('CREATE TABLE added');
-    expect(() => migrate(database, applicationId, migrations)).toThrow('knows up to');
+    expect(() => migrate(database, applicationId, migrations)).toThrow('supports at most');
   });
 
   it('rejects a database of another application', () => {
     const database = new Database(':memory:');
     database.pragma('user_version = 1');
-    expect(() => migrate(database, applicationId, migrations)).toThrow('not a file of this kind');
+    expect(() => migrate(database, applicationId, migrations)).toThrow('not a Kvorum file of the expected type');
   });
 
   it('changes nothing if a migration fails', () => {

@@ -262,7 +262,7 @@ describe('TableFile', () => {
     }
     expect(valueOf(table, 1, 'key-2')).toBe('value-2');
     table.database.exec('UPDATE reply_blocks SET checksum = 8');
-    expect(() => table.getIdempotencyRecord(1, 'i')).toThrow('damaged');
+    expect(() => table.getIdempotencyRecord(1, 'i')).toThrow('corrupt');
   });
 
   it('rolls back when the disk is full, and continues when space is available', () => {

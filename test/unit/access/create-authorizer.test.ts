@@ -41,7 +41,7 @@ it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
 );
 
 it.each([
-  ['is not JSON', 'x', 'no JSON'],
+  ['is not JSON', 'x', 'not valid JSON'],
   ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
   ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
 ])('reports a distributed policy that %s until a valid one arrives', async (_what, text, reason) => {

@@ -37,7 +37,7 @@ describe('verification rejects', () => {
   });
 
   it.each<[string, () => Promise<string> | string, string]>([
-    ['that is not a JWT', () => 'hello', 'no token of a kind'],
+    ['that is not a JWT', () => 'hello', 'is malformed'],
     ['without a signature', () => `${encoded({ alg: 'none' })}.${encoded(payload())}.`, 'algorithm'],
     [
       'signed with the public key as if it were a secret',
@@ -53,9 +53,9 @@ describe('verification rejects', () => {
     ['that has expired', () => maker.token('shop/cart', { exp: seconds - 11 }), 'expired'],
     ['without an expiry time', () => maker.token('shop/cart', { exp: undefined }), 'expired'],
     ['that is not valid yet', () => maker.token('shop/cart', { nbf: seconds + 600 }), 'nbf'],
-    ['of another issuer', () => maker.token('shop/cart', { iss: 'https://else' }), 'who issued'],
-    ['with an unknown key ID', () => maker.token('shop/cart', {}, { kid: 'k2' }), 'does not name'],
-    ['without a key ID', () => maker.token('shop/cart', {}, { kid: undefined }), 'does not name'],
+    ['of another issuer', () => maker.token('shop/cart', { iss: 'https://else' }), 'not trusted'],
+    ['with an unknown key ID', () => maker.token('shop/cart', {}, { kid: 'k2' }), 'does not publish'],
+    ['without a key ID', () => maker.token('shop/cart', {}, { kid: undefined }), 'does not publish'],
     [
       'signed by a different key with the same key ID',
       async () => (await TokenMaker.create()).token('shop/cart'),
@@ -73,7 +73,7 @@ describe('verification rejects', () => {
     [
       'whose subject is not a ServiceAccount',
       () => maker.token('shop/cart', { sub: 'kube-admin' }),
-      'no ServiceAccount',
+      'not a ServiceAccount',
     ],
   ])('a token %s', async (_what, make, reason) => {
     await expect(verified(await make())).rejects.toThrow(reason);

@@ -55,8 +55,8 @@ it.each([
 });
 
 it.each<[string, string | (() => void), string[], string]>([
-  ['an empty file revokes everything', '', [], 'no document'],
-  ['a file of comments revokes everything', '# nothing\n', [], 'no document'],
+  ['an empty file revokes everything', '', [], 'no KvorumAccess document'],
+  ['a file of comments revokes everything', '# nothing\n', [], 'no KvorumAccess document'],
   ['a deleted file revokes everything', () => undefined, [], 'ENOENT'],
   ['an unreadable file changes nothing', () => mkdirSync(file), ['admin', 'app'], 'EISDIR'],
   ['an oversized file changes nothing', '#'.repeat(2 ** 20 + 1), ['admin', 'app'], '1 MiB'],

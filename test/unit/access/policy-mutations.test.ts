@@ -111,7 +111,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
 describe('the documents of a token issuer', () => {
   const discovery = { issuer, jwks_uri: `${issuer}/keys` };
   const validationErrors =
-    /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not a string/;
+    /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not valid JSON|not a string/;
 
   /** Serves the documents as the API server and an OIDC provider, and returns what the operator finds. */
   async function fetched(configuration: unknown, keySet: unknown, before: TokenIssuer[] = []) {

@@ -49,7 +49,7 @@ describe('an access policy file', () => {
     ],
     [
       document(`{subjects: [{serviceAccount: {namespace: a, name: b}}], ${rules}}`),
-      'carts: outside Kubernetes nobody vouches for',
+      'is supported only on Kubernetes',
     ],
     [document(`{subjects: [{user: a}], ${rules}}`), 'Unrecognized key: "user"'],
     [

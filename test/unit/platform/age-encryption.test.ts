@@ -73,8 +73,8 @@ describe('an age file', () => {
     // Includes truncation at a chunk boundary.
     const ends = [0, 10, 100, 230, file.length - pieceBytes - 16, file.length - 1];
     for (const end of ends)
-      await expect(read(file.subarray(0, end))).rejects.toMatchObject({ kind: 'damaged' });
-    await expect(read(Buffer.concat([file, Buffer.of(0)]))).rejects.toMatchObject({ kind: 'damaged' });
+      await expect(read(file.subarray(0, end))).rejects.toMatchObject({ kind: 'invalid' });
+    await expect(read(Buffer.concat([file, Buffer.of(0)]))).rejects.toMatchObject({ kind: 'invalid' });
   });
 
   it('written by an earlier release stays readable', async () => {
@@ -126,8 +126,8 @@ describe('an age key', () => {
   it('is not echoed in the error when it is invalid, because it may be a secret', () => {
     const mistyped = pair.identity.replace(/.$/, (last) => (last === 'Q' ? 'P' : 'Q'));
     expect(() => parseAgeIdentities(mistyped)).toThrow(
-      /^a line of it is no private key such as AGE-SECRET-KEY-1…$/,
+      /^a line is not a valid private key \(expected AGE-SECRET-KEY-1…\)$/,
     );
-    expect(() => parseAgeIdentities('# nothing\n')).toThrow('there is no private key in it');
+    expect(() => parseAgeIdentities('# nothing\n')).toThrow('no private key found');
   });
 });

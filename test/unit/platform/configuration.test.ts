@@ -136,12 +136,12 @@ describe('readConfiguration', () => {
     const files = { 'a.yaml': 'port: many\nnonsense: 1\nzone: {a: 1}\napplyDelay: 1\napplyDelayMs: 2\n' };
     const environment = { KVORUM_FORMAT: 'xml', KVORUM_HEARTBEAT_INTERVAL: 'soon' };
     expect(problemsOf(['--config', 'a.yaml', '--max-failed-probes', '1.5'], environment, files)).toEqual([
-      'a.yaml: nonsense is not a setting of this program',
-      'a.yaml: zone must be a plain value or a list of them',
+      'a.yaml: nonsense is not a known setting',
+      'a.yaml: zone must be a scalar or a list of scalars',
       'a.yaml: applyDelay and a.yaml: applyDelayMs are the same setting; specify only one',
-      `KVORUM_HEARTBEAT_INTERVAL must be a time such as 500ms, 10s, 2m or a number of ms, not 'soon'`,
-      `--max-failed-probes must be a whole number, not '1.5'`,
-      `a.yaml: port must be a whole number, not 'many'`,
+      `KVORUM_HEARTBEAT_INTERVAL must be a duration such as 500ms, 10s, 2m or a number of ms, not 'soon'`,
+      `--max-failed-probes must be an integer, not '1.5'`,
+      `a.yaml: port must be an integer, not 'many'`,
       `KVORUM_FORMAT must be one of json, pretty, not 'xml'`,
     ]);
   });
@@ -160,14 +160,14 @@ describe('readConfiguration', () => {
       'config file gone cannot be read: ENOENT: no such file',
     ]);
     expect(problemsOf(['--config', 'l'], {}, { l: '[1, 2]' })).toEqual([
-      'config file l must hold names and values',
+      'config file l must contain a mapping of setting names to values',
     ]);
     expect(problemsOf(['--config', 'l'], {}, { l: 'a: [' })[0]).toContain('cannot be read');
   });
 
   it('warns about unknown environment variables', () => {
     const outcome = read([], { KVORUM_PROT: '1', OTHER: '2' });
-    expect(outcome).toMatchObject({ warnings: ['KVORUM_PROT is not a setting of this program'] });
+    expect(outcome).toMatchObject({ warnings: ['KVORUM_PROT is not a known setting'] });
   });
 
   it('generates help text', () => {

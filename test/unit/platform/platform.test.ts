@@ -186,7 +186,7 @@ describe('Shutdown', () => {
     expect(lines.map((line) => line.msg)).toEqual([
       'stopping',
       'shutdown step failed',
-      'shutdown step took too long',
+      'shutdown step timed out',
       'stopped',
     ]);
   });

@@ -32,8 +32,8 @@ it.each([
 });
 
 it.each([
-  [['--tls'], /needs --tls-cert and --tls-key/],
-  [files.slice(0, 2), /go together/],
+  [['--tls'], /requires --tls-cert and --tls-key/],
+  [files.slice(0, 2), /specified together/],
   [['--tls', 'off'], /must be one of none, optional, required/],
 ])('%j is rejected', (commandArguments, reason) => {
   expect(read(...commandArguments)).toMatch(reason);
