@@ -1,15 +1,15 @@
 /** Defines and validates the worker's settings. */
-import { accessSettings } from '../platform/configuration/access-settings.js';
-import { backupIdentitySetting } from '../platform/configuration/backup-identity-setting.js';
-import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
-import { originSettings } from '../platform/configuration/origin-settings.js';
-import { deploymentIdSetting } from '../platform/configuration/deployment-id-setting.js';
 import {
+  accessSettings,
+  originSettings,
+  deploymentIdSetting,
   validateClusterKeySettings,
   clusterKeySettings,
-} from '../platform/configuration/cluster-key-settings.js';
+  readModeSetting,
+} from '../platform/configuration/shared-settings.js';
+import { backupIdentitySetting } from '../platform/configuration/backup-identity-setting.js';
+import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { validateTlsSettings, tlsSettings } from '../platform/configuration/tls-settings.js';
-import { readModeSetting } from '../platform/configuration/read-mode-setting.js';
 import {
   durationSetting,
   booleanSetting,

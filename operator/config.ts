@@ -1,13 +1,14 @@
 /** Defines and validates the controller's settings. */
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
-import { acceptDataLossSetting } from '../platform/configuration/accept-loss-setting.js';
-import { originSettings } from '../platform/configuration/origin-settings.js';
-import { deploymentIdSetting } from '../platform/configuration/deployment-id-setting.js';
 import {
+  acceptDataLossSetting,
+  originSettings,
+  deploymentIdSetting,
   validateClusterKeySettings,
   clusterKeySettings,
-} from '../platform/configuration/cluster-key-settings.js';
+  restoreSetting,
+} from '../platform/configuration/shared-settings.js';
 import {
   enumSetting,
   booleanSetting,
@@ -17,7 +18,6 @@ import {
   type SettingValues,
 } from '../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
-import { restoreSetting } from '../platform/configuration/restore-setting.js';
 import { readSettings } from '../platform/process-lifecycle.js';
 import { validateCronExpression } from './backup/cron-schedule.js';
 import { parseWorker } from './worker-list.js';

@@ -47,7 +47,11 @@ function addressError(error: NodeJS.ErrnoException, host: string, port: number):
     new AddressError(finding, remedy, fault, error);
   switch (error.code) {
     case 'EADDRINUSE':
-      return as('taken', `${where} is in use by another process`, 'stop that process, or choose another port');
+      return as(
+        'taken',
+        `${where} is in use by another process`,
+        'stop that process, or choose another port',
+      );
     case 'EACCES':
       return as('forbidden', `permission denied to listen on ${where}`, 'choose a port above 1023');
     case 'EADDRNOTAVAIL':

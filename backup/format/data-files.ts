@@ -56,7 +56,8 @@ export async function readDataFile(
   if (isEncrypted(name) && identities.length === 0)
     throw new TargetError(
       'refused',
-      `The backup is encrypted, but no private key was provided. Specify the key file with --backup-identity or ` + `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
+      `The backup is encrypted, but no private key was provided. Specify the key file with --backup-identity or ` +
+        `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
   const stored = tapChunks(onChunk, await target.get(name));
   return Readable.from(isEncrypted(name) ? decryptFile(identities, stored) : stored, { objectMode: false });

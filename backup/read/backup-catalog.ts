@@ -137,7 +137,7 @@ export class BackupCatalog {
   /** Returns the contiguous log ranges of these timelines. */
   async listLogRanges(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
-    for (const { directory: directory, restorePoints: restorePoints } of timelines)
+    for (const { directory, restorePoints } of timelines)
       all.push(
         ...(await cached(this.logRangeCache, directory, () =>
           readLogRanges(this.target, directory, restorePoints),
@@ -153,10 +153,7 @@ export class BackupCatalog {
   /**
    * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
    */
-  async loadRestorePoints({
-    backup,
-    restorePoint: restorePoint,
-  }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
+  async loadRestorePoints({ backup, restorePoint }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (restorePoint === null) return [];
     return restorePointsAfterBackup(
       backup.manifest,
@@ -169,15 +166,14 @@ export class BackupCatalog {
   /** Returns the restore points of the backup's timeline, oldest first. */
   listTimelineRestorePoints(backup: StoredBackup): readonly RestorePointFile[] {
     return (
-      this.timelines.find(
-        ({ directory: directory }) => directory === parentTimelineDirectory(backup.directory),
-      )?.restorePoints ?? []
+      this.timelines.find(({ directory }) => directory === parentTimelineDirectory(backup.directory))
+        ?.restorePoints ?? []
     );
   }
 
   /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
   async listDataFiles(point: RecoveryPoint): Promise<DataFile[]> {
-    const { directory: directory, manifest } = point.backup;
+    const { directory, manifest } = point.backup;
     const logFiles = (await this.loadRestorePoints(point)).flatMap(({ content }) => content.files);
     return [
       ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(directory, file.name) })),
@@ -274,7 +270,7 @@ export class BackupCatalog {
   }
 
   /** Returns the value of `--backup` that selects exactly this backup. */
-  private backupSelector({ directory: directory, manifest: { id } }: StoredBackup): string {
+  private backupSelector({ directory, manifest: { id } }: StoredBackup): string {
     const isUnique = !(
       'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
     );

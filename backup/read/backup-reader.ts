@@ -1,4 +1,4 @@
-/** Lists the backups in a target, and reads each partition of a backup as of its consistent cut. */
+/** Reads each partition of a backup as of its consistent cut. */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
@@ -8,7 +8,6 @@ import {
   type BackupFile,
   type Manifest,
 } from '../../core/backup/manifest.js';
-import type { StoredBackup } from '../../core/backup/choose-backup.js';
 import type { CutPosition } from '../../core/backup/consistent-cut.js';
 import {
   expiredManifestFileName,
@@ -17,32 +16,12 @@ import {
 } from '../../core/backup/target-layout.js';
 import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
-import { scanTarget } from './scan-target.js';
 import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Entries committed after a backup, in the schema of a tail file, and the position that they lead to. */
 export interface LogAfterBackup {
   position: CutPosition;
   tail: Database.Database;
-}
-
-export interface FoundBackups {
-  /** Readable backups, newest first. */
-  found: StoredBackup[];
-  /** Directories of backups whose manifest is corrupt or was written by a later release. */
-  unreadable: string[];
-}
-
-/** Lists the backups whose paths start with `prefix`. @throws TargetError */
-export async function findBackups(target: BackupTarget, prefix = ''): Promise<FoundBackups> {
-  const { backups, unreadable } = await scanTarget(target, prefix);
-  return { found: backups, unreadable: unreadable.map(({ directory: directory }) => directory) };
-}
-
-/** Lists the readable backups, newest first. */
-export async function listBackups(target: BackupTarget, prefix = ''): Promise<StoredBackup[]> {
-  const { found } = await findBackups(target, prefix);
-  return found;
 }
 
 /** Reads the manifest, even if the backup has expired since the caller selected it. */
@@ -76,7 +55,9 @@ export class BackupReader {
     } catch (error) {
       const isMissing = error instanceof TargetError && error.kind === 'missing';
       if (!isMissing && !(error instanceof InvalidMetadataError)) throw error;
-      const reason = isMissing ? 'Its manifest is missing, so it was never completed or has been deleted.' : error.message;
+      const reason = isMissing
+        ? 'Its manifest is missing, so it was never completed or has been deleted.'
+        : error.message;
       throw new CorruptBackupError(`${directory} is not a valid backup. ${reason}`, { cause: error });
     }
   }

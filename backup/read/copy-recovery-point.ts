@@ -15,7 +15,7 @@ export async function copyRecoveryPoint(
   destination: BackupTarget,
 ): Promise<void> {
   const point = await catalog.selectIntact(request);
-  const { backup, restorePoint: restorePoint } = point;
+  const { backup, restorePoint } = point;
   const restorePoints = (await catalog.loadRestorePoints(point)).map(({ name }) => name);
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.

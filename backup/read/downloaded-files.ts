@@ -89,7 +89,9 @@ export class DownloadedFiles {
     const kind = database.pragma('application_id', { simple: true });
     const version = database.pragma('user_version', { simple: true });
     if (kind !== fileKinds[file.kind] || version !== schemaVersion)
-      throw new CorruptBackupError(`${file.name} does not have the type listed in its manifest, or was written by a later release.`);
+      throw new CorruptBackupError(
+        `${file.name} does not have the type listed in its manifest, or was written by a later release.`,
+      );
     // A tail file is queried once per partition, so index it.
     if (file.kind === 'tail')
       for (const table of ['changes', 'replies', 'ranges'])

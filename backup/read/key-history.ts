@@ -58,8 +58,8 @@ export async function* readArchivedVersions(
 }
 
 async function* readTimelineVersions(
-  { target, readRestorePoint: readRestorePoint }: BackupCatalog,
-  { directory: directory, restorePoints: restorePoints }: Timeline,
+  { target, readRestorePoint }: BackupCatalog,
+  { directory, restorePoints }: Timeline,
   key: Uint8Array,
   workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {

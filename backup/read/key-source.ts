@@ -169,20 +169,10 @@ function toReaderFailure(cause: unknown): KeyReaderError {
   return new KeyReaderError((cause as Error).message, isTransient, { cause });
 }
 
-function toRecoveryTarget({
-  store,
-  defaultStore = '',
-  backup,
-  atMs,
-  isFullRestore = false,
-}: KeyReaderTask): RecoveryTarget {
-  return {
-    store,
-    defaultStore,
-    backup,
-    isPrefixRestore: !isFullRestore,
-    ...(atMs === null ? {} : { at: atMs }),
-  };
+function toRecoveryTarget(task: KeyReaderTask): RecoveryTarget {
+  const { store, defaultStore = '', backup, atMs, isFullRestore = false } = task;
+  const request = { store, defaultStore, backup, isPrefixRestore: !isFullRestore };
+  return atMs === null ? request : { ...request, at: atMs };
 }
 
 /**

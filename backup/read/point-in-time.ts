@@ -3,18 +3,14 @@
  * restore reads through this module.
  */
 import type Database from 'better-sqlite3';
-import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
 import type { RestorePoint } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import * as restorable from '../../core/backup/recovery-window.js';
-import { BackupCatalog } from './backup-catalog.js';
+import { parentTimelineDirectory, parseRecoveryPoint } from '../../core/backup/recovery-window.js';
 import { BackupReader } from './backup-reader.js';
 import { closeCompactedLog, compactLog } from './compacted-log.js';
 import { listRestorePoints, restorePointsAfterBackup, requireRestorePoint } from './restore-points.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { BackupTarget } from '../targets/target.js';
-
-export type { RecoveryTarget };
 
 export interface PointInTimeReaderOptions {
   /** Partitions that will be read. Defaults to all. */
@@ -44,10 +40,10 @@ export class PointInTimeReader {
     workDirectory: string,
     { partitions, idempotencyTtlMs = defaultIdempotencyTtlMs }: PointInTimeReaderOptions = {},
   ): Promise<PointInTimeReader> {
-    const { directory: directory, restorePoint: name } = restorable.parseRecoveryPoint(point);
+    const { directory, restorePoint: name } = parseRecoveryPoint(point);
     const reader = await BackupReader.open(target, directory, workDirectory);
     const { manifest: backup } = reader;
-    const timeline = restorable.parentTimelineDirectory(directory);
+    const timeline = parentTimelineDirectory(directory);
     const read = (restorePoint: { name: string }) => requireRestorePoint(target, restorePoint);
     const chain =
       name === null
@@ -97,19 +93,4 @@ export class PointInTimeReader {
     await this.compacted?.then(closeCompactedLog, () => undefined);
     await this.reader.close();
   }
-}
-
-/**
- * Selects a recovery point, checks its files and opens it.
- *
- * @throws BackupSelectionError, CorruptBackupError, TargetError
- */
-export async function openPointInTime(
-  target: BackupTarget,
-  requested: RecoveryTarget,
-  workDirectory: string,
-  options: PointInTimeReaderOptions = {},
-): Promise<PointInTimeReader> {
-  const point = await (await BackupCatalog.open(target)).selectIntact(requested);
-  return PointInTimeReader.open(target, restorable.formatRecoveryPoint(point), workDirectory, options);
 }

@@ -165,7 +165,9 @@ export async function restorePointsAfterBackup(
     read,
   )) {
     if (!belongsToTimeline(restorePoint.content, backup))
-      throw new CorruptBackupError(`The restore point ${restorePoint.name} belongs to another cluster or timeline.`);
+      throw new CorruptBackupError(
+        `The restore point ${restorePoint.name} belongs to another cluster or timeline.`,
+      );
     restorePoints.push(restorePoint);
     // This restore point is still needed: its files may extend beyond its positions.
     if (isCoveredByBackup(restorePoint.content, backup)) return restorePoints;

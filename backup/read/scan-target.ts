@@ -78,7 +78,9 @@ async function followPointers(
       if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
       const name = await readPointer(target, pointer);
       if (name === null) {
-        warnings.push(`${pointer} is corrupt, so a deletion of the newest ${kind === 'mark' ? 'restore point' : kind} cannot be detected`);
+        warnings.push(
+          `${pointer} is corrupt, so a deletion of the newest ${kind === 'mark' ? 'restore point' : kind} cannot be detected`,
+        );
         continue;
       }
       const directory = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');

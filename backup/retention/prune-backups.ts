@@ -47,7 +47,7 @@ export async function pruneBackups(
   target: BackupTarget,
   command: PruneCommand,
 ): Promise<BackupReportOf<'surveyed'>> {
-  const { run, directory: directory, wallMs, busy, keep, logMs } = command;
+  const { run, directory, wallMs, busy, keep, logMs } = command;
   const report = { type: 'surveyed' as const, run };
   try {
     const found = await listBackupDirectories(target, `${directory}/backups/`);
@@ -76,15 +76,8 @@ export async function pruneBackups(
 
 function toBackupSummary(manifest: Manifest): BackupSummary {
   const { id, outcome, begunAtMs, endedAtMs, keepUntilMs, mark } = manifest;
-  return {
-    id,
-    outcome,
-    begunAtMs,
-    endedAtMs,
-    keepUntilMs,
-    markMs: mark?.wallMs ?? null,
-    bytes: totalBackupBytes(manifest),
-  };
+  const markMs = mark?.wallMs ?? null;
+  return { id, outcome, begunAtMs, endedAtMs, keepUntilMs, markMs, bytes: totalBackupBytes(manifest) };
 }
 
 async function listBackupDirectories(target: BackupTarget, prefix: string): Promise<BackupDirectory[]> {

@@ -2,13 +2,14 @@
  * Backup target in a directory, either local or on a file system shared by all workers. A file is renamed to
  * its final name only once it is complete and durable, and is readable only by its owner.
  */
+import { writeFile, access, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { createReadStream, type Stats } from 'node:fs';
-import { access, mkdir, open, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { isSafePath, mayContainBackups, joinTargetPath } from '../../core/backup/target-layout.js';
 import { randomId } from '../../platform/random.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
+import { syncDirectoryAsync } from '../../platform/file-sync.js';
 
 /** Name suffix of files that are still being written. */
 const temporarySuffix = '.unfinished-';
@@ -47,13 +48,7 @@ export class DirectoryTarget implements BackupTarget {
     const temporary = `${file}${temporarySuffix}${randomId().slice(0, 8)}`;
     try {
       const firstCreated = await mkdir(directory, { recursive: true, mode: directoryMode });
-      const handle = await open(temporary, 'wx', fileMode);
-      try {
-        await writeFile(handle, content);
-        await handle.sync();
-      } finally {
-        await handle.close();
-      }
+      await writeFile(temporary, content, { flag: 'wx', mode: fileMode, flush: true });
       await rename(temporary, file);
       await this.syncDirectories(directory, firstCreated);
     } catch (error) {
@@ -68,8 +63,7 @@ export class DirectoryTarget implements BackupTarget {
   private async syncDirectories(directory: string, firstCreated: string | undefined): Promise<void> {
     const last = firstCreated === undefined ? directory : path.dirname(firstCreated);
     for (let current = directory; ; current = path.dirname(current)) {
-      const handle = await open(current, 'r');
-      await handle.sync().finally(() => handle.close());
+      await syncDirectoryAsync(current);
       if (current === last || current === path.dirname(current)) return;
     }
   }

@@ -2,6 +2,7 @@
  * Backup target on a Kubernetes volume that a single pod serves (see `pvc-server.ts`). This works with any
  * volume access mode and needs no worker restart. Both sides authenticate with the cluster key.
  */
+import { json, text } from 'node:stream/consumers';
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
@@ -45,7 +46,7 @@ export class PvcTarget implements BackupTarget {
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    await readAll(await this.request('PUT', this.urlPath(name), content));
+    await text(await this.request('PUT', this.urlPath(name), content));
   }
 
   async get(name: string): Promise<Readable> {
@@ -55,14 +56,12 @@ export class PvcTarget implements BackupTarget {
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
     const response = await this.request('GET', `/?prefix=${encodeURIComponent(this.prefix + prefix)}`);
-    const chunks: Buffer[] = [];
-    for await (const chunk of this.readBody(response)) chunks.push(chunk);
-    const files = JSON.parse(Buffer.concat(chunks).toString()) as StoredFile[];
+    const files = (await json(this.readBody(response))) as StoredFile[];
     for (const file of files) yield { ...file, name: file.name.slice(this.prefix.length) };
   }
 
   async delete(name: string): Promise<void> {
-    await readAll(await this.request('DELETE', this.urlPath(name)));
+    await text(await this.request('DELETE', this.urlPath(name)));
   }
 
   /**
@@ -117,7 +116,7 @@ export class PvcTarget implements BackupTarget {
       }
       const { statusCode = 0 } = response;
       if (statusCode < 300) return response;
-      const reason = await readAll(response);
+      const reason = await text(response);
       throw new TargetError(failureKindForStatus(statusCode), `${this.description}: ${reason}`);
     }
     throw this.unreachable(cause);
@@ -131,7 +130,8 @@ export class PvcTarget implements BackupTarget {
   ): Promise<IncomingMessage> {
     const { host, port } = this.location;
     const sent = request({
-      ...{ method, path: pathname },
+      method,
+      path: pathname,
       headers: { Host: host, 'Content-Length': content?.length ?? 0 },
       createConnection: () => dial({ host, port }, key),
     });
@@ -143,10 +143,4 @@ export class PvcTarget implements BackupTarget {
     sent.on('error', () => undefined);
     return response;
   }
-}
-
-async function readAll(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString();
 }

@@ -83,7 +83,10 @@ export async function putAndVerify(target: BackupTarget, name: string, content: 
     try {
       await target.put(name, content);
       if ((await storedSha256(target, name)) === sha256) return sha256;
-      throw new TargetError('unreachable', `${target.description} returned different content for ${name} than was written`);
+      throw new TargetError(
+        'unreachable',
+        `${target.description} returned different content for ${name} than was written`,
+      );
     } catch (error) {
       const isTransient = error instanceof TargetError && error.kind !== 'refused';
       if (!isTransient || attempt >= maxAttempts) throw error;

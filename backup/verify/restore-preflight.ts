@@ -20,7 +20,7 @@ export async function preflightRestore(request: string, warn: (warning: string) 
     await catalog.checkKeys(point);
     await catalog.checkFiles(point);
   });
-  const { backup, restorePoint: restorePoint, wallMs } = selected;
+  const { backup, restorePoint, wallMs } = selected;
   const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(spec, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;

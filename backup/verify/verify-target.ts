@@ -77,7 +77,7 @@ export async function verifyTarget(target: BackupTarget, options: VerifyOptions)
 
 /** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
-  for (const { directory: directory, restorePoints: restorePoints } of timelines) {
+  for (const { directory, restorePoints } of timelines) {
     if (restorePoints.length === 0) continue;
     const [oldest] = await listRestorePoints(target, directory);
     if (oldest !== undefined && oldest.name !== restorePoints[0]?.name) return true;
@@ -149,7 +149,7 @@ class Verification {
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];
     const ranges = await this.catalog.listLogRanges(timelines);
-    for (const { backups, restorePoints: restorePoints } of timelines) {
+    for (const { backups, restorePoints } of timelines) {
       await this.recordCorruption(async () => {
         for await (const _ of readRestorePointsBackward(restorePoints, this.catalog.readRestorePoint))
           continue;

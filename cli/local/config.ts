@@ -4,14 +4,18 @@
  */
 import { readFileSync } from 'node:fs';
 import { validatePolicyFile } from '../../platform/access/policy-file-watcher.js';
-import { accessSettings } from '../../platform/configuration/access-settings.js';
+import {
+  accessSettings,
+  originSettings,
+  acceptDataLossSetting,
+  readModeSetting,
+} from '../../platform/configuration/shared-settings.js';
 import {
   backupIdentitySetting,
   checkNoInlinePrivateKey,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { backupSettings } from '../../platform/configuration/backup-settings.js';
 import { limitSettings, limitsFromSettings } from '../../platform/configuration/limit-settings.js';
-import { originSettings } from '../../platform/configuration/origin-settings.js';
 import {
   durationSetting,
   booleanSetting,
@@ -20,10 +24,8 @@ import {
   type SettingValues,
 } from '../../platform/configuration/setting.js';
 import { logSettings, observabilitySettings } from '../../platform/configuration/observability-settings.js';
-import { acceptDataLossSetting } from '../../platform/configuration/accept-loss-setting.js';
 import { validateTlsSettings, tlsSettings } from '../../platform/configuration/tls-settings.js';
 import { validateCertificateFiles } from '../../platform/tls/server-certificate.js';
-import { readModeSetting } from '../../platform/configuration/read-mode-setting.js';
 import { readSettings, type StartupSettings } from '../../platform/process-lifecycle.js';
 
 /** Default offset of the peer ports from the client ports. */

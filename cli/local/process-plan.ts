@@ -2,7 +2,7 @@
 import { hostAndPort, httpUrl } from '../../core/address.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import path from 'node:path';
-import { originSettings } from '../../platform/configuration/origin-settings.js';
+import { originSettings } from '../../platform/configuration/shared-settings.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { limitSettings } from '../../platform/configuration/limit-settings.js';

@@ -7,7 +7,7 @@
 import {
   validateClusterKeySettings,
   clusterKeySettings,
-} from '../../platform/configuration/cluster-key-settings.js';
+} from '../../platform/configuration/shared-settings.js';
 import { logSettings } from '../../platform/configuration/observability-settings.js';
 import { integerSetting, stringSetting } from '../../platform/configuration/setting.js';
 import { listenOn } from '../../platform/listen.js';

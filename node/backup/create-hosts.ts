@@ -21,13 +21,8 @@ export interface BackupHandlerOptions {
 }
 
 /** Creates the handlers for backup and log archive commands. Their child processes exit with the worker. */
-export function createBackupHandlers({
-  id,
-  logger,
-  tablePath,
-  controllers,
-  worker,
-}: BackupHandlerOptions): BackupHandlers {
+export function createBackupHandlers(options: BackupHandlerOptions): BackupHandlers {
+  const { id, logger, tablePath, controllers, worker } = options;
   const backups = new BackupSupervisor({
     ...{ worker: id, tablePath, replicas: worker, logger },
     report: (controller, report) => controllers.send(controller, { type: 'backup', report }),
@@ -72,7 +67,9 @@ export function createRestorer(
   const restartWorker = async (reason: string) => {
     logger.info('restarting worker', { reason });
     end();
-    await store.close().catch((error: unknown) => logger.warn('failed to close local store', errorLogFields(error)));
+    await store
+      .close()
+      .catch((error: unknown) => logger.warn('failed to close local store', errorLogFields(error)));
     process.exit(restartExitCode);
   };
   const restart = (reason: string) => void restartWorker(reason);

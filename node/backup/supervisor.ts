@@ -2,10 +2,10 @@
  * Starts and monitors the worker's child processes. They access the backup target, so that its client library,
  * its credentials and the memory for backup files stay out of the worker. `child.ts` is their entry point.
  */
+import { constants, setPriority } from 'node:os';
 import { fork } from 'node:child_process';
 import path from 'node:path';
 import { sanitizeReason } from '../../core/backup/backup-message.js';
-import { lowerProcessPriority } from '../../platform/process-priority.js';
 
 /** A running child process. */
 export interface Child<ToChild> {
@@ -14,6 +14,12 @@ export interface Child<ToChild> {
   /** Terminates the child. No callback is called afterwards. */
   end(): void;
 }
+
+/** Starts a child process with typed messages. See {@link startChild} for the callbacks. */
+export type StartChild<ToChild, FromChild> = (
+  onMessage: (message: FromChild) => void,
+  onExit: (reason: string) => void,
+) => Child<ToChild>;
 
 export type ChildRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
 
@@ -72,4 +78,21 @@ export function startChild(
       child.kill(stopSignal);
     },
   };
+}
+
+/** Returns a {@link StartChild} for a role whose child process sends messages of type `FromChild`. */
+export function childStarter<FromChild>(role: ChildRole): StartChild<object, FromChild> {
+  return (onMessage, onExit) => startChild(role, (message) => onMessage(message as FromChild), onExit);
+}
+
+/**
+ * Sets a process to below-normal priority. Call it right after spawning the process, so that all of its
+ * threads inherit the priority when they start.
+ */
+function lowerProcessPriority(pid: number | undefined): void {
+  try {
+    if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // The process has already exited, or the change is not permitted. The lower priority is optional.
+  }
 }

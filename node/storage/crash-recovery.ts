@@ -27,7 +27,9 @@ const applyBytes = 4 * 1024 * 1024;
  */
 export function recoverLocalStore(log: LogFile, table: TableFile, boot = anonymousBoot): RecoveredLocalStore {
   if (log.store.storeId !== table.storeId) {
-    throw new DataLossError(`store ID mismatch: the log has ${log.store.storeId}, the table has ${table.storeId}`);
+    throw new DataLossError(
+      `store ID mismatch: the log has ${log.store.storeId}, the table has ${table.storeId}`,
+    );
   }
   if (!log.store.endedCleanly) {
     log.makeDurable();

@@ -2,9 +2,9 @@
  * A ballast file that is deleted to let a worker start on a completely full disk. Startup has to write a
  * little before the worker can report that its disk is full.
  */
+import { writeFile, rename, rm } from 'node:fs/promises';
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync, statfsSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
 const reserveBytes = 8 * 1024 * 1024;
@@ -53,13 +53,7 @@ export class DiskReserve {
   private async create(): Promise<void> {
     const temporary = temporaryPath(this.directory);
     try {
-      const file = await open(temporary, 'w');
-      try {
-        await file.writeFile(randomBytes(reserveBytes));
-        await file.sync();
-      } finally {
-        await file.close();
-      }
+      await writeFile(temporary, randomBytes(reserveBytes), { flush: true });
       await rename(temporary, reservePath(this.directory));
     } catch (error) {
       await rm(temporary, { force: true });

@@ -1,24 +1,43 @@
 /**
- * Periodically reports the store's free space to the worker, and maintains the reserve file that allows a
- * start on a full disk.
+ * Polls the free space of the data directory's disk, several times per second while the worker is writing,
+ * because another process may be filling it. It also lists quarantined stores, which could be deleted to free
+ * space, and maintains the reserve file that allows a start on a full disk.
  */
+import { statfs } from 'node:fs/promises';
+import { msToAlignedTime } from '../../platform/time/aligned-timer.js';
+import { listQuarantinedStores } from './quarantine.js';
 import type { Worker } from '../replica/worker.js';
 import { DiskReserve } from './disk-reserve.js';
-import { watchDiskSpace } from './disk-space.js';
 import type { LocalStore } from './open-local-store.js';
 
+const pollIntervalMs = 250;
+const idlePollIntervalMs = 1_000;
+
+/** Starts reporting the free space to the worker. The timer does not keep the process alive. */
 export function monitorFreeSpace(
   directory: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
   store: Pick<LocalStore, 'space'>,
 ): void {
   const reserve = new DiskReserve(directory);
-  watchDiskSpace(
-    directory,
-    () => worker.isIdle,
-    (space) => {
-      reserve.ensure(space.freeBytes);
-      worker.diskMeasured({ ...space, ...store.space() });
-    },
-  );
+  const poll = async () => {
+    // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
+    const space = await readSpace(directory).catch(() => null);
+    // Read `isIdle` before reporting, because the report itself counts as activity.
+    setTimeout(
+      () => void poll(),
+      worker.isIdle ? msToAlignedTime(idlePollIntervalMs) : pollIntervalMs,
+    ).unref();
+    if (space === null) return;
+    reserve.ensure(space.freeBytes);
+    worker.diskMeasured({ ...space, ...store.space() });
+  };
+  void poll();
+}
+
+async function readSpace(directory: string) {
+  // List first, so that space freed by deleting a store is never reported while that store is still listed.
+  const quarantined = await listQuarantinedStores(directory);
+  const { bavail, blocks, bsize } = await statfs(directory);
+  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, quarantined };
 }

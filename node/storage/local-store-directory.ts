@@ -10,12 +10,8 @@ import type { Limits } from '../../core/limits.js';
 import { LogFile } from './log/log-file.js';
 import type { StorePaths } from './log/log-messages.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
-import {
-  findInterruptedQuarantine,
-  quarantineFiles,
-  syncDirectory,
-  type QuarantineKind,
-} from './quarantine.js';
+import { findInterruptedQuarantine, quarantineFiles, type QuarantineKind } from './quarantine.js';
+import { syncPath } from '../../platform/file-sync.js';
 import {
   DataLossError,
   FileLockedError,
@@ -55,7 +51,8 @@ export class LocalStoreDirectory {
       this.lock.exec('BEGIN EXCLUSIVE');
     } catch (error) {
       this.lock.close();
-      if (!sqliteCode(error).startsWith('SQLITE_BUSY')) throw toOpenError('the lock file of the data directory', error);
+      if (!sqliteCode(error).startsWith('SQLITE_BUSY'))
+        throw toOpenError('the lock file of the data directory', error);
       throw new DataDirectoryLockedError(`${directory} is in use by another process`);
     }
   }
@@ -103,9 +100,9 @@ export class LocalStoreDirectory {
     }
     for (const sidecar of sidecars.slice(1)) rmSync(`${table}${sidecar}`, { force: true });
     renameSync(`${table}.new`, table);
-    syncDirectory(this.directory);
+    syncPath(this.directory);
     renameSync(`${log}.new`, log);
-    syncDirectory(this.directory);
+    syncPath(this.directory);
   }
 
   /**

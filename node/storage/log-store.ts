@@ -19,8 +19,14 @@ import { LogBatchQueue, type LogBatch } from './log/log-batches.js';
 import { blockBytes } from './log/log-block.js';
 import { LogCheckpoints } from './log/log-checkpoints.js';
 import { LogFile } from './log/log-file.js';
-import type { LogReaderReply, LogReaderRequest, StorePaths } from './log/log-messages.js';
-import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log/log-messages.js';
+import type {
+  LogReaderReply,
+  LogReaderRequest,
+  StorePaths,
+  LogThreadData,
+  LogWriterReply,
+  LogWriterRequest,
+} from './log/log-messages.js';
 import { isEmpty, type LogRows } from './log/log-rows.js';
 import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
@@ -96,7 +102,7 @@ export class LogStore implements Log {
    * @throws DataLossError, ForeignStoreError, StorageError. Later failures are passed to `onFailure`.
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
-    const { paths, clusterId, limits, boot: boot } = options;
+    const { paths, clusterId, limits, boot } = options;
     const owner = boot === undefined ? {} : { worker: boot.worker };
     const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...owner });
     try {
@@ -133,7 +139,7 @@ export class LogStore implements Log {
    * needed.
    */
   get fileSpace(): { freeBytes: number; usedBytes: number } {
-    const { freeSlots, usedSlots: usedSlots } = this.file;
+    const { freeSlots, usedSlots } = this.file;
     return { freeBytes: freeSlots * blockBytes, usedBytes: usedSlots * blockBytes };
   }
 

@@ -16,7 +16,7 @@ import { LocalStoreDirectory } from './local-store-directory.js';
 import type { StartingBoot } from './crash-recovery.js';
 import { rebuildTableFile } from './table/table-vacuum.js';
 import { TableStore } from './table-store.js';
-import { walSizeLimitForDisk } from './wal-size.js';
+import { walSizeLimitForDisk } from './wal.js';
 
 export interface OpenLocalStoreOptions {
   clusterId: string;
@@ -145,7 +145,7 @@ async function openOnce(
 }
 
 function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
-  const { freeBytes: freeBytes, usedBytes: usedBytes } = fileSpace;
+  const { freeBytes, usedBytes } = fileSpace;
   return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: freeBytes, keptInLogBytes: usedBytes };
 }
 

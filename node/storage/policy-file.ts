@@ -2,15 +2,16 @@
  * Persists the access policy in `access.json`, in the data directory. The file is replaced atomically, and a
  * corrupt one is treated as missing, so that a partial policy never grants access.
  */
+import { writeFile, rename } from 'node:fs/promises';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
 import path from 'node:path';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
 import { AccessDocumentError } from '../../platform/access/policy-parser.js';
 import { parsePolicy } from '../../platform/access/compiled-policy.js';
 import type { Logger } from '../../platform/logger.js';
 import type { PolicyStore } from '../ports.js';
+import { syncDirectoryAsync } from '../../platform/file-sync.js';
 
 const fileName = 'access.json';
 
@@ -40,7 +41,10 @@ export class PolicyFile implements PolicyStore {
     this.problem = problem === '' ? '' : `version ${policy.version} of the access policy: ${problem}`;
     if (problem !== '') {
       this.rejectedCount += 1;
-      this.logger.error('access policy rejected; keeping the current policy', { version: policy.version, reason: problem });
+      this.logger.error('access policy rejected; keeping the current policy', {
+        version: policy.version,
+        reason: problem,
+      });
     }
     this.written = this.written
       .then(() => (problem === '' ? this.write(policy) : undefined))
@@ -54,16 +58,10 @@ export class PolicyFile implements PolicyStore {
 
   private async write({ version, hash, body }: SerializedPolicy): Promise<void> {
     const file = path.join(this.directory, fileName);
-    const temporary = await open(`${file}.new`, 'w', 0o600);
-    try {
-      await temporary.writeFile(`${JSON.stringify({ version, hash, body: policyText(body) })}\n`);
-      await temporary.sync();
-    } finally {
-      await temporary.close();
-    }
+    const text = `${JSON.stringify({ version, hash, body: policyText(body) })}\n`;
+    await writeFile(`${file}.new`, text, { mode: 0o600, flush: true });
     await rename(`${file}.new`, file);
-    const directory = await open(this.directory, 'r');
-    await directory.sync().finally(() => directory.close());
+    await syncDirectoryAsync(this.directory);
   }
 
   private read(): SerializedPolicy | null {
@@ -80,7 +78,10 @@ export class PolicyFile implements PolicyStore {
     }
     this.rejectedCount += 1;
     this.problem = `${file}: ${reason}`;
-    this.logger.error('stored access policy is invalid; rejecting client requests until a valid one is received', { file, reason });
+    this.logger.error(
+      'stored access policy is invalid; rejecting client requests until a valid one is received',
+      { file, reason },
+    );
     return null;
   }
 }

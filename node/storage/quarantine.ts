@@ -7,10 +7,11 @@
  *   take-back-3             an administrator wants store 3 unquarantined at the worker's next start
  *   put-aside-kept-4        store 4 is being quarantined; a start that finds this marker finishes the job
  */
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { QuarantinedStore } from '../../core/protocol/model/quarantine.js';
+import { syncPath } from '../../platform/file-sync.js';
 
 /** Kind of quarantine: `disowned` may be deleted to free space, `kept` is retained for manual review. */
 export type QuarantineKind = 'disowned' | 'kept';
@@ -111,7 +112,7 @@ export function quarantineFiles(directory: string, requestedKind: QuarantineKind
       renameSync(path.join(directory, `${file}${sidecar}`), target);
       return target;
     });
-  syncDirectory(directory);
+  syncPath(directory);
   deleteMarkers(directory);
   return renamed;
 }
@@ -132,7 +133,7 @@ function deleteMarkers(directory: string, except?: string): void {
 /** Creates a marker. It is an empty file, so that this works on a full disk. */
 function createMarker(directory: string, name: string): void {
   closeSync(openSync(path.join(directory, name), 'w'));
-  syncDirectory(directory);
+  syncPath(directory);
 }
 
 /**
@@ -143,7 +144,7 @@ export function unquarantineFiles(directory: string, number: number): void {
   const found = parseNames(readdirSync(directory)).filter((file) => file.number === number);
   for (const { name, original } of found.reverse()) {
     renameSync(path.join(directory, name), path.join(directory, original));
-    syncDirectory(directory);
+    syncPath(directory);
   }
 }
 
@@ -172,14 +173,5 @@ function isRequestMarker(name: string): boolean {
 export async function deleteQuarantinedStore(directory: string, number: number): Promise<void> {
   for (const { name, kind, ...file } of parseNames(await readdir(directory))) {
     if (file.number === number && kind === 'disowned') await rm(path.join(directory, name), { force: true });
-  }
-}
-
-export function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }

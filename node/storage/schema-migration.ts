@@ -52,7 +52,8 @@ export function migrate(
   const latest = migrations.at(-1)?.number ?? 0;
   if (found > latest) {
     throw new ForeignStoreError(
-      `${database.name} has schema version ${found}, but this release supports at most ${latest}; it was not modified. ` + 'Start the newer release again',
+      `${database.name} has schema version ${found}, but this release supports at most ${latest}; it was not modified. ` +
+        'Start the newer release again',
     );
   }
   if (found > 0 && owner !== applicationId)

@@ -79,6 +79,15 @@ export function toStorageError(operation: string, cause: unknown): StorageError 
   return isLockError(cause) ? new FileLockedError(text, { cause }) : new StorageError(text, { cause });
 }
 
+/** Returns the result of `run`, and converts its errors with {@link toStorageError}. */
+export function withStorageError<T>(operation: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    throw toStorageError(operation, error);
+  }
+}
+
 /** Converts an error from opening a file to `DataLossError` or `StorageError`, if SQLite raised it. */
 export function toOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))

@@ -37,11 +37,7 @@ export class StorageStats {
 }
 
 function totalBytes(): number {
-  const distributions = [batchBuckets, latencyBuckets, latencyBuckets].map((bounds) =>
-    BucketHistogram.bytesFor(bounds),
-  );
-  return distributions.reduce(
-    (total, bytes) => total + bytes,
-    totalNames.length * Float64Array.BYTES_PER_ELEMENT,
-  );
+  const histogramBytes =
+    BucketHistogram.bytesFor(batchBuckets) + 2 * BucketHistogram.bytesFor(latencyBuckets);
+  return histogramBytes + totalNames.length * Float64Array.BYTES_PER_ELEMENT;
 }

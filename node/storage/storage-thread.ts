@@ -2,7 +2,7 @@
  * Wraps a storage thread: starts it, exchanges messages with it, and reports any failure or unexpected exit
  * as fatal. Errors cross the thread boundary by name and message.
  */
-import { Worker, type Transferable } from 'node:worker_threads';
+import { parentPort, Worker, type Transferable } from 'node:worker_threads';
 import {
   DataLossError,
   FileLockedError,
@@ -23,6 +23,18 @@ export function failureMessage(error: unknown): ThreadFailure {
   const detail =
     error instanceof Error && name === 'AssertionError' ? (error.stack ?? '') : describeError(error);
   return { type: 'failure', name, message: detail };
+}
+
+/** Handles the requests of the calling storage thread. After an error, the thread reports it and exits. */
+export function serveRequests(handle: (request: never) => void): void {
+  parentPort?.on('message', (request) => {
+    try {
+      handle(request as never);
+    } catch (error) {
+      parentPort?.postMessage(failureMessage(error));
+      parentPort?.close();
+    }
+  });
 }
 
 function failureError({ name, message }: ThreadFailure): Error {

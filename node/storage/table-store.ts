@@ -100,16 +100,12 @@ export class TableStore implements Table {
    */
   static async open(options: TableStoreOptions): Promise<TableStore> {
     let opened = false;
-    const attempt: { table: TableStore | null } = { table: null };
-    await new Promise<void>((resolve, reject) => {
-      attempt.table = new TableStore(options, resolve, (error) => {
-        if (opened) options.onFailure(error);
-        else reject(error);
-      });
+    const table = await new Promise<TableStore>((resolve, reject) => {
+      const onFailure = (error: Error) => (opened ? options.onFailure(error) : reject(error));
+      const opening: TableStore = new TableStore(options, () => resolve(opening), onFailure);
     });
     opened = true;
-    assert(attempt.table !== null, 'the table store must have been created');
-    return attempt.table;
+    return table;
   }
 
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {

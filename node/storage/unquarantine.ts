@@ -4,7 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
-import { LogFile, checkpointAll } from './log/log-file.js';
+import { LogFile } from './log/log-file.js';
+import { checkpointAll } from './wal.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import {
   readUnquarantineRequest,

@@ -6,7 +6,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
-import { auditLevels, type AuditLevel } from './audit-level.js';
+import { auditLevels, type AuditLevel } from './auth-mode.js';
 
 export { auditLevels };
 export type { AuditLevel };

@@ -7,8 +7,7 @@
  */
 import { z } from 'zod';
 import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';
-import { auditLevels, type AuditLevel } from './audit-level.js';
-import { authModes, type AuthMode } from './auth-mode.js';
+import { auditLevels, type AuditLevel, authModes, type AuthMode } from './auth-mode.js';
 import { tlsModes, type TlsMode } from '../configuration/tls-settings.js';
 import { isFields, parseWith } from './field-validation.js';
 import { parsePublicKeys } from './public-keys.js';

@@ -95,7 +95,8 @@ export class JwtVerifier {
     const { header, payload } = parseToken(token);
     const issuer = this.issuers.get(payload.iss ?? '');
     if (issuer === undefined) throw new TokenRejectedError('The issuer of the token is not trusted.');
-    if (!algorithms.includes(header.alg ?? '')) throw new TokenRejectedError('The signature algorithm of the token is not supported.');
+    if (!algorithms.includes(header.alg ?? ''))
+      throw new TokenRejectedError('The signature algorithm of the token is not supported.');
     if (matchAudiences(payload, issuer).length === 0)
       throw new TokenRejectedError(
         `The token was not issued for the audience '${issuer.audiences.join("' or '")}'.`,
@@ -104,7 +105,9 @@ export class JwtVerifier {
     if (isExpired) throw new TokenRejectedError('The token has expired.');
     // Check `nbf` here, because the result of signature verification is cached and this failure is temporary.
     if ((payload.nbf ?? 0) > Math.floor(wallMs / 1_000) + toleranceSeconds)
-      throw new TokenRejectedError('The token is not valid yet (nbf), according to the clock of this worker.');
+      throw new TokenRejectedError(
+        'The token is not valid yet (nbf), according to the clock of this worker.',
+      );
     if (findKey(issuer, header.kid) === undefined)
       throw new TokenRejectedError('The token is signed with a key that its issuer does not publish.');
   }

@@ -138,8 +138,7 @@ function readFileInto(
   for (const [name, value] of Object.entries(document)) {
     const text = toSettingText(value);
     if (!known.has(name)) sources.problems.push(`${originOf(name)} is not a known setting`);
-    else if (text === null)
-      sources.problems.push(`${originOf(name)} must be a scalar or a list of scalars`);
+    else if (text === null) sources.problems.push(`${originOf(name)} must be a scalar or a list of scalars`);
     else texts.set(name, text);
   }
   merge(sources, settings, (name) => texts.get(name), originOf);

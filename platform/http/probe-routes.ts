@@ -25,8 +25,7 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
   addGetRoute(app, '/readyz', (_request, response) => probe(response, probes.ready()));
   addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
   addGetRoute(app, '/metrics', async (_request, response) => {
-    if (!metrics.enabled)
-      sendResponse(response, problemResponse('unknown-path', 'Metrics are disabled.'));
+    if (!metrics.enabled) sendResponse(response, problemResponse('unknown-path', 'Metrics are disabled.'));
     else response.set('Content-Type', metrics.contentType).send(await metrics.text());
   });
 }
@@ -55,10 +54,7 @@ export function installFallbackHandlers(
 ): void {
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` Available paths: ${links.join(' ')}`;
-    sendResponse(
-      response,
-      problemResponse('unknown-path', `No such path: ${path.slice(0, 200)}.${others}`),
-    );
+    sendResponse(response, problemResponse('unknown-path', `No such path: ${path.slice(0, 200)}.${others}`));
   });
   app.use(failureHandler(errorBoundary));
 }

@@ -70,7 +70,10 @@ function readModules(entryModule: string): Map<string, string> {
   const pending = [entryModule];
   for (let name = pending.shift(); name !== undefined; name = pending.shift()) {
     if (modules.has(name)) continue;
-    if (modules.size >= maxModules || name.startsWith('..')) throw new Error(`cannot serve module ${name}: it is outside the compiled tree, or there are too many modules`);
+    if (modules.size >= maxModules || name.startsWith('..'))
+      throw new Error(
+        `cannot serve module ${name}: it is outside the compiled tree, or there are too many modules`,
+      );
     const directory = path.posix.dirname(name);
     const text = readModule(name).replace(importedName, (imported) => {
       if (imported.startsWith('.')) {

@@ -100,9 +100,11 @@ export class FrameParser {
   private readPreamble(): ConnectionPurpose {
     this.consumeInto(this.head, preambleBytes);
     const view = new DataView(this.head.buffer);
-    if (magic.some((byte, index) => this.head[index] !== byte)) throw new WireError('not a Kvorum peer connection');
+    if (magic.some((byte, index) => this.head[index] !== byte))
+      throw new WireError('not a Kvorum peer connection');
     const version = view.getUint16(4);
-    if (version !== streamFormatVersion) throw new WireError(`unsupported connection format version ${version}`);
+    if (version !== streamFormatVersion)
+      throw new WireError(`unsupported connection format version ${version}`);
     const code = view.getUint16(6);
     if (code === connectionPurposes.stream) return 'stream';
     if (code === connectionPurposes.probe) return 'probe';

@@ -13,7 +13,7 @@ import type { Logger } from '../../../platform/logger.js';
 import type { FeedReplicas } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { LogArchiveSession } from './log-archive-session.js';
-import { startChild, type Child } from '../supervisor.js';
+import { childStarter, type StartChild } from '../supervisor.js';
 
 export interface LogArchiveSupervisorOptions {
   worker: string;
@@ -21,15 +21,10 @@ export interface LogArchiveSupervisorOptions {
   report: (controller: string, report: LogArchiveReport) => void;
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
-  startChild?: StartChild;
+  startChild?: StartChild<LogArchiverCommand, LogArchiverReport>;
   /** Calls `run` periodically, and returns a function that stops it. Defaults to `setInterval`. */
   repeat?: (intervalMs: number, run: () => void) => () => void;
 }
-
-type StartChild = (
-  onMessage: (message: LogArchiverReport) => void,
-  onExit: (reason: string) => void,
-) => Child<LogArchiverCommand>;
 
 interface SessionEntry {
   /** The session's controller, or null if it has disconnected. */
@@ -44,8 +39,7 @@ const pollIntervalMs = 1_000;
 const maxOrphanedPolls = 600;
 /** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
 const maxSessions = 2;
-const startArchiver: StartChild = (onMessage, onExit) =>
-  startChild('log-archive', (message) => onMessage(message as LogArchiverReport), onExit);
+const startArchiver = childStarter<LogArchiverReport>('log-archive');
 
 function repeatByTimer(intervalMs: number, run: () => void): () => void {
   const timer = setInterval(run, intervalMs);
@@ -100,29 +94,27 @@ export class LogArchiveSupervisor {
     command: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>,
   ): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
-    const link: { entry: SessionEntry | undefined } = { entry: undefined };
+
     const child = start(
       (message) => {
-        link.entry?.session.onMessage(message);
+        session.onMessage(message);
         // Later commands need a new child process.
-        if (message.type === 'failed') this.end(link.entry);
+        if (message.type === 'failed') this.end(entry);
       },
       (reason) => {
         logger.warn('log archiver process exited', { reason });
-        this.end(link.entry, reason);
+        this.end(entry, reason);
       },
     );
-    const { run: id, target, directory, branch } = command;
-    const location = { run: id, target, directory, branch };
-    const run = new LogArchiveSession(id, replicas(), child, (sessionReport) =>
-      report(controller, sessionReport),
-    );
-    link.entry = { controller, session: run, location, pollsLeft: maxOrphanedPolls };
-    this.sessions.push(link.entry);
+    const { run, target, directory, branch } = command;
+    const location = { run, target, directory, branch };
+    const session = new LogArchiveSession(run, replicas(), child, (message) => report(controller, message));
+    const entry: SessionEntry = { controller, session, location, pollsLeft: maxOrphanedPolls };
+    this.sessions.push(entry);
     child.send({ type: 'begin', location, worker });
     const { repeat = repeatByTimer } = this.options;
     this.stopPolling ??= repeat(pollIntervalMs, () => this.feed());
-    return run;
+    return session;
   }
 
   private feed(): void {

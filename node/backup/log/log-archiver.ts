@@ -152,7 +152,7 @@ export class LogArchiver {
 
   private async writeRestorePoint(command: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
     const { target, location, attempt } = this.options;
-    const { run, directory: directory } = location;
+    const { run, directory } = location;
     const { number, wallMs, content } = command;
     const name = `${logArchiveDirectory(directory)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
@@ -167,11 +167,8 @@ export class LogArchiver {
   }
 
   /** Reports an unusable base backup, and returns false if the previous restore point is missing. */
-  private async checkDependencies({
-    number,
-    continues,
-    base,
-  }: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
+  private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
+    const { number, continues, base } = command;
     const { target, location } = this.options;
     const problem = base === '' ? null : await checkBaseBackup(target, location.directory, base);
     if (problem !== null) this.report({ type: 'unusableBase', run: location.run, id: base, problem });
@@ -186,22 +183,21 @@ export class LogArchiver {
 
   private async reportLatestRestorePoint(): Promise<void> {
     const { target, location } = this.options;
-    const found: { restorePoint: RestorePointFile | undefined; newest: LatestRestorePoint | null } = {
-      restorePoint: undefined,
-      newest: null,
-    };
+    const found: { number: number; newest: LatestRestorePoint | null } = { number: 0, newest: null };
     const reason = await captureTargetError(async () => {
-      found.restorePoint = (await listRestorePoints(target, location.directory)).at(-1);
-      if (found.restorePoint !== undefined) found.newest = await this.newest(found.restorePoint);
+      const file = (await listRestorePoints(target, location.directory)).at(-1);
+      if (file === undefined) return;
+      found.number = file.number;
+      found.newest = await this.readLatest(file);
     });
-    const number = found.restorePoint?.number ?? 0;
-    this.report({ type: 'looked', run: location.run, reason, number, newest: found.newest });
+
+    this.report({ type: 'looked', run: location.run, reason, ...found });
   }
 
   /**
    * Reads the latest restore point. Returns null if it is corrupt or unsupported, which starts a new range.
    */
-  private async newest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
+  private async readLatest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
     try {
       const { partitions, ...restorePoint } = await readRestorePoint(this.options.target, file);
       return { ...restorePoint, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };

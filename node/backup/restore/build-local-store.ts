@@ -14,13 +14,8 @@ import type { IdempotencyLimits } from '../../../core/replication/state/log-time
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
-import {
-  idempotencyRecordChecksum,
-  rowChecksum,
-  type StoredIdempotencyRecord,
-  type StoredRow,
-} from '../../../platform/row-checksum.js';
-import type { SnapshotRecord } from '../../storage/table/table-row.js';
+import { rowChecksum, type StoredIdempotencyRecord, type StoredRow } from '../../../platform/row-checksum.js';
+import { type SnapshotRecord, logTimeRecord, toSnapshotRecord } from '../../storage/table/table-row.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {
@@ -93,7 +88,9 @@ function assertWalsEmpty(directory: string): void {
     (name) => (statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
   );
   if (nonEmpty !== undefined)
-    throw new StorageError(`${nonEmpty} could not be checkpointed: the disk is full, or another process is reading the file`);
+    throw new StorageError(
+      `${nonEmpty} could not be checkpointed: the disk is full, or another process is reading the file`,
+    );
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -151,22 +148,14 @@ function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator
     const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
     yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
   }
-  for (const { result, ...record } of source.idempotencyRecords())
-    yield toSnapshotRecord(partition, { ...record, epoch }, result);
-  // This placeholder record carries only the log time.
-  const none = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
-  yield toSnapshotRecord(partition, { ...none, epoch: 0, seq, logTime, checksum: 0 }, undefined);
+  for (const record of source.idempotencyRecords()) {
+    const result = record.result === undefined ? {} : { result: rewriteResult(record.result, epoch) };
+    yield toSnapshotRecord(partition, { ...record, epoch, ...result });
+  }
+  yield logTimeRecord(partition, seq, logTime);
 }
 
-function toSnapshotRecord(
-  partition: number,
-  record: Omit<StoredIdempotencyRecord, 'result'>,
-  result: string | undefined,
-): SnapshotRecord {
-  if (result === undefined)
-    return { type: 'reply', ...record, checksum: idempotencyRecordChecksum(partition, record) };
-  const rewritten = rewriteResultEpoch(Buffer.from(result, 'latin1'), record.epoch);
-  const text = Buffer.from(rewritten).toString('latin1');
-  const checksum = idempotencyRecordChecksum(partition, { ...record, result: text });
-  return { type: 'transactionReply', ...record, checksum, result: rewritten };
+/** Rewrites the epoch in a transaction result, which is a string with one character per byte. */
+function rewriteResult(result: string, epoch: number): string {
+  return Buffer.from(rewriteResultEpoch(Buffer.from(result, 'latin1'), epoch)).toString('latin1');
 }

@@ -55,7 +55,7 @@ async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
   const spec = parseRestoreSpec(task.specJson);
   if (spec === null) throw new BackupSelectionError('The restore request is malformed.', false);
   const target = await openTarget(spec.target);
-  const { command: command } = task;
+  const { command } = task;
   if (command === null) return { type: 'found', found: await selectRecoveryPoint(target, spec) };
   try {
     return { type: 'whole', storeId: await load(target, command, task, send) };
@@ -72,7 +72,7 @@ async function load(
   task: LoaderTask,
   send: Send,
 ): Promise<string> {
-  const { specJson: specJson, dataDir, clusterId, limits } = task;
+  const { specJson, dataDir, clusterId, limits } = task;
   const staging = new RestoreStagingDirectory(dataDir);
   const files = path.join(staging.directory, 'files');
   // Remove temporary files left by a loader that was killed.

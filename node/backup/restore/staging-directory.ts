@@ -12,25 +12,14 @@
  * while another controller that does not know that ring either commands a new restore. Complete local stores
  * are therefore retained until the worker has a ring.
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
+import { writeFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import {
   isSameRestoreCommand,
   type FoundBackup,
   type RestoreCommand,
 } from '../../../core/backup/restore-message.js';
-import { syncDirectory } from '../../storage/quarantine.js';
+import { syncPath } from '../../../platform/file-sync.js';
 import { LocalStoreDirectory } from '../../storage/local-store-directory.js';
 
 export interface StartedRestore {
@@ -78,11 +67,11 @@ export class RestoreStagingDirectory {
     if (storeId === '') rmSync(this.directory, { recursive: true, force: true });
     else renameSync(this.directory, `${this.directory}-${storeId}`);
     mkdirSync(this.directory, { recursive: true });
-    this.write('order.json', JSON.stringify(started));
+    writeAtomically(this.directory, 'order.json', JSON.stringify(started));
   }
 
   complete(storeId: string): void {
-    this.write('whole.json', JSON.stringify({ storeId }));
+    writeAtomically(this.directory, 'whole.json', JSON.stringify({ storeId }));
   }
 
   /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `completeStoreIds`. */
@@ -122,7 +111,7 @@ export class RestoreStagingDirectory {
           dataDirectory.quarantine('disowned');
         }
         renameSync(file, path.join(this.dataDir, database));
-        syncDirectory(this.dataDir);
+        syncPath(this.dataDir);
       }
     } finally {
       dataDirectory.release();
@@ -135,10 +124,6 @@ export class RestoreStagingDirectory {
     if (!existsSync(this.dataDir)) return [];
     const found = readdirSync(this.dataDir).filter((entry) => entry === name || entry.startsWith(`${name}-`));
     return found.map((entry) => path.join(this.dataDir, entry));
-  }
-
-  private write(file: string, text: string): void {
-    writeAtomically(this.directory, file, text);
   }
 }
 
@@ -158,15 +143,9 @@ function readJson(directory: string, file: string): unknown {
 
 function writeAtomically(directory: string, file: string, text: string): void {
   const target = path.join(directory, file);
-  const descriptor = openSync(`${target}.new`, 'w');
-  try {
-    writeSync(descriptor, text);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  writeFileSync(`${target}.new`, text, { flush: true });
   renameSync(`${target}.new`, target);
-  syncDirectory(directory);
+  syncPath(directory);
 }
 
 function isSame(one: StartedRestore, other: StartedRestore): boolean {

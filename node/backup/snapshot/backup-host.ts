@@ -4,9 +4,9 @@
  */
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import { BackupSession, type BackupWriterProcess, type BackupReplicas } from './backup-session.js';
-import type { BackupLocation, BackupWriterReport } from './backup-ipc.js';
-import { startChild as startProgram } from '../supervisor.js';
+import { BackupSession, type BackupReplicas } from './backup-session.js';
+import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
+import { childStarter, type Child, type StartChild } from '../supervisor.js';
 
 export interface BackupSupervisorOptions {
   worker: string;
@@ -14,11 +14,8 @@ export interface BackupSupervisorOptions {
   replicas: () => BackupReplicas;
   report: (controller: string, report: BackupReport) => void;
   logger: Logger;
-  /** Starts the archiver. Defaults to spawning a child process. */
-  startChild?: (
-    onMessage: (message: BackupWriterReport) => void,
-    onExit: (reason: string) => void,
-  ) => BackupWriterProcess;
+  /** Starts the backup writer. Defaults to spawning a child process. */
+  startChild?: StartChild<BackupWriterCommand, BackupWriterReport>;
 }
 
 interface SessionEntry {
@@ -30,8 +27,7 @@ const pollIntervalMs = 1_000;
 /** Maximum number of concurrent sessions per worker, counting both backups and backup listings. */
 const maxSessions = 4;
 
-const startArchiver: NonNullable<BackupSupervisorOptions['startChild']> = (onMessage, onExit) =>
-  startProgram('backup', (message) => onMessage(message as BackupWriterReport), onExit);
+const startWriter = childStarter<BackupWriterReport>('backup');
 
 export class BackupSupervisor {
   private readonly sessions = new Map<string, SessionEntry>();
@@ -49,49 +45,49 @@ export class BackupSupervisor {
       return this.options.report(controller, { type: 'lost', run: command.run, partitions, reason });
     }
     const id = 'busy' in command ? command.busy : command.id;
-    const { run, target, directory: directory } = command;
+    const { run, target, directory } = command;
     if (this.sessions.size >= maxSessions) return this.reject(controller, command);
-    this.startSession(controller, { run, target, directory: directory, id }).handleCommand(command);
+    this.startSession(controller, { run, target, directory, id }).handleCommand(command);
   }
 
   /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
   private reject(controller: string, command: Exclude<BackupCommand, { type: 'end' }>): void {
-    const { replicas, report } = this.options;
-    const noChild = { send: () => undefined, end: () => undefined };
-    const rejected = new BackupSession(command.run, replicas(), noChild, (sessionReport) =>
-      report(controller, sessionReport),
-    );
+    const rejected = this.createSession(controller, command.run, {
+      send: () => undefined,
+      end: () => undefined,
+    });
     rejected.handleCommand(command);
     rejected.onChildExit('too many concurrent backups');
   }
 
   private startSession(controller: string, location: BackupLocation): BackupSession {
-    const { worker, tablePath, replicas, report, logger, startChild = startArchiver } = this.options;
-    const link: { run: BackupSession | null } = { run: null };
-    const child = startChild(
+    const { worker, tablePath, logger, startChild: start = startWriter } = this.options;
+    const child = start(
       (message) => {
-        link.run?.onMessage(message);
+        session.onMessage(message);
         // Later commands need a new child process.
         if (message.type === 'failed') this.end(location.run);
       },
       (reason) => {
         logger.warn('backup writer process exited', { reason });
-        link.run?.onChildExit(reason);
+        session.onChildExit(reason);
         this.end(location.run);
       },
     );
-    const run = new BackupSession(location.run, replicas(), child, (sessionReport) =>
-      report(controller, sessionReport),
-    );
-    link.run = run;
-    this.sessions.set(location.run, { controller, session: run });
+    const session = this.createSession(controller, location.run, child);
+    this.sessions.set(location.run, { controller, session });
     child.send({ type: 'begin', location, worker, tablePath });
     this.timer ??= setInterval(() => this.feed(), pollIntervalMs);
-    return run;
+    return session;
+  }
+
+  private createSession(controller: string, run: string, child: Child<BackupWriterCommand>): BackupSession {
+    const { replicas, report } = this.options;
+    return new BackupSession(run, replicas(), child, (message) => report(controller, message));
   }
 
   private feed(): void {
-    for (const { session: session } of this.sessions.values()) session.feed();
+    for (const { session } of this.sessions.values()) session.feed();
   }
 
   private end(id: string): void {

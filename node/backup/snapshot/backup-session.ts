@@ -13,15 +13,11 @@ import { epochAt } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
 import { CommittedFeed, type FeedReplicas } from '../committed-feed.js';
+import type { Child } from '../supervisor.js';
 
 /** The worker's replicas, as needed by a backup session. */
 export interface BackupReplicas extends FeedReplicas {
   foundCorruption(partition: number | null): void;
-}
-
-export interface BackupWriterProcess {
-  send(message: BackupWriterCommand): void;
-  end(): void;
 }
 
 export class BackupSession {
@@ -39,14 +35,17 @@ export class BackupSession {
   constructor(
     private readonly run: string,
     private readonly replicas: BackupReplicas,
-    private readonly child: BackupWriterProcess,
+    private readonly child: Child<BackupWriterCommand>,
     private readonly report: (report: BackupReport) => void,
   ) {
     this.committedFeed = new CommittedFeed({
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
       onGap: (partition) => {
-        this.reportLost([partition], `the log of partition ${partition} was compacted before the backup read it`);
+        this.reportLost(
+          [partition],
+          `the log of partition ${partition} was compacted before the backup read it`,
+        );
         return false;
       },
     });

@@ -59,11 +59,8 @@ export function createHandler(send: (message: BackupWriterReport) => void) {
       await archiver;
     } else if (message.type === 'survey') {
       const { command } = message;
-      send({
-        type: 'report',
-        readId: 0,
-        report: await pruneBackups(await openSerializedTarget(command.target), command),
-      });
+      const report = await pruneBackups(await openSerializedTarget(command.target), command);
+      send({ type: 'report', readId: 0, report });
     } else {
       (await archiver)?.handle(message);
     }
@@ -172,12 +169,8 @@ export class BackupWriter {
     return read;
   }
 
-  private onFollowing({
-    partition,
-    readId,
-    epoch,
-    afterSeq,
-  }: Extract<BackupWriterCommand, { type: 'following' }>): void {
+  private onFollowing(message: Extract<BackupWriterCommand, { type: 'following' }>): void {
+    const { partition, readId, epoch, afterSeq } = message;
     const read = this.reads.get(partition);
     if (read === undefined) return;
     Object.assign(read, { readId, epoch, afterSeq, through: afterSeq });

@@ -46,8 +46,8 @@ function assertIntact(isIntact: boolean, name: string, subject: string): void {
   if (!isIntact) throw new DataLossError(`${name}: the metadata row of ${subject} is corrupt`);
 }
 
-function storeChecksum([storeId, clusterId, bootCount, leaseMs, clean, version, ring]: StoreFields): number {
-  return fieldsChecksum([storeId, clusterId, bootCount, leaseMs, clean, version], ring);
+function storeChecksum(fields: StoreFields | StoreColumns): number {
+  return fieldsChecksum(fields.slice(0, 6) as (string | number)[], fields[6]);
 }
 
 export function encodeStoreRow(row: StoreRow): StoreColumns {
@@ -60,8 +60,7 @@ export function encodeStoreRow(row: StoreRow): StoreColumns {
 /** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
 export function decodeStoreRow(columns: StoreColumns, name: string): StoreRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
-  const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
-  assertIntact(storedChecksum === storeChecksum(fields), name, 'the store');
+  assertIntact(storedChecksum === storeChecksum(columns), name, 'the store');
   return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
 }
 

@@ -121,7 +121,7 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
 }
 
 function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
-  const { partition, epoch, cutTo, snapshot: snapshot, entries } = command;
+  const { partition, epoch, cutTo, snapshot, entries } = command;
   const found = log.replica(partition);
   if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
   const start = snapshot === null ? cutTo : snapshot.atSeq;

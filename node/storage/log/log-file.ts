@@ -8,7 +8,6 @@
  * `first_record`) or when it is flagged as truncated, and blocks without live entries are overwritten.
  */
 import path from 'node:path';
-import { syncWal } from './log-sync.js';
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
@@ -34,11 +33,11 @@ import {
   FileLockedError,
   ForeignStoreError,
   StorageError,
-  isDiskFullError,
   toOpenError,
+  toStorageError,
+  withStorageError,
 } from '../storage-error.js';
-import { isLockError, toStorageError } from '../storage-error.js';
-import { setWalSizeLimit } from '../wal-size.js';
+import { setWalSizeLimit, syncAll } from '../wal.js';
 
 export interface LogFileOptions {
   clusterId: string;
@@ -65,8 +64,6 @@ export interface LogSummary {
   lostLog: boolean;
 }
 
-/** How long a checkpoint waits for another reader of the file. */
-const readerWaitMs = 200;
 /** Maximum number of entries located for one read. */
 const maxReadEntries = 1_024;
 
@@ -259,17 +256,15 @@ export class LogFile {
    * @throws StorageError
    */
   read(partition: number, fromSeq: number, maxBytes: number): Entry[] {
-    try {
+    return withStorageError('reading the log', () => {
       const locations = this.locate(partition, fromSeq, maxReadEntries);
       return this.recordReader.read(partition, fromSeq, locations, maxBytes);
-    } catch (error) {
-      throw toStorageError('reading the log', error);
-    }
+    });
   }
 
   summaries(): LogSummary[] {
     return this.state.all().map((replica) => {
-      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index: index } = replica;
+      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index } = replica;
       return { partition, syncedEpoch, baseSeq, lastSeq: index.lastSeq, commitSeq, snapshotNumber, lostLog };
     });
   }
@@ -306,7 +301,7 @@ export class LogFile {
         acks,
       };
     });
-    const { deploymentId: deploymentId } = this.state.ownership;
+    const { deploymentId } = this.state.ownership;
     const runs = this.tables.ownership.boots();
     return {
       storeId,
@@ -335,11 +330,7 @@ export class LogFile {
    * Ensures that all committed transactions survive a power loss. @throws StorageError if the disk fails.
    */
   makeDurable(): void {
-    try {
-      syncAll(this.database);
-    } catch (error) {
-      throw toStorageError('syncing the log', error);
-    }
+    withStorageError('syncing the log', () => syncAll(this.database));
   }
 
   close(): void {
@@ -361,42 +352,6 @@ export function configureLog(database: Database.Database, maxPages?: number): vo
   setWalSizeLimit(database);
   database.pragma('cache_size = -4096');
   if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
-}
-
-/** Checkpoints the entire WAL into the database file. @throws FileLockedError if another process is reading it. */
-export function checkpointAll(database: Database.Database): void {
-  if (!runTruncatingCheckpoint(database)) throw new FileLockedError(`another process is reading ${database.name}`);
-}
-
-/**
- * Makes all committed transactions durable by checkpointing the WAL. If a reader such as the `sqlite3` shell
- * or a full disk prevents that, it syncs the WAL instead.
- */
-export function syncAll(database: Database.Database): void {
-  if (!truncateWal(database)) syncWal(database);
-}
-
-/** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
-export function truncateWal(database: Database.Database): boolean {
-  const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
-  database.pragma(`busy_timeout = ${readerWaitMs}`);
-  const isTruncated = tryCheckpoint(database);
-  database.pragma(`busy_timeout = ${timeoutMs}`);
-  return isTruncated;
-}
-
-function tryCheckpoint(database: Database.Database): boolean {
-  try {
-    return runTruncatingCheckpoint(database);
-  } catch (error) {
-    if (isDiskFullError(error) || isLockError(error)) return false;
-    throw error;
-  }
-}
-
-function runTruncatingCheckpoint(database: Database.Database): boolean {
-  const [outcome] = database.pragma('wal_checkpoint(TRUNCATE)') as { busy: number }[];
-  return outcome?.busy === 0;
 }
 
 function isValidEntry(bytes: Uint8Array, epoch: number, seq: number): boolean {

@@ -77,6 +77,7 @@ export class LogIdentity {
 export function assertOwnedByWorker(worker: string, owner: OwnerRow, directory: string): void {
   if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStoreError(
-    `${directory} belongs to ${owner.worker}, not to ${worker}; it was not modified. ` + 'Start each worker with its own data directory or volume',
+    `${directory} belongs to ${owner.worker}, not to ${worker}; it was not modified. ` +
+      'Start each worker with its own data directory or volume',
   );
 }

@@ -8,8 +8,8 @@ import Database from 'better-sqlite3';
 import { packEntries } from '../entry-batch.js';
 import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-messages.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { isDiskFullError, isLockError } from '../storage-error.js';
-import { failureMessage } from '../storage-thread.js';
+import { serveRequests } from '../storage-thread.js';
+import { tryCheckpoint } from '../wal.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true });
@@ -20,11 +20,10 @@ const records = new LogRecordReader(database);
 
 function handle(request: LogReaderRequest): void {
   if (request.type === 'checkpoint') {
-    checkpoint();
-    reply({ type: 'checkpointed' });
-    return;
+    tryCheckpoint(database, 'PASSIVE');
+    return reply({ type: 'checkpointed' });
   }
-  const { id, partition, fromSeq, locations: locations, maxBytes } = request;
+  const { id, partition, fromSeq, locations, maxBytes } = request;
   const packed = packEntries(records.read(partition, fromSeq, locations, maxBytes));
   reply({ type: 'entries', id, packed }, [packed]);
 }
@@ -33,20 +32,4 @@ function reply(message: LogReaderReply, transferred: ArrayBuffer[] = []): void {
   parentPort?.postMessage(message, transferred);
 }
 
-/** Checkpoints as much as possible without blocking. If the disk is full, the frames stay in the WAL. */
-function checkpoint(): void {
-  try {
-    database.pragma('wal_checkpoint(PASSIVE)');
-  } catch (error) {
-    if (!isDiskFullError(error) && !isLockError(error)) throw error;
-  }
-}
-
-parentPort?.on('message', (request: LogReaderRequest) => {
-  try {
-    handle(request);
-  } catch (error) {
-    parentPort?.postMessage(failureMessage(error));
-    parentPort?.close();
-  }
-});
+serveRequests(handle);

@@ -42,7 +42,7 @@ export class LogRecordReader {
       const record = this.find(location);
       if (record === null) break;
       for (const item of record.items) {
-        const { partition: owner, seq, isTruncated: isTruncated, length } = item;
+        const { partition: owner, seq, isTruncated, length } = item;
         const expected = fromSeq + entries.length;
         if (owner !== partition || seq !== expected || isTruncated) continue;
         byteCount += length;

@@ -6,9 +6,10 @@
  * writes, another disk flush and most of the latency. The connection therefore uses NORMAL, which omits only
  * this sync: SQLite still syncs the WAL when it resets it and before a checkpoint.
  */
-import { closeSync, fdatasyncSync, fsyncSync, openSync, realpathSync } from 'node:fs';
+import { closeSync, fdatasyncSync, openSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
+import { syncPath } from '../../../platform/file-sync.js';
 
 export class LogSync {
   /** File descriptor of the WAL, opened lazily because the WAL exists only after the first transaction. */
@@ -44,12 +45,7 @@ export function syncWal(database: Database.Database): void {
 function openWal(database: Database.Database): number {
   // If the log is a symbolic link, SQLite puts the WAL next to the link's target.
   const name = `${realpathSync(database.name)}-wal`;
-  const directory = openSync(path.dirname(name), 'r');
-  try {
-    // Sync the directory, because the WAL file may be new.
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
+  // Sync the directory, because the WAL file may be new.
+  syncPath(path.dirname(name));
   return openSync(name, 'r+');
 }

@@ -18,7 +18,7 @@ import { isEmpty, type LogRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';
-import { isDiskFullError, toStorageError } from '../storage-error.js';
+import { isDiskFullError, toStorageError, withStorageError } from '../storage-error.js';
 
 export class LogTables {
   private readonly beginStatement;
@@ -90,16 +90,7 @@ export class LogTables {
   }
 
   private write(rows: LogRows): void {
-    const {
-      dataFormat,
-      slots,
-      deletedPartitions: deletedPartitions,
-      replicas,
-      peerBoots,
-      store,
-      owner,
-      boot: boot,
-    } = rows;
+    const { dataFormat, slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
     migrateForDataFormat(dataFormat, this.database, this.migrations);
     for (const { slot, isNew, block } of slots) {
       if (isNew) this.insertStatement.run(slot, block);
@@ -122,11 +113,7 @@ export class LogTables {
   }
 
   private rollBack(): void {
-    try {
-      if (this.database.inTransaction) this.rollbackStatement.run();
-    } catch (error) {
-      throw toStorageError('rollback', error);
-    }
+    if (this.database.inTransaction) withStorageError('rollback', () => this.rollbackStatement.run());
   }
 
   /** Closes the WAL descriptor. Call it before closing the database. */

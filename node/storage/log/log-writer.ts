@@ -14,15 +14,9 @@ import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log-mess
 import { LogTables } from './log-tables.js';
 import type { LogRows } from './log-rows.js';
 import { busyTimeoutMs } from '../lock-holders.js';
-import { FileLockedError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
-import { failureMessage } from '../storage-thread.js';
-
-interface CheckpointRow {
-  busy: number;
-  /** Number of frames in the WAL. `checkpointed` is how many of them are in the database file. */
-  log: number;
-  checkpointed: number;
-}
+import { FileLockedError, withStorageError } from '../storage-error.js';
+import { serveRequests } from '../storage-thread.js';
+import { tryCheckpoint } from '../wal.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true, timeout: busyTimeoutMs });
@@ -31,7 +25,11 @@ const tables = new LogTables(database);
 const clock = new ThreadClock();
 
 function handle(request: LogWriterRequest): LogWriterReply {
-  if (request.type === 'finishCheckpoint') return { type: 'checkpointed', isComplete: finishCheckpoint() };
+  if (request.type === 'finishCheckpoint')
+    return {
+      type: 'checkpointed',
+      isComplete: withStorageError('checkpoint', () => tryCheckpoint(database, 'PASSIVE')),
+    };
   const startedAt = clock.now();
   const outcome = commit(request.rows);
   return { type: 'committed', outcome, ms: clock.since(startedAt) };
@@ -46,25 +44,4 @@ function commit(rows: LogRows): 'done' | 'full' | 'locked' {
   }
 }
 
-/** Returns whether the entire WAL was checkpointed. SQLite then resets it, unless a reader prevents that. */
-function finishCheckpoint(): boolean {
-  try {
-    const [result] = database.pragma('wal_checkpoint(PASSIVE)') as CheckpointRow[];
-    // If another connection is checkpointing, SQLite reports only `busy`.
-    return result?.busy === 0 && result.log === result.checkpointed;
-  } catch (error) {
-    // If the disk is full, the frames stay in the WAL and are read from there.
-    if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('checkpoint', error);
-    return false;
-  }
-}
-
-/** After reporting a failure, the thread exits. */
-parentPort?.on('message', (request: LogWriterRequest) => {
-  try {
-    parentPort?.postMessage(handle(request));
-  } catch (error) {
-    parentPort?.postMessage(failureMessage(error));
-    parentPort?.close();
-  }
-});
+serveRequests((request: LogWriterRequest) => parentPort?.postMessage(handle(request)));

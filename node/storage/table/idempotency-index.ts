@@ -4,6 +4,9 @@
  * partition, so normally only on its primary, and is updated lazily after the table has changed.
  */
 import type Database from 'better-sqlite3';
+import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import type { IdempotencyRecord } from '../../ports.js';
+import { hashRecordId, parseBlock, type IdempotencyRow } from './idempotency-blocks.js';
 
 interface PartitionIndex {
   /** The partition's slot, or 0 if the table has no data of it. */
@@ -19,7 +22,7 @@ interface PartitionIndex {
 /** Number of table changes after which an unused index is evicted. */
 const maxIdleChanges = 256;
 
-export class IdempotencyIndex {
+class IdempotencyIndex {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
   private readonly slotStatement;
@@ -94,4 +97,48 @@ function removeBlock(blocksByHash: PartitionIndex['blocksByHash'], hash: number,
   const [only] = remaining;
   if (only === undefined) blocksByHash.delete(hash);
   else blocksByHash.set(hash, remaining.length === 1 ? only : remaining);
+}
+
+/** Looks up the idempotency record of a request. */
+export class IdempotencyReader {
+  private readonly index: IdempotencyIndex;
+  private readonly read;
+
+  constructor(database: Database.Database) {
+    this.index = new IdempotencyIndex(database);
+    const sql = 'SELECT replies, checksum FROM reply_blocks WHERE slot = ? AND last_seq = ?';
+    this.read = database.prepare<[number, number], [string, number]>(sql).raw();
+  }
+
+  /** Records that the table has been written to. */
+  changed(): void {
+    this.index.changed();
+  }
+
+  /**
+   * Returns the latest record that has the same scope as `recordId`, or null if there is none.
+   *
+   * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
+   *   process exits and another replica takes over.
+   */
+  get(partition: number, recordId: string): IdempotencyRecord | null {
+    const scope = recordIdScope(recordId);
+    const record = this.findRecord(partition, scope);
+    if (record === null) return null;
+    const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
+    const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };
+    return result === undefined ? found : { ...found, result };
+  }
+
+  private findRecord(partition: number, scope: string): IdempotencyRow | null {
+    // If a key has two records, the later one applies. The earlier one belongs to an expired request.
+    const { slot, lastSeqs } = this.index.find(partition, hashRecordId(scope));
+    for (const lastSeq of lastSeqs.toReversed()) {
+      const block = this.read.get(slot, lastSeq);
+      const records = block === undefined ? [] : parseBlock(partition, lastSeq, ...block);
+      const found = records.findLast((record) => recordIdScope(record.idempotencyKey) === scope);
+      if (found !== undefined) return found;
+    }
+    return null;
+  }
 }

@@ -10,8 +10,7 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { toStorageError } from '../storage-error.js';
 import { parseBlock } from './idempotency-blocks.js';
-import { snapshotRecordCodec, type SnapshotRecord } from './table-row.js';
-import { idempotencyRecordChecksum, type StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
+import { snapshotRecordCodec, type SnapshotRecord, logTimeRecord, toSnapshotRecord } from './table-row.js';
 
 type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
 
@@ -87,7 +86,8 @@ export class PartitionSnapshotReader {
 
   private readIdempotencyRecords(writer: Writer, maxBytes: number): boolean {
     if (!this.readBlocks(writer, maxBytes)) return false;
-    if (this.lastRecordSeq < this.atSeq) this.writeLogTime(writer);
+    if (this.lastRecordSeq < this.atSeq)
+      snapshotRecordCodec.write(writer, logTimeRecord(this.partition, this.atSeq, this.logTime));
     return true;
   }
 
@@ -95,33 +95,15 @@ export class PartitionSnapshotReader {
   private readBlocks(writer: Writer, maxBytes: number): boolean {
     const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
     for (const [lastSeq, text, storedChecksum] of blocks) {
-      for (const record of parseBlock(this.partition, lastSeq, text, storedChecksum)) {
-        const checksum = idempotencyRecordChecksum(this.partition, record);
-        snapshotRecordCodec.write(writer, toSnapshotRecord({ ...record, checksum }));
-      }
+      for (const record of parseBlock(this.partition, lastSeq, text, storedChecksum))
+        snapshotRecordCodec.write(writer, toSnapshotRecord(this.partition, record));
       this.lastRecordSeq = lastSeq;
       if (writer.at >= maxBytes) return false;
     }
     return true;
   }
 
-  private writeLogTime(writer: Writer): void {
-    const { partition, atSeq, logTime } = this;
-    const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
-    const record = { ...request, epoch: 0, seq: atSeq, logTime };
-    snapshotRecordCodec.write(writer, {
-      type: 'reply',
-      ...record,
-      checksum: idempotencyRecordChecksum(partition, record),
-    });
-  }
-
   close(): void {
     this.connection.close();
   }
-}
-
-function toSnapshotRecord({ result, ...record }: StoredIdempotencyRecord): SnapshotRecord {
-  if (result === undefined) return { type: 'reply', ...record };
-  return { type: 'transactionReply', ...record, result: Buffer.from(result, 'latin1') };
 }

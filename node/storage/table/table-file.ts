@@ -6,7 +6,6 @@
  * leaves the file intact and loses at most the latest transactions, whose entries are still in the log. The
  * class is synchronous and uses no threads, clocks or randomness.
  */
-import { Buffer } from 'node:buffer';
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { entryChanges, entryResult, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
@@ -15,6 +14,7 @@ import {
   highestEntryFormat,
   isMultiKeyEntry,
   type Entry,
+  toKeyString,
 } from '../../../core/protocol/wire/entry.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
@@ -22,10 +22,16 @@ import type { IdempotencyLimits } from '../../../core/replication/state/log-time
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
-import { truncateWal, syncAll } from '../log/log-file.js';
+import { truncateWal, syncAll, setWalSizeLimit, tryCheckpoint } from '../wal.js';
 import { applicationIds, migrate, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
-import { isDiskFullError, isLockError, toOpenError, toStorageError } from '../storage-error.js';
+import {
+  isDiskFullError,
+  isLockError,
+  toOpenError,
+  toStorageError,
+  withStorageError,
+} from '../storage-error.js';
 import { IdempotencyRecords, toIdempotencyRow } from './idempotency-records.js';
 import type { IdempotencyRow } from './idempotency-blocks.js';
 import { migrateIdempotencyRows } from './idempotency-migration.js';
@@ -36,7 +42,6 @@ import { freePageBytes, enableIncrementalVacuum } from './table-vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type TableStage } from './table-slots.js';
-import { setWalSizeLimit } from '../wal-size.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
@@ -193,7 +198,7 @@ export class TableFile {
       const content = entryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
-      for (const change of entryChanges(entry)) latestChanges.set(orderedText(change.key), change);
+      for (const change of entryChanges(entry)) latestChanges.set(toKeyString(change.key), change);
       if (content.idempotencyKey === '') continue;
       const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
       idempotencyRows.push(toIdempotencyRow(content, replica.appliedLogTime, result));
@@ -222,11 +227,10 @@ export class TableFile {
 
   /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
   openSnapshot(partition: number): PartitionSnapshotReader {
-    try {
-      return new PartitionSnapshotReader(this.database, partition);
-    } catch (error) {
-      throw toStorageError('opening a snapshot', error);
-    }
+    return withStorageError(
+      'opening a snapshot',
+      () => new PartitionSnapshotReader(this.database, partition),
+    );
   }
 
   /**
@@ -292,7 +296,10 @@ export class TableFile {
     const installed = this.slots.replica(partition)?.snapshotNumber === stageNumber;
     if (stage?.number !== stageNumber && installed) return 'installed';
     assert(stage?.number === stageNumber, 'the snapshot to install must be staged');
-    assert(stage.complete || !isRuleEnabled('snapshot-before-log'), 'a staged snapshot must be complete before it is installed');
+    assert(
+      stage.complete || !isRuleEnabled('snapshot-before-log'),
+      'a staged snapshot must be complete before it is installed',
+    );
     this.idempotencyRecords.invalidate(partition);
     return this.transact('installing a snapshot', () => this.slots.installSnapshot(stage), 'durable')
       ? 'installed'
@@ -371,31 +378,18 @@ export class TableFile {
    * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageError
    */
   checkpointWal(): void {
-    try {
-      this.database.pragma('wal_checkpoint(PASSIVE)');
-    } catch (error) {
-      if (!isDiskFullError(error) && !isLockError(error))
-        throw toStorageError('checkpointing the write-ahead log', error);
-    }
+    withStorageError('checkpointing the write-ahead log', () => tryCheckpoint(this.database, 'PASSIVE'));
   }
 
   /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageError */
   emptyWal(): boolean {
-    try {
-      return truncateWal(this.database);
-    } catch (error) {
-      throw toStorageError('truncating the write-ahead log', error);
-    }
+    return withStorageError('truncating the write-ahead log', () => truncateWal(this.database));
   }
 
   /** Ensures that all applied entries survive a power loss. @throws StorageError if the disk fails. */
   makeDurable(): void {
-    try {
-      syncAll(this.database);
-      this.synced = this.positions();
-    } catch (error) {
-      throw toStorageError('syncing the table', error);
-    }
+    withStorageError('syncing the table', () => syncAll(this.database));
+    this.synced = this.positions();
   }
 
   close(): void {
@@ -411,9 +405,4 @@ function configure(database: Database.Database, maxPages: number | undefined): v
   setWalSizeLimit(database);
   database.pragma('cache_size = -32768');
   if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
-}
-
-/** Converts a key to a string with one character per byte, which sorts in byte order. */
-function orderedText(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

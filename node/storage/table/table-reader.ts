@@ -7,7 +7,7 @@ import type { Row } from '../../../core/protocol/model/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
-import { IdempotencyReader } from './idempotency-reader.js';
+import { IdempotencyReader } from './idempotency-index.js';
 import { TableRangeScanner } from './table-range.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
@@ -88,7 +88,8 @@ export class TableReader {
    */
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     const found = catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));
-    if (found === 'corrupt') throw corruptRecordError(partition);
+    if (found === 'corrupt')
+      throw new StorageError(`an idempotency record of partition ${partition} is corrupt in the table`);
     return found;
   }
 
@@ -96,10 +97,6 @@ export class TableReader {
   changed(): void {
     this.idempotencyRecords.changed();
   }
-}
-
-function corruptRecordError(partition: number): StorageError {
-  return new StorageError(`an idempotency record of partition ${partition} is corrupt in the table`);
 }
 
 function catchCorruption<T>(read: () => T): T | 'corrupt' {

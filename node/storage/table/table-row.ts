@@ -70,6 +70,23 @@ export function toIdempotencyRecord(
   return { ...record, result: Buffer.from(record.result).toString('latin1') };
 }
 
+/** Converts an idempotency record to a snapshot record, and computes its checksum. */
+export function toSnapshotRecord(
+  partition: number,
+  source: Omit<StoredIdempotencyRecord, 'checksum'>,
+): SnapshotRecord {
+  const { result, ...fields } = source;
+  const checksum = idempotencyRecordChecksum(partition, source);
+  if (result === undefined) return { type: 'reply', ...fields, checksum };
+  return { type: 'transactionReply', ...fields, checksum, result: Buffer.from(result, 'latin1') };
+}
+
+/** Returns a placeholder record with an empty idempotency key, which conveys only the log time. */
+export function logTimeRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
+  const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
+  return toSnapshotRecord(partition, { ...request, epoch: 0, seq, logTime });
+}
+
 /** Parses a snapshot chunk. Returns null if any record is malformed, corrupt or newer than `atSeq`. */
 export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): SnapshotRecord[] | null {
   try {

@@ -29,6 +29,8 @@ export interface TableStage {
 type ReplicaColumns = [number, number, number, number, number, number];
 type StageColumns = [number, number, number, number, number, number, number, number];
 
+const emptySlot = { appliedLogTime: 0, idempotencyCount: 0 };
+
 export class TableSlots {
   private readonly replicas = new Map<number, TableReplica>();
   private readonly stages = new Map<number, TableStage>();
@@ -83,7 +85,8 @@ export class TableSlots {
   }
 
   private assertIntact(isIntact: boolean, subject: string): void {
-    if (!isIntact) throw new DataLossError(`${this.database.name}: the metadata row of ${subject} is corrupt`);
+    if (!isIntact)
+      throw new DataLossError(`${this.database.name}: the metadata row of ${subject} is corrupt`);
   }
 
   private rawRows<T>(table: 'replicas' | 'stages' | 'discarded_slots'): T[] {
@@ -111,28 +114,14 @@ export class TableSlots {
     const found = this.replicas.get(partition);
     if (found !== undefined) return found;
     const slot = this.allocateSlot();
-    const fresh = {
-      partition,
-      slot,
-      appliedSeq: 0,
-      appliedLogTime: 0,
-      idempotencyCount: 0,
-      snapshotNumber: 0,
-    };
+    const fresh = { partition, slot, appliedSeq: 0, snapshotNumber: 0, ...emptySlot };
     this.replicas.set(partition, fresh);
     return fresh;
   }
 
   saveReplica(replica: TableReplica): void {
     const { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber } = replica;
-    const columns: ReplicaColumns = [
-      partition,
-      slot,
-      appliedSeq,
-      appliedLogTime,
-      idempotencyCount,
-      snapshotNumber,
-    ];
+    const columns = [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] as const;
     this.replicas.set(partition, replica);
     this.putReplica.run(...columns, fieldsChecksum(columns));
   }
@@ -140,16 +129,7 @@ export class TableSlots {
   beginStage(partition: number, number: number, atSeq: number): TableStage {
     this.dropStage(partition);
     const slot = this.allocateSlot();
-    const stage: TableStage = {
-      partition,
-      number,
-      slot,
-      atSeq,
-      nextChunk: 0,
-      complete: false,
-      appliedLogTime: 0,
-      idempotencyCount: 0,
-    };
+    const stage = { partition, number, slot, atSeq, nextChunk: 0, complete: false, ...emptySlot };
     this.saveStage(stage);
     return stage;
   }
@@ -180,18 +160,18 @@ export class TableSlots {
 
   /** Replaces the partition's current slot with the staged one. */
   installSnapshot(stage: TableStage): void {
-    const { partition, slot, number, atSeq, appliedLogTime, idempotencyCount } = stage;
+    const {
+      partition,
+      slot,
+      number: snapshotNumber,
+      atSeq: appliedSeq,
+      appliedLogTime,
+      idempotencyCount,
+    } = stage;
     this.dropReplica(partition);
     this.stages.delete(partition);
     this.deleteStage.run(partition);
-    this.saveReplica({
-      partition,
-      slot,
-      appliedSeq: atSeq,
-      appliedLogTime,
-      idempotencyCount,
-      snapshotNumber: number,
-    });
+    this.saveReplica({ partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber });
   }
 
   /** Returns a discarded slot that may still have rows, or undefined if there is none. */

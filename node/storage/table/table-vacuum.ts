@@ -17,12 +17,13 @@
  *
  * The log file never shrinks: its blocks are constantly reused, and it is limited to a share of the disk.
  */
-import { closeSync, existsSync, fsyncSync, openSync, renameSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import { busyTimeoutMs } from '../lock-holders.js';
-import { syncDirectory } from '../quarantine.js';
+import { syncPath } from '../../../platform/file-sync.js';
 import { isCorruptionError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
+import { checkpoint } from '../wal.js';
 
 /** Free share of the file above which shrinking starts (`start`), and at which it stops (`stop`). */
 const freeShare = { start: 1 / 4, stop: 1 / 8 };
@@ -142,10 +143,7 @@ export class TableVacuum {
 
   /** Checkpoints the WAL, which is what actually truncates the file. */
   private checkpoint(): void {
-    const [result] = this.database.pragma('wal_checkpoint(PASSIVE)') as {
-      log: number;
-      checkpointed: number;
-    }[];
+    const result = checkpoint(this.database, 'PASSIVE');
     this.isCheckpointed = result?.log === result?.checkpointed;
   }
 }
@@ -172,7 +170,7 @@ export function rebuildTableFile(file: string): void {
     database.close();
     if (existsSync(`${file}-wal`)) return;
     renameSync(temporary, file);
-    syncDirectory(path.dirname(file));
+    syncPath(path.dirname(file));
   } catch (error) {
     // Without space, with a locked file or with corruption, keep using the existing file.
     const isDiskFull = isDiskFullError(error) || (error as NodeJS.ErrnoException).code === 'ENOSPC';
@@ -192,10 +190,5 @@ function copyTo(temporary: string, database: Database.Database): void {
   const copy = new Database(temporary);
   copy.pragma('journal_mode = WAL');
   copy.close();
-  const descriptor = openSync(temporary, 'r+');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncPath(temporary, 'r+');
 }

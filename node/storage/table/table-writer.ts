@@ -121,7 +121,7 @@ class TableWriter {
         this.reply({ type: 'synced', id: request.id, positions: this.table.checkpoint() });
         return true;
       case 'stage': {
-        const { partition, chunk: chunk } = request;
+        const { partition, chunk } = request;
         const outcome = this.hasSpaceFor(chunk.rows.length) ? this.table.stage(partition, chunk) : 'full';
         if (outcome === 'full') {
           this.table.abortStage(partition, chunk.number);
@@ -245,12 +245,8 @@ class TableWriter {
   }
 }
 
-function run(port: MessagePort, data: TableWriterData): void {
-  try {
-    new TableWriter(port, data);
-  } catch (error) {
-    port.postMessage(failureMessage(error));
-  }
+try {
+  if (parentPort !== null) new TableWriter(parentPort, workerData as TableWriterData);
+} catch (error) {
+  parentPort?.postMessage(failureMessage(error));
 }
-
-if (parentPort !== null) run(parentPort, workerData as TableWriterData);

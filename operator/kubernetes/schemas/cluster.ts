@@ -2,8 +2,7 @@
 import { z } from 'zod';
 import { defaultLimits } from '../../../core/limits.js';
 import { readModes } from '../../../core/replication/primary/read-lease.js';
-import { auditLevels } from '../../../platform/access/audit-level.js';
-import { authModes } from '../../../platform/access/auth-mode.js';
+import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { workersMax } from '../objects/object-names.js';
 import { clusterBackup, clusterRestore } from './cluster-backup.js';

@@ -6,7 +6,8 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { openPointInTime, type RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import { openPointInTime } from '../../support/backup-listing.js';
 import {
   fixturesOf,
   unpackFixture,

@@ -10,7 +10,7 @@ import { LogArchiver } from '../../../node/backup/log/log-archiver.js';
 import type { LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
 import { LogArchiveSession } from '../../../node/backup/log/log-archive-session.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
-import { openPointInTime } from '../../../backup/read/point-in-time.js';
+import { openPointInTime } from '../../support/backup-listing.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { ArchivedTable } from './backup-harness.js';
 import { textOf } from './entries.js';

@@ -1,6 +1,7 @@
 /** Tests backups against a real S3 server, which verifies signatures and paginates listings. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals';
-import { BackupReader, listBackups } from '../../../backup/read/backup-reader.js';
+import { BackupReader } from '../../../backup/read/backup-reader.js';
+import { listBackups } from '../../support/backup-listing.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { putAndVerify, type BackupTarget } from '../../../backup/targets/target.js';

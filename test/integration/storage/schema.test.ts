@@ -62,7 +62,9 @@ describe.each([
   it('rejects a database of another application', () => {
     const database = new Database(':memory:');
     database.pragma('user_version = 1');
-    expect(() => migrate(database, applicationId, migrations)).toThrow('not a Kvorum file of the expected type');
+    expect(() => migrate(database, applicationId, migrations)).toThrow(
+      'not a Kvorum file of the expected type',
+    );
   });
 
   it('changes nothing if a migration fails', () => {

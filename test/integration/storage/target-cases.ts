@@ -1,7 +1,8 @@
 /** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
 import { deletionGracePeriodMs, emptyRetentionCounts } from '../../../core/backup/retention.js';
-import { BackupReader, findBackups, listBackups } from '../../../backup/read/backup-reader.js';
+import { BackupReader } from '../../../backup/read/backup-reader.js';
+import { findBackups, listBackups } from '../../support/backup-listing.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
 

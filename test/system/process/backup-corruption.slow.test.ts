@@ -16,7 +16,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { copyRecoveryPoint } from '../../../backup/read/copy-recovery-point.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import type { RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
 import type { VerifyOptions } from '../../../backup/verify/verify-target.js';
 import type { Clock } from '../../../node/ports.js';
 import { LocalStoreRestorer } from '../../../node/backup/restore/store-restorer.js';

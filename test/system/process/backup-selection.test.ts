@@ -11,7 +11,7 @@ import { parentTimelineDirectory, type RestorePointFile } from '../../../core/ba
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { BackupCatalog, formatTimestamp } from '../../../backup/read/backup-catalog.js';
-import { listBackups } from '../../../backup/read/backup-reader.js';
+import { listBackups } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';

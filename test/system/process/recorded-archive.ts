@@ -5,11 +5,11 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { parseRestorePoint } from '../../../core/backup/restore-point.js';
-import { listBackups } from '../../../backup/read/backup-reader.js';
+import { listBackups, openPointInTime } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints } from '../../../backup/read/restore-points.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { openPointInTime, type RecoveryTarget } from '../../../backup/read/point-in-time.js';
+import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 export const fileKinds = [

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { EncryptedTarget } from '../../../backup/targets/encrypted-target.js';
-import { openPointInTime } from '../../../backup/read/point-in-time.js';
+import { openPointInTime } from '../../support/backup-listing.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import { eventually, ProcessCluster } from './cluster.js';
 

@@ -133,7 +133,9 @@ describe('FrameParser', () => {
     const other = preamble('stream');
     other[5] = 9;
     expect(() => parse([other])).toThrow(/format 9/);
-    expect(() => parse([new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n')])).toThrow(/not a Kvorum peer connection/);
+    expect(() => parse([new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n')])).toThrow(
+      /not a Kvorum peer connection/,
+    );
   });
 
   it('stops when the callback returns false', () => {

@@ -1,0 +1,73 @@
+/** Checkpoints, syncs and limits the write-ahead log (WAL) of a SQLite file. */
+import { existsSync, statfsSync } from 'node:fs';
+import path from 'node:path';
+import type Database from 'better-sqlite3';
+import { syncWal } from './log/log-sync.js';
+import { FileLockedError, isDiskFullError, isLockError } from './storage-error.js';
+
+/** How long a checkpoint waits for another reader of the file. */
+const readerWaitMs = 200;
+const maxLimitBytes = 64 * 1024 * 1024;
+/** Share of the disk, about a third of the reserve that new values must leave free. */
+const diskShare = 1 / 64;
+
+interface CheckpointResult {
+  busy: number;
+  /** Number of frames in the WAL. `checkpointed` is how many of them are in the database file. */
+  log: number;
+  checkpointed: number;
+}
+
+export function walSizeLimitForDisk(directory: string): number {
+  const { blocks, bsize } = statfsSync(directory);
+  return Math.floor(Math.min(maxLimitBytes, blocks * bsize * diskShare));
+}
+
+/** Sets the size to which SQLite truncates the WAL on a reset. By default, it would keep its largest size. */
+export function setWalSizeLimit(database: Database.Database): void {
+  const directory = path.dirname(database.name);
+  const limit = database.memory || !existsSync(directory) ? maxLimitBytes : walSizeLimitForDisk(directory);
+  database.pragma(`journal_size_limit = ${limit}`);
+}
+
+export function checkpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE') {
+  return (database.pragma(`wal_checkpoint(${mode})`) as CheckpointResult[])[0];
+}
+
+/**
+ * Runs a checkpoint, and returns whether it covered the entire WAL. If the disk is full or the file is locked,
+ * the frames stay in the WAL and are read from there.
+ */
+export function tryCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE'): boolean {
+  try {
+    const result = checkpoint(database, mode);
+    // If another connection is checkpointing, SQLite reports only `busy`.
+    return result?.busy === 0 && result.log === result.checkpointed;
+  } catch (error) {
+    if (isDiskFullError(error) || isLockError(error)) return false;
+    throw error;
+  }
+}
+
+/** Checkpoints the entire WAL. @throws FileLockedError if another process is reading the file. */
+export function checkpointAll(database: Database.Database): void {
+  if (checkpoint(database, 'TRUNCATE')?.busy !== 0)
+    throw new FileLockedError(`another process is reading ${database.name}`);
+}
+
+/** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
+export function truncateWal(database: Database.Database): boolean {
+  const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
+  database.pragma(`busy_timeout = ${readerWaitMs}`);
+  const isTruncated = tryCheckpoint(database, 'TRUNCATE');
+  database.pragma(`busy_timeout = ${timeoutMs}`);
+  return isTruncated;
+}
+
+/**
+ * Makes all committed transactions durable by checkpointing the WAL. If a reader such as the `sqlite3` shell
+ * or a full disk prevents that, it syncs the WAL instead.
+ */
+export function syncAll(database: Database.Database): void {
+  if (!truncateWal(database)) syncWal(database);
+}

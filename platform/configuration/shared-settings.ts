@@ -1,0 +1,99 @@
+/** Settings that several programs share, or that the launcher forwards to the controller and the workers. */
+import { stringSetting, enumSetting, listSetting, SettingError } from './setting.js';
+import { auditLevels } from '../access/audit-log.js';
+import { readModes } from '../../core/replication/primary/read-lease.js';
+
+/** The setting with which an administrator confirms data loss, using a token from the controller's status. */
+export const acceptDataLossSetting = stringSetting({
+  description: 'confirm the data loss that the controller status reports with this token',
+  default: '',
+  placeholder: 'TOKEN',
+  pattern: /^([0-9a-f]{4}-[0-9a-f]{4})?$/,
+  expected: 'the token from unconfirmedDataLoss in the controller status',
+});
+
+/** Settings for the access policy file and the audit log. The launcher forwards both to the workers. */
+export const accessSettings = {
+  accessPolicyFile: stringSetting({
+    description: 'YAML file with the access policy; without one, authentication is disabled',
+    default: '',
+    placeholder: 'FILE',
+  }),
+  auditLevel: enumSetting({
+    description: 'requests to record in the audit log when access control is enabled',
+    default: 'denied',
+    choices: auditLevels,
+  }),
+};
+
+/** The setting for the cluster key, which authenticates and encrypts all peer connections. */
+export const clusterKeySettings = {
+  clusterKeyFile: stringSetting({
+    description: 'file with the cluster key, which authenticates and encrypts peer connections (required)',
+    default: '',
+    placeholder: 'FILE',
+  }),
+};
+
+/** Returns an error message if no key file is configured. */
+export function validateClusterKeySettings({ clusterKeyFile }: { clusterKeyFile: string }): string[] {
+  if (clusterKeyFile !== '') return [];
+  return ['--cluster-key-file must be given (generate a key with: openssl rand -hex 32)'];
+}
+
+/**
+ * The setting for the deployment ID, which identifies a cluster's ring store and is supplied by the launcher
+ * or operator. It isolates a clone from the original cluster, so it must never be derived from cloned data.
+ */
+export const deploymentIdSetting = stringSetting({
+  description: 'ID of this deployment; connections from peers with another ID, such as a clone, are rejected',
+  default: '',
+  placeholder: 'ID',
+  pattern: /^[\w-]{0,64}$/,
+  expected: 'at most 64 letters, digits, _ and -',
+});
+
+/**
+ * The setting for the read mode: read leases or quorum confirmation. The launcher forwards it to the workers.
+ */
+export const readModeSetting = enumSetting({
+  description:
+    'lease: the primary serves reads under a read lease; quorum: it confirms each read with a quorum, which is safe even if hosts are paused',
+  default: 'lease',
+  choices: readModes,
+});
+
+/**
+ * The controller's setting for the backup from which a new cluster is restored. The launcher sets it; users
+ * run `kvorum restore` instead.
+ */
+export const restoreSetting = stringSetting({
+  description: 'backup from which to create a new cluster, as JSON; ignored if the cluster exists',
+  default: '',
+  placeholder: 'JSON',
+});
+
+const origin = /^(?:\*|[a-z][a-z\d+.-]*:\/\/[^\s/?#,@]{1,253})$/i;
+const hostName = /^(?:\*|[\w.-]{1,253}|\[[\da-fA-F:.]+\])$/;
+
+/** Settings for the allowed hosts and origins of the HTTP servers. See `platform/http/origin-guard.ts`. */
+export const originSettings = {
+  allowedHosts: listSetting({
+    description:
+      'comma-separated host names, in addition to localhost, that local clients may send in the Host header; * allows all',
+    placeholder: 'NAMES',
+    parseItem(text) {
+      if (hostName.test(text)) return text;
+      throw new SettingError(`must be host names without ports, not '${text}'`);
+    },
+  }),
+  allowedOrigins: listSetting({
+    description:
+      'comma-separated origins that may send cross-origin requests (CORS), such as https://app.example; * allows all',
+    placeholder: 'ORIGINS',
+    parseItem(text) {
+      if (origin.test(text)) return text;
+      throw new SettingError(`must be origins such as https://app.example, without a path, not '${text}'`);
+    },
+  }),
+};
