@@ -72,7 +72,7 @@ jobs:
           docker build --tag kvorum:ci .
           kind load docker-image kvorum:ci --name kvorum
       - name: Install the chart and run the scenarios
-        run: npm test -- --cluster --image kvorum:ci --keep install pasted helm-test access-guide rights pod-deleted
+        run: npm test -- --cluster --image kvorum:ci --keep install documented-commands helm-test access-guide access-control pod-deleted
       - name: Collect the cluster logs
         if: failure()
         run: kind export logs "$RUNNER_TEMP/kind-logs" --name kvorum

@@ -48,7 +48,11 @@ export function run(command: string, commandArguments: string[], options: RunOpt
       const text = Buffer.concat(output).toString('utf8');
       if (code === 0 && outputBytes <= outputBytesMax) resolve(text);
       else
-        fail(signal === null ? `exit ${code ?? '?'}: ${errors || text.slice(-2_000)}` : `ended by ${signal}`);
+        fail(
+          signal === null
+            ? `exit ${code ?? '?'}: ${errors || text.slice(-2_000)}`
+            : `terminated by ${signal}`,
+        );
     });
     // Ignores EPIPE: if the command exits without reading its input, the exit code reports the failure.
     child.stdin.on('error', () => undefined);
@@ -71,14 +75,14 @@ export type Fault =
   | 'API_START';
 
 export const faultDescriptions: Record<Fault, string> = {
-  NODE_KILL: 'ends every process of the node $NODE at once, as a loss of power does',
-  NODE_START: 'starts the node $NODE again',
-  NODE_CUT: 'cuts the node $NODE off the network, and leaves it running',
-  NODE_HEAL: 'connects the node $NODE again',
-  NODE_DELETE: 'removes the node $NODE for ever, with its disks',
-  NODE_EXEC: 'runs the shell command $COMMAND among the processes of the node $NODE',
+  NODE_KILL: 'kills all processes on node $NODE, like a power loss',
+  NODE_START: 'restarts node $NODE',
+  NODE_CUT: 'disconnects node $NODE from the network without stopping it',
+  NODE_HEAL: 'reconnects node $NODE',
+  NODE_DELETE: 'permanently removes node $NODE and its disks',
+  NODE_EXEC: 'runs the shell command $COMMAND on node $NODE',
   API_STOP: 'stops the API server',
-  API_START: 'starts the API server again',
+  API_START: 'restarts the API server',
 };
 
 /** Returns whether the environment defines a command for the fault. */
@@ -122,7 +126,8 @@ export async function waitFor<T>(
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${timeoutMs / 1_000} s (${last})`);
+    if (performance.now() > deadline)
+      throw new Error(`${what}: timed out after ${timeoutMs / 1_000} s (${last})`);
     await pause(intervalMs);
   }
 }

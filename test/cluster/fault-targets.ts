@@ -23,7 +23,7 @@ export async function victimNode(trial: Trial, withActiveOperator: boolean): Pro
   for (const node of candidates) if ((node === activeNode) === withActiveOperator) return node;
   if (withActiveOperator) await moveActiveOperator(kubernetes, active, spared);
   if (withActiveOperator) return victimNode(trial, true);
-  throw new Error('no node has workers, but neither the load nor the active operator');
+  throw new Error('every node with workers also runs the load generator or the active operator');
 }
 
 /** Deletes the active operator's pod until an operator that is not on the `spared` node holds the Lease. */

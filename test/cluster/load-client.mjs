@@ -43,7 +43,7 @@ let started = 0;
 let shed = 0;
 
 function start(newPlan) {
-  if (timer !== null) throw new Error('a load is running');
+  if (timer !== null) throw new Error('the load generator is already running');
   plan = newPlan;
   agent = new http.Agent({ keepAlive: true, maxSockets: inFlightMax, timeout: idleTimeoutMs });
   calls = [];
@@ -123,11 +123,11 @@ function attempt(kind, key, value, idempotencyKey, isLast) {
       },
     );
     outgoing.on('error', (error) => finish(sent ? 0 : -1, '', error.message));
-    outgoing.setTimeout(plan.timeoutMs, () => outgoing.destroy(new Error('no answer in time')));
+    outgoing.setTimeout(plan.timeoutMs, () => outgoing.destroy(new Error('request timed out')));
     outgoing.on('socket', (socket) => {
       if (!socket.connecting) return void (sent = true);
       const patience = setTimeout(
-        () => outgoing.destroy(new Error('no connection in time')),
+        () => outgoing.destroy(new Error('connection timed out')),
         connectTimeoutMs,
       );
       socket.once('connect', () => {
@@ -141,7 +141,7 @@ function attempt(kind, key, value, idempotencyKey, isLast) {
 }
 
 async function stop({ file, readAll }) {
-  if (timer === null) throw new Error('no load is running');
+  if (timer === null) throw new Error('the load generator is not running');
   clearInterval(timer);
   timer = null;
   const fired = counter;

@@ -58,7 +58,7 @@ export function isGood({ status, kind }: LoadCall): boolean {
 
 export function parseVersion(etag: string): Version {
   const parts = /^"(\d+)-(\d+)"$/.exec(etag);
-  if (parts === null) throw new Error(`an answer without a version: ETag ${etag}`);
+  if (parts === null) throw new Error(`response has no valid version: ETag ${etag}`);
   return { epoch: Number(parts[1]), seq: Number(parts[2]) };
 }
 

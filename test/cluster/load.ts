@@ -50,7 +50,7 @@ export class Load {
     const list = { apiVersion: 'v1', kind: 'List', items: [configMap, pod] };
     await kubernetes.kubectl(['apply', '--filename=-'], { input: JSON.stringify(list) });
     const load = new Load(kubernetes, podName, nodeName);
-    await waitFor(`the load's pod ${podName}`, 60_000, () => load.call('counts', {}));
+    await waitFor(`the load generator pod ${podName}`, 60_000, () => load.call('counts', {}));
     return load;
   }
 

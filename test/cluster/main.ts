@@ -24,7 +24,7 @@ const { values: options, positionals } = parseArgs({
     set: { type: 'string', multiple: true, default: [] },
     'kill-operator': { type: 'boolean', default: false },
     histories: { type: 'string', default: '' },
-    'careless-minutes': { type: 'string', default: '1' },
+    'misbehaving-minutes': { type: 'string', default: '1' },
     keys: { type: 'string', default: process.env.KVORUM_TEST_KEYS ?? '20000' },
     'log-every': { type: 'string', default: process.env.KVORUM_TEST_LOG_EVERY ?? '15' },
     'backup-target': { type: 'string', default: process.env.KVORUM_TEST_BACKUP_TARGET ?? '' },
@@ -39,26 +39,26 @@ process.exitCode = options.help ? help() : await main();
 function help(): number {
   say(`npm test -- --cluster [options] [scenario …]
 
-  --image NAME:TAG        image under test, there on every node (KVORUM_IMAGE; default kvorum:dev)
-  --next-image NAME:TAG   image that an upgrade goes to (KVORUM_NEXT_IMAGE; without it no upgrade is tried)
-  --earlier-image NAME:TAG, --earlier-chart FOLDER
+  --image NAME:TAG        image under test, available on every node (KVORUM_IMAGE, default kvorum:dev)
+  --next-image NAME:TAG   image to upgrade to (KVORUM_NEXT_IMAGE); upgrades are skipped without it
+  --earlier-image NAME:TAG, --earlier-chart DIRECTORY
                           image and chart of an earlier release (KVORUM_EARLIER_IMAGE, KVORUM_EARLIER_CHART)
-  --namespace NAME        is made for the run and removed after it (default kvorum-test)
-  --release NAME          default kv
-  --set KEY=VALUE         further values of the chart, as for helm
-  --kill-operator         kill operators at random moments during the scenarios where that is of interest
-  --histories FOLDER      keep every call of the clients there, one file a scenario
-  --careless-minutes N    for how long careless clients go on at least (default 1)
-  --keys N, --log-every SECONDS, --backup-target s3://BUCKET/PREFIX?endpoint=URL
-                          what everything-burns has before the fire (KVORUM_TEST_KEYS, default 20000), how
-                          often its log is archived (KVORUM_TEST_LOG_EVERY, default 15; the store's own is 60),
-                          and where to (KVORUM_TEST_BACKUP_TARGET, default a volume; the credentials of the bucket
-                          are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)
-  --keep                  leave the installation there at the end
+  --namespace NAME        namespace to create for the run and delete afterward (default kvorum-test)
+  --release NAME          Helm release name (default kv)
+  --set KEY=VALUE         additional chart value, as for helm
+  --kill-operator         kill operators at random times during the scenarios that support it
+  --histories DIRECTORY   save all client calls there, one file per scenario
+  --misbehaving-minutes N minimum duration of the misbehaving-clients scenario (default 1)
+  --keys N                keys to write before disaster-recovery (KVORUM_TEST_KEYS, default 20000)
+  --log-every SECONDS     log archive interval in disaster-recovery (KVORUM_TEST_LOG_EVERY, default 15)
+  --backup-target s3://BUCKET/PREFIX?endpoint=URL
+                          backup target in disaster-recovery (KVORUM_TEST_BACKUP_TARGET, default a PVC);
+                          credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  --keep                  do not uninstall at the end
 
 Scenarios: ${scenarios.map(({ name }) => name).join(', ')}
 
-Harm that no API offers is done by commands from the environment. What lacks its own is left out:`);
+These variables define commands that inject faults. A scenario is skipped if one that it needs is not set:`);
   for (const [fault, description] of Object.entries(faultDescriptions))
     say(`  KVORUM_${fault.padEnd(12)} ${description}`);
   return 0;
@@ -67,7 +67,9 @@ Harm that no API offers is done by commands from the environment. What lacks its
 async function main(): Promise<number> {
   const unknown = positionals.filter((name) => !scenarios.some((scenario) => scenario.name === name));
   if (unknown.length > 0) {
-    say(`no such scenario: ${unknown.join(', ')}; there are ${scenarios.map(({ name }) => name).join(', ')}`);
+    say(
+      `unknown scenario: ${unknown.join(', ')}; available: ${scenarios.map(({ name }) => name).join(', ')}`,
+    );
     return 2;
   }
   const kubernetes = new Kubernetes(options.namespace, options.release);
@@ -79,8 +81,8 @@ async function main(): Promise<number> {
     chart: 'charts/kvorum',
     values,
     histories: options.histories,
-    carelessMinutes: Number(options['careless-minutes']),
-    fire: {
+    misbehavingMinutes: Number(options['misbehaving-minutes']),
+    disaster: {
       keys: Number(options.keys),
       logEverySeconds: Number(options['log-every']),
       target: options['backup-target'],
@@ -110,7 +112,7 @@ function missingFor({ name, needs }: Scenario): string[] {
   const missing = needs.filter((fault: Fault) => !canInflict(fault)).map((fault) => `KVORUM_${fault}`);
   if (['upgrade', 'rollback', 'operators-killed'].includes(name) && options['next-image'] === '')
     missing.push('KVORUM_NEXT_IMAGE');
-  if (name === 'earlier-release' || name === 'older-operator') {
+  if (name === 'earlier-release' || name === 'crd-downgrade') {
     if (options['earlier-image'] === '') missing.push('KVORUM_EARLIER_IMAGE');
     if (options['earlier-chart'] === '') missing.push('KVORUM_EARLIER_CHART');
   }
@@ -124,5 +126,5 @@ async function removeNamespace(): Promise<void> {
     options.namespace,
     '--ignore-not-found',
     '--timeout=120s',
-  ]).catch((error: unknown) => say(`the namespace could not be removed: ${String(error)}`));
+  ]).catch((error: unknown) => say(`failed to delete the namespace: ${String(error)}`));
 }

@@ -31,7 +31,7 @@ export class OperatorKiller {
     await this.killing;
     const { processes, pods, takeoversMs } = this;
     const took = takeoversMs.map((ms) => Math.round(ms)).join(', ');
-    return `operators killed: ${processes} processes, ${pods} pods; another was active after (ms): ${took}`;
+    return `operators killed: ${processes} processes, ${pods} pods; takeover times (ms): ${took}`;
   }
 
   private async killOnAndOn(): Promise<void> {

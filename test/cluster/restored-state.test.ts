@@ -64,18 +64,20 @@ describe('restored state checker', () => {
 
   it('detects a missing write that is older than the allowed loss window', () => {
     const { problems } = judged({ lossMsMax: 30_000 });
-    expect(problems).toEqual([expect.stringContaining('lost, though old enough: b = b2 (1-4)')]);
+    expect(problems).toEqual([
+      expect.stringContaining('lost despite being older than the recovery point objective: b = b2 (1-4)'),
+    ]);
   });
 
   it('detects missing or changed keys that were written before the backup', () => {
     const found = whole.found.filter(({ key }) => key !== 'old');
-    expect(judged({ found }).problems).toEqual(['missing, though written before the backup: old']);
+    expect(judged({ found }).problems).toEqual(['missing although written before the backup: old']);
     expect(judged({ found: foundWith({ old: 'x' }) }).problems.join()).toContain('old = x, not kept');
   });
 
   it('detects a missing write that was acknowledged before a restored write started', () => {
     const { problems } = judged({ found: foundWith({ a: 'a1', b: 'b2' }) });
-    expect(problems).toEqual([expect.stringContaining('not of one instant: a = a2 (1-3) is gone, and b2')]);
+    expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2 (1-3) is gone, and b2')]);
   });
 
   it('detects a missing value that a client read before a restored write started', () => {
@@ -83,7 +85,7 @@ describe('restored state checker', () => {
     const rest = [before[3], before[4]];
     const history = [...calls, ...rest].filter((call) => call !== undefined);
     const { problems } = judged({ before: history, found: foundWith({ a: 'a1', b: 'b2' }) });
-    expect(problems).toEqual([expect.stringContaining('not of one instant: a = a2')]);
+    expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2')]);
   });
 
   it('allows a restored write without a response only if all writes acknowledged before it are restored', () => {
@@ -106,23 +108,21 @@ describe('restored state checker', () => {
 
   it('detects a key that is listed twice', () => {
     expect(judged({ found: [...whole.found, ...whole.found.slice(0, 1)] }).problems).toEqual([
-      'told twice: a',
+      'returned twice: a',
     ]);
   });
 
   it('detects reused or lower versions after the restore', () => {
     for (const seq of [4, 5]) {
       const { problems } = judged({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
-      expect(problems).toEqual([`a version that is not new: b has 1-${seq} after 1-5`]);
+      expect(problems).toEqual([`reused version: b has 1-${seq} after 1-5`]);
     }
     const found = whole.found.map((row) => ({ ...row, version: { epoch: 1, seq: 5 } }));
-    expect(judged({ found }).problems).toEqual([
-      'a version that is not new: a has 1-5 after 1-5, and 2 more',
-    ]);
+    expect(judged({ found }).problems).toEqual(['reused version: a has 1-5 after 1-5, and 2 more']);
   });
 
   it('fails when the history has too little data to check', () => {
     expect(judged({ after: [] }).problems).toEqual(['no version was seen after the restore']);
-    expect(judged({ lossMsMax: 200_000 }).problems).toEqual(['no write is old enough to be judged']);
+    expect(judged({ lossMsMax: 200_000 }).problems).toEqual(['no write is old enough to be checked']);
   });
 });

@@ -58,7 +58,7 @@ export function judgeRestored(restored: Restored): Judgement {
   const writes = sightings.filter(({ begunAt }) => begunAt < Infinity);
   const endedAt = writes.reduce((latest, { knownAt }) => Math.max(latest, knownAt), 0);
   if (!writes.some(({ knownAt }) => knownAt < endedAt - lossMsMax)) {
-    problems.add('no write is old enough to be judged', '');
+    problems.add('no write is old enough to be checked', '');
   }
   const latest = latestWrite(before, sightings, isThere, found);
   const gone = sightings.filter((sighting) => isThere(sighting) === false);
@@ -67,9 +67,15 @@ export function judgeRestored(restored: Restored): Judgement {
     const named = `${key} = ${value} (${versionText(version)})`;
     const ageMs = Math.round(endedAt - knownAt);
     if (ageMs > lossMsMax)
-      problems.add('lost, though old enough', `${named}, known ${ageMs} ms before the end`);
+      problems.add(
+        'lost despite being older than the recovery point objective',
+        `${named}, known ${ageMs} ms before the disaster`,
+      );
     if (knownAt < latest.begunAt) {
-      problems.add('not of one instant', `${named} is gone, and ${latest.value}, begun later, is there`);
+      problems.add(
+        'not a consistent cut',
+        `${named} is gone, and ${latest.value}, which started later, is present`,
+      );
     }
   }
   const seenAfter = after.flatMap(sightingOf);
@@ -86,7 +92,7 @@ export function judgeRestored(restored: Restored): Judgement {
 function foundValues({ found }: Restored, problems: Problems): Map<string, string> {
   const values = new Map<string, string>();
   for (const { key, value } of found) {
-    if (values.has(key)) problems.add('told twice', key);
+    if (values.has(key)) problems.add('returned twice', key);
     values.set(key, value);
   }
   return values;
@@ -105,8 +111,8 @@ function checkOrigin(
   }
   for (const [key, value] of settled) {
     const now = found.get(key);
-    if (now === undefined) problems.add('missing, though written before the backup', key);
-    else if (now !== value) problems.add('changed, though nobody wrote it', `${key} = ${now}, not ${value}`);
+    if (now === undefined) problems.add('missing although written before the backup', key);
+    else if (now !== value) problems.add('changed without a write', `${key} = ${now}, not ${value}`);
   }
 }
 
@@ -175,10 +181,7 @@ function checkVersionsGoOn(
   for (const { version } of before) if (compareVersions(version, highest) > 0) highest = version;
   for (const { key, version } of after) {
     if (compareVersions(version, highest) > 0) continue;
-    problems.add(
-      'a version that is not new',
-      `${key} has ${versionText(version)} after ${versionText(highest)}`,
-    );
+    problems.add('reused version', `${key} has ${versionText(version)} after ${versionText(highest)}`);
   }
 }
 

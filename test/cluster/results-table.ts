@@ -6,7 +6,7 @@ const headings = [
   'requests',
   'failed',
   'unavailable for (ms)',
-  'back at full replication after (s)',
+  'fully replicated after (s)',
   'promise',
   '',
 ];

@@ -67,9 +67,9 @@ export interface Installation {
   chart: string;
   values: string[];
   /** Minimum time for which the misbehaving clients run. */
-  carelessMinutes: number;
+  misbehavingMinutes: number;
   /** Settings of the disaster recovery scenario. `target` is a bucket URL, or '' for a PVC. */
-  fire: { keys: number; logEverySeconds: number; target: string };
+  disaster: { keys: number; logEverySeconds: number; target: string };
   /** Directory for the client histories, with one file per scenario. Empty to discard them. */
   histories: string;
 }
@@ -211,7 +211,7 @@ export class Trial {
   ): Promise<void> {
     await pause(warmUpMs);
     const before = await load.counts();
-    if (before.good === 0) throw new Error('the load had no good answer before anything was done');
+    if (before.good === 0) throw new Error('no request succeeded before the fault was injected');
     const disturbance = this.disturb?.();
     const action = await act(plan).finally(() => disturbance?.stop().then((told) => row.remarks.push(told)));
     const { harmedAt, furtherCalls = [], problems = [], remarks = [] } = action;
@@ -235,12 +235,12 @@ export class Trial {
     const failed = this.disturb === null ? measures.failed : measures.failedEarly;
     if (expectation.failsNothing === true && failed > 0) {
       const early = this.disturb === null ? '' : ' before their deadline';
-      row.problems.push(`${failed} requests failed${early}, none should have`);
+      row.problems.push(`${failed} requests failed${early}, expected 0`);
     }
     if (expectation.failsNothing === true && measures.unavailableMs > operatorLossMsMax) {
       row.problems.push(`a key was unavailable for more than ${operatorLossMsMax} ms`);
     }
-    if (measures.unavailableMs === Infinity) row.problems.push('a key never came back');
+    if (measures.unavailableMs === Infinity) row.problems.push('a key never became available again');
     const isSpoilt = expectation.failsNothing === true && measures.failed > 0;
     row.isPromiseKept = !isSpoilt && measures.unavailableMs <= (expectation.unavailableMsMax ?? Infinity);
   }

@@ -31,7 +31,7 @@ export class GivenUpDisks {
     if (left === undefined) return;
     left.stop('killed');
     left.staysDown = true;
-    this.world.scheduler.schedule(missedMs, 'disks given up', () => {
+    this.world.scheduler.schedule(missedMs, 'abandoned disks', () => {
       this.leave(others);
       left.staysDown = false;
       this.world.restartLater(left, 20);

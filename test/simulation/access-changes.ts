@@ -34,7 +34,7 @@ export class AccessChanges {
     this.world.coverage.count('access policy changed');
     for (const controller of this.world.controllers) {
       const document = this.newest;
-      this.world.scheduler.schedule(this.random.between(0, toldMsMax), 'access told', () => {
+      this.world.scheduler.schedule(this.random.between(0, toldMsMax), 'access policy published', () => {
         const { run } = controller;
         run?.process.enter(() => run.controller.accessChanged(document));
       });
@@ -67,7 +67,7 @@ export class AccessChanges {
       stored: found,
       save: (copy, done) => {
         busyUntil = Math.max(scheduler.now, busyUntil) + this.random.between(0.1, keptMsMax);
-        process.later(busyUntil - scheduler.now, 'access kept', () => {
+        process.later(busyUntil - scheduler.now, 'access policy persisted', () => {
           // A superseded process writes to a different disk.
           if (node.run === run) this.kept.set(node.id, copy);
           done(true);

@@ -102,7 +102,7 @@ export class BackupRestoration extends Restoration {
   private burn(awayMs: number): void {
     const { world } = this;
     world.coverage.count('total cluster loss and restore from a backup');
-    world.note('fault', 'everything burns');
+    world.note('fault', 'total cluster loss');
     for (const controller of world.controllers) controller.stop();
     for (const node of world.nodes) {
       node.endTwin();

@@ -247,7 +247,7 @@ export class SimulatedClient {
           return done(call);
         }
         const pause = this.random.between(10, 300);
-        this.world.scheduler.schedule(pause, 'client repeats', () =>
+        this.world.scheduler.schedule(pause, 'client retries', () =>
           this.write(wanted, tries + 1, done, run),
         );
       },
@@ -316,7 +316,7 @@ export class SimulatedClient {
       scheduler.schedule(1, 'client refused', () => settle({ type: 'refused' }));
       return;
     }
-    scheduler.schedule(profile.limits.requestDeadlineMs + 500, 'client gives up', () =>
+    scheduler.schedule(profile.limits.requestDeadlineMs + 500, 'client times out', () =>
       settle({ type: 'silent' }),
     );
     scheduler.schedule(network.delay(place, run.place), 'client call', () => {

@@ -71,7 +71,7 @@ export class Restoration {
     const keptAt = scheduler.now + random.between(0.1, 0.5) * chaosMs;
     const restoredAt = scheduler.now + random.between(0.6, 0.8) * chaosMs;
     const awayMs = random.between(500, 2_000);
-    scheduler.schedule(keptAt - scheduler.now, 'instant kept', () => this.keep(restoredAt));
+    scheduler.schedule(keptAt - scheduler.now, 'cluster state saved', () => this.keep(restoredAt));
     scheduler.schedule(restoredAt - scheduler.now, 'whole cluster rolled back', () => {
       if (this.instant === null) return;
       this.restore(this.instant, awayMs);
@@ -90,7 +90,7 @@ export class Restoration {
       const again = () => {
         if (scheduler.now < until) this.keep(until);
       };
-      return scheduler.schedule(tryAgainMs, 'instant kept', again);
+      return scheduler.schedule(tryAgainMs, 'cluster state saved', again);
     }
     this.instant = {
       at: scheduler.now,
@@ -106,7 +106,7 @@ export class Restoration {
     const { at, disks, document, truth, lostStores, olderStores } = instant;
     const { world } = this;
     world.coverage.count('whole cluster rolled back');
-    world.note('fault', `everything goes back to ${at.toFixed(3)}`);
+    world.note('fault', `cluster rolled back to ${at.toFixed(3)}`);
     for (const controller of world.controllers) controller.stop();
     for (const [index, node] of world.nodes.entries()) {
       node.endTwin();

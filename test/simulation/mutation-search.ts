@@ -21,37 +21,37 @@ const placeSeedsMax = 40;
 
 /** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
 const coveredElsewhere: Partial<Record<MutationName, string>> = {
-  'peer-matches-deployment': 'unit/protocol/run-id',
-  'addresses-match-deployment': 'integration/launcher/folders',
-  'format-guard-before-entry': 'storage/new-formats',
+  'peer-matches-deployment': 'unit/protocol/boot-id',
+  'addresses-match-deployment': 'integration/launcher/data-directories',
+  'format-guard-before-entry': 'integration/storage/new-formats',
   'format-gate-needs-all-workers': 'unit/control/format-gate',
   'placement-needs-format-support': 'unit/control/format-gate',
   // Under tolerated faults, a reported position is never overwritten.
-  'position-matches-epoch': 'unit/replication/change-reads',
-  'quarantine-retained': 'unit/control/plan-store-requests',
+  'position-matches-epoch': 'unit/replication/change-feed-reads',
+  'quarantine-retained': 'unit/control/plan-storage-cleanup',
   // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
-  'clock-lag-drops-leases': 'unit/replication/clock-comparison',
+  'clock-lag-drops-leases': 'unit/replication/clock-jump-detector',
   // The controller never sends a command that this rule forbids.
-  'delete-at-promise': 'storage/log-file',
+  'delete-at-promise': 'integration/storage/log-file',
   // Only one in thousands of seeds detects these.
   'divergence-two-sided': 'unit/replication/divergence',
-  'leader-has-known-commits': 'unit/control/choice',
+  'leader-has-known-commits': 'unit/control/leader-selection',
   // Redundant with the comparison of run lists, which detects a stale disk first.
-  'boot-count-not-reused': 'unit/control/choice',
+  'boot-count-not-reused': 'unit/control/leader-selection',
   // Under tolerated faults, other replicas always hold the data that these rules protect.
-  'store-matches-worker': 'storage/store-owner',
-  'discard-needs-quorum': 'unit/control/plan-store-requests',
-  'committed-never-truncated': 'unit/replication/whose-store',
-  'delete-needs-command': 'unit/replication/whose-store',
+  'store-matches-worker': 'integration/storage/local-store-identity',
+  'discard-needs-quorum': 'unit/control/plan-storage-cleanup',
+  'committed-never-truncated': 'unit/replication/data-retention',
+  'delete-needs-command': 'unit/replication/data-retention',
   // A primary is rarely deposed in the milliseconds that a consistent cut takes.
-  'cut-needs-lease': 'unit/replication/write-hold',
+  'cut-needs-lease': 'unit/replication/write-barrier',
   // The controller never sends a restore command to a worker that holds data.
-  'restore-needs-empty-store': 'unit/replication/restore-into-data',
+  'restore-needs-empty-store': 'unit/replication/restore-precondition',
   // The simulation does not write backups.
-  'history-committed-only': 'unit/replication/change-reads',
-  'backup-without-gaps': 'storage/backup-files',
-  'manifest-after-files': 'unit/backup/backup-run',
-  'directory-per-incarnation': 'unit/backup/names',
+  'history-committed-only': 'unit/replication/change-feed-reads',
+  'backup-without-gaps': 'integration/storage/backup-files',
+  'manifest-after-files': 'unit/backup/backup-machine',
+  'directory-per-incarnation': 'unit/backup/target-layout',
   'retention-counts-successful': 'unit/backup/retention',
   'retention-counts-past': 'unit/backup/retention',
   'latest-backup-retained': 'unit/backup/retention',

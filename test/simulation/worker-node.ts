@@ -70,7 +70,7 @@ export class WorkerNode {
     }
     if (opened.status === 'lostData') {
       this.world.coverage.count('store quarantined at startup');
-      this.world.note(this.id, `store put aside: ${opened.reason}`);
+      this.world.note(this.id, `store quarantined: ${opened.reason}`);
       this.world.putAside(this, opened.reason);
       opened = this.disk.engine.open(run);
     }

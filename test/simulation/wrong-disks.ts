@@ -96,7 +96,7 @@ export class DiskMixUps {
     this.world.coverage.count('disks swapped');
     this.exchange(one, other);
     this.swapped = [one, other];
-    this.world.scheduler.schedule(afterMs, 'disks put right', () => this.putRight());
+    this.world.scheduler.schedule(afterMs, 'disks swapped back', () => this.putRight());
   }
 
   putRight(): void {

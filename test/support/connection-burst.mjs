@@ -1,4 +1,4 @@
-// Opens many TLS connections at the same time: `node crowd.mjs HOST PORT COUNT CA`. Retries failed
+// Opens many TLS connections at the same time: `node connection-burst.mjs HOST PORT COUNT CA`. Retries failed
 // connections and exits once all are established. It runs as a separate process, so that it does not block
 // the test.
 import { readFileSync } from 'node:fs';

@@ -1,7 +1,7 @@
 // Simulates an attacker who can reach the peer ports and knows the cluster ID, the ring and the store IDs,
 // but not the cluster key.
 //
-//   node stranger.mjs CLUSTER_ID CLIENT_URL HOST:PORT…     (peer ports in the order of the workers' names)
+//   node peer-attacker.mjs CLUSTER_ID CLIENT_URL HOST:PORT…     (peer ports in the order of the workers' names)
 //
 // Run it in a directory that contains dist/. Without peer authentication, the attacks would erase the data,
 // quarantine local stores or block all writes. If KVORUM_CLUSTER_KEY_FILE is set, it uses only that key. The

@@ -23,7 +23,7 @@ interface Answer {
 }
 
 export function rights(trial: Trial): Promise<void> {
-  return recorded(trial, 'rights of a pod', `taken away within ${outWithinMs / 1_000} s`, async (row) => {
+  return recorded(trial, 'permissions of a pod', `revoked within ${outWithinMs / 1_000} s`, async (row) => {
     const { kubernetes, installation } = trial;
     const elsewhere = new Kubernetes(`${kubernetes.namespace}-visitor`, kubernetes.release);
     const { namespace } = elsewhere;
@@ -80,10 +80,10 @@ async function visit(row: Row, kubernetes: Kubernetes, elsewhere: Kubernetes): P
   await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--wait=false']);
   const { watching, ...refused } = await out;
   const tookMs = performance.now() - deletedAt;
-  if (watching !== 200) row.problems.push(`the watch began with ${watching}`);
-  expectAnswer('after its right was taken away', refused, 403, 'may not write');
+  if (watching !== 200) row.problems.push(`the watch started with ${watching}`);
+  expectAnswer('after its permission was revoked', refused, 403, 'may not write');
   row.isPromiseKept = tookMs <= outWithinMs + commandMs;
-  row.remarks.push(`out after ${Math.round(tookMs)} ms, with kubectl's own time`);
+  row.remarks.push(`revoked after ${Math.round(tookMs)} ms, including kubectl latency`);
 }
 
 function accessFor({ release }: Kubernetes, namespace: string): string {

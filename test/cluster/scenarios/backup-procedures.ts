@@ -95,7 +95,7 @@ class Procedures {
     await this.paste(this.block('restoreUpgrade'), this.bucket('restore'));
     await kubernetes.waitUntilSettled(stepMsMax);
     await this.paste(this.block('scheduleObject'));
-    await waitFor('the next time of the schedule', stepMsMax, async () => {
+    await waitFor('the next scheduled time', stepMsMax, async () => {
       const found = await kubernetes.get<{ status?: Record<string, string> }>(
         'kvorumbackupschedule',
         'nightly',

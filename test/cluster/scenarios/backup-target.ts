@@ -17,7 +17,7 @@ const credentials = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 /** Creates an empty backup target: a PVC that belongs to no Helm release, or a new prefix in the bucket. */
 export async function backupPlace({ kubernetes, installation }: Trial): Promise<BackupPlace> {
   const name = `backups-${Date.now().toString(36)}`;
-  const text = installation.fire.target;
+  const text = installation.disaster.target;
   // The namespace may not exist yet, because this can run before the installation.
   await apply(kubernetes, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: kubernetes.namespace } });
   if (text === '') {
@@ -28,7 +28,8 @@ export async function backupPlace({ kubernetes, installation }: Trial): Promise<
     return { target: { persistentVolumeClaim: { claimName: name } } };
   }
   const spec = parseTarget(text);
-  if (spec === null || !('s3' in spec)) throw new Error(`${text} is no bucket: s3://BUCKET/PREFIX`);
+  if (spec === null || !('s3' in spec))
+    throw new Error(`${text} is not a bucket URL: expected s3://BUCKET/PREFIX`);
   const within = describeTarget({ s3: { ...spec.s3, bucket: 'b' } }).slice('s3://b'.length);
   const place = { ...spec.s3, prefix: `${within}/${name}`.replace(/^\//, '') };
   const s3 = Object.fromEntries(Object.entries(place).filter(([, value]) => value !== ''));

@@ -54,7 +54,7 @@ export async function importRows(trial: Trial, rows: readonly object[]): Promise
 export async function readRows(trial: Trial, prefix: string): Promise<FoundRow[]> {
   const lines = (await inPod(trial, exportProgram, [prefix])).trimEnd().split('\n');
   const rows = lines.map((line) => JSON.parse(line) as ExportedRow);
-  if (rows.pop()?.end !== true) throw new Error('the export was cut short');
+  if (rows.pop()?.end !== true) throw new Error('the export was truncated');
   return rows.map(({ key, value, version }) => ({ key, value, version: parseVersion(`"${version}"`) }));
 }
 

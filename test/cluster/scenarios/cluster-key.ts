@@ -23,7 +23,7 @@ function restartsOf(pods: readonly PodView[]): string {
 
 /** Sends known attacks to the peer ports from an unprivileged pod in another namespace. */
 export function strangers(trial: Trial): Promise<void> {
-  return trial.underLoad('strangers of another namespace', { failsNothing: true }, async () => {
+  return trial.underLoad('unauthenticated peers in another namespace', { failsNothing: true }, async () => {
     const { kubernetes } = trial;
     const elsewhere = new Kubernetes(`${kubernetes.namespace}-stranger`, kubernetes.release);
     const before = await kubernetes.pods('worker');
@@ -31,9 +31,9 @@ export function strangers(trial: Trial): Promise<void> {
     try {
       const told = await visit(trial, elsewhere, before);
       const after = await kubernetes.pods('worker');
-      const problems = told.answered === 0 ? [] : [`strangers were answered ${told.answered} bytes`];
+      const problems = told.answered === 0 ? [] : [`unauthenticated peers received ${told.answered} bytes`];
       if (restartsOf(after) !== restartsOf(before)) problems.push('workers were restarted');
-      return { harmedAt, problems, remarks: [`${told.spoke} attacks, ${told.answered} bytes in answer`] };
+      return { harmedAt, problems, remarks: [`${told.spoke} attacks, ${told.answered} bytes received`] };
     } finally {
       await elsewhere.kubectl(['delete', 'namespace', elsewhere.namespace, '--wait=false']);
     }
@@ -96,7 +96,7 @@ export function keyChanged(trial: Trial): Promise<void> {
     const [pod] = await kubernetes.pods('worker');
     const name = pod?.metadata.name ?? '';
     await kubernetes.kubectl(['delete', 'pod', name, '--wait=false']);
-    await waitFor(`${name} to join by the new key`, 120_000, async () => {
+    await waitFor(`${name} to join with the new key`, 120_000, async () => {
       const found = (await kubernetes.pods('worker')).find(({ metadata }) => metadata.name === name);
       const isNew = found !== undefined && found.metadata.uid !== pod?.metadata.uid;
       return isNew && (await kubernetes.isFullyReplicated()) ? true : undefined;

@@ -48,8 +48,8 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
       Promise.all([importRows(place, () => isOver), deletePods().finally(() => (isOver = true))]),
     );
     row.remarks.push(`${written} writes, and imports of ${rows} rows, while each pod was deleted`);
-    if (lost > 0) row.problems.push(`${lost} of ${written} writes are not there`);
-    if (untold > 0) row.problems.push(`${untold} of ${written} writes were not told to a watch`);
+    if (lost > 0) row.problems.push(`${lost} of ${written} writes are missing`);
+    if (untold > 0) row.problems.push(`${untold} of ${written} writes were not delivered to a watch`);
   });
 }
 

@@ -30,30 +30,35 @@ export async function uninstall({ kubernetes }: Trial): Promise<void> {
 }
 
 export function olderOperator(trial: Trial): Promise<void> {
-  return recorded(trial, 'older operator elsewhere', 'authentication and backups unchanged', async (row) => {
-    const [own, other] = [separateTrial(trial, 'current'), separateTrial(trial, 'older')];
-    try {
-      // An operator left by a previous scenario would restore the CRD that must stay outdated.
-      await uninstall(trial);
-      trial.forgetLoad();
-      const upgrade = await installUpgraded(own);
-      const { image, chart } = trial.installation.earlier;
-      const tiny = settings('cluster.workers=1', 'cluster.replicationFactor=1', 'cluster.partitions=1');
-      await other.helmUpgrade(['--skip-crds', '--wait', ...settings(...small), ...tiny], image, chart);
-      await verify(row, own, 'installed');
-      await downgrade(other);
-      await verify(row, own, 'restarted');
-      await upgrade('rbac.clusterWide=false');
-      await downgradeWithoutPermission(row, own, other);
-      await upgrade();
-      await expectSpec(own);
-      await waitFor('Degraded=False', timeoutMs, async () =>
-        (await own.kubernetes.condition('Degraded'))?.status === 'False' ? true : undefined,
-      );
-    } finally {
-      await Promise.all([uninstall(own), uninstall(other)]);
-    }
-  });
+  return recorded(
+    trial,
+    'CRD downgrade by an older operator',
+    'authentication and backups unchanged',
+    async (row) => {
+      const [own, other] = [separateTrial(trial, 'current'), separateTrial(trial, 'older')];
+      try {
+        // An operator left by a previous scenario would restore the CRD that must stay outdated.
+        await uninstall(trial);
+        trial.forgetLoad();
+        const upgrade = await installUpgraded(own);
+        const { image, chart } = trial.installation.earlier;
+        const tiny = settings('cluster.workers=1', 'cluster.replicationFactor=1', 'cluster.partitions=1');
+        await other.helmUpgrade(['--skip-crds', '--wait', ...settings(...small), ...tiny], image, chart);
+        await verify(row, own, 'installed');
+        await downgrade(other);
+        await verify(row, own, 'restarted');
+        await upgrade('rbac.clusterWide=false');
+        await downgradeWithoutPermission(row, own, other);
+        await upgrade();
+        await expectSpec(own);
+        await waitFor('Degraded=False', timeoutMs, async () =>
+          (await own.kubernetes.condition('Degraded'))?.status === 'False' ? true : undefined,
+        );
+      } finally {
+        await Promise.all([uninstall(own), uninstall(other)]);
+      }
+    },
+  );
 }
 
 /**

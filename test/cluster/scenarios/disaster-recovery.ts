@@ -24,10 +24,10 @@ const afterwardsMs = 4_000;
 const loadKeys = 500;
 
 export function everythingBurns(trial: Trial): Promise<void> {
-  const { keys, logEverySeconds } = trial.installation.fire;
+  const { keys, logEverySeconds } = trial.installation.disaster;
   const lossMsMax = logEverySeconds * 1_000 + markMsMax;
   const promise = `≤ ${logEverySeconds} s lost`;
-  return recorded(trial, 'everything burns, restored', promise, async (row) => {
+  return recorded(trial, 'total cluster loss and restore', promise, async (row) => {
     const { kubernetes } = trial;
     const place = await backupPlace(trial);
     const backup = jsonValue('backup', { ...place, logArchive: { interval: `${logEverySeconds}s` } });
@@ -49,7 +49,7 @@ export function everythingBurns(trial: Trial): Promise<void> {
     const sinceThenS = () => Math.round((performance.now() - startedAt) / 100) / 10;
     const { target: source, credentials } = place;
     await trial.helmUpgrade([...backup, ...jsonValue('restore', { source, credentials })]);
-    await waitFor('the store to serve again', restoreMsMax, () => readRows(trial, `${prefix}kept/0`));
+    await waitFor('the cluster to serve again', restoreMsMax, () => readRows(trial, `${prefix}kept/0`));
     const servedAfterS = sinceThenS();
     const [found, replicatedAfterS] = await Promise.all([
       readRows(trial, prefix),
@@ -65,8 +65,8 @@ export function everythingBurns(trial: Trial): Promise<void> {
     row.requests = before.length + after.length;
     row.replicatedAfterS = replicatedAfterS;
     row.isPromiseKept = lostMs <= logEverySeconds * 1_000;
-    row.remarks.push(`served again ${servedAfterS} s after helm install began, ${found.length} keys`);
-    row.remarks.push(`the writes of the last ${lostMs / 1_000} s were lost, ${lostWrites} in number`);
+    row.remarks.push(`served again ${servedAfterS} s after helm install started, ${found.length} keys`);
+    row.remarks.push(`the writes of the last ${lostMs / 1_000} s were lost (${lostWrites} writes)`);
   });
 }
 

@@ -12,34 +12,38 @@ const spreadMsMax = 240_000;
 const certificateSpreadMs = 120_000;
 
 export function closing(trial: Trial): Promise<void> {
-  return trial.underLoad('closed and opened again', { failsNothing: true, retries: 1 }, async () => {
-    const { kubernetes } = trial;
-    const { namespace, release } = kubernetes;
-    const load = await trial.loadOnSomeNode();
-    const harmedAt = performance.now();
-    const reach = async (auth: string, tls: string, reason: string) => {
-      await trial.helmUpgrade([
-        ...['--set', `cluster.clients.auth=${auth}`],
-        ...['--set', `cluster.clients.tls=${tls}`],
-      ]);
-      await waitFor(`auth ${auth}, tls ${tls}`, spreadMsMax, async () => {
-        const found = await kubernetes.condition('Secured');
-        const isOver = found?.reason === reason && (await kubernetes.isFullyReplicated());
-        return isOver ? true : undefined;
+  return trial.underLoad(
+    'auth and TLS enabled, then disabled',
+    { failsNothing: true, retries: 1 },
+    async () => {
+      const { kubernetes } = trial;
+      const { namespace, release } = kubernetes;
+      const load = await trial.loadOnSomeNode();
+      const harmedAt = performance.now();
+      const reach = async (auth: string, tls: string, reason: string) => {
+        await trial.helmUpgrade([
+          ...['--set', `cluster.clients.auth=${auth}`],
+          ...['--set', `cluster.clients.tls=${tls}`],
+        ]);
+        await waitFor(`auth ${auth}, tls ${tls}`, spreadMsMax, async () => {
+          const found = await kubernetes.condition('Secured');
+          const isOver = found?.reason === reason && (await kubernetes.isFullyReplicated());
+          return isOver ? true : undefined;
+        });
+      };
+      await reach('permissive', 'optional', 'ClientAuthNotEnforced');
+      await waitFor('a client using TLS', spreadMsMax, async () => {
+        await load.speak(`${release}.${namespace}`);
+        return true;
       });
-    };
-    await reach('permissive', 'optional', 'ClientAuthNotEnforced');
-    await waitFor('a client by TLS', spreadMsMax, async () => {
-      await load.speak(`${release}.${namespace}`);
-      return true;
-    });
-    await reach('enforce', 'required', 'AuthAndTLSEnforced');
-    await kubernetes.kubectl(['delete', 'secret', `${release}-tls`]);
-    await pause(certificateSpreadMs);
-    await changeClusterKey(kubernetes);
-    await reach('permissive', 'optional', 'ClientAuthNotEnforced');
-    await load.speak();
-    await reach('disabled', 'none', 'ClientAuthNotEnforced');
-    return { harmedAt };
-  });
+      await reach('enforce', 'required', 'AuthAndTLSEnforced');
+      await kubernetes.kubectl(['delete', 'secret', `${release}-tls`]);
+      await pause(certificateSpreadMs);
+      await changeClusterKey(kubernetes);
+      await reach('permissive', 'optional', 'ClientAuthNotEnforced');
+      await load.speak();
+      await reach('disabled', 'none', 'ClientAuthNotEnforced');
+      return { harmedAt };
+    },
+  );
 }

@@ -42,7 +42,7 @@ export function install(trial: Trial): Promise<void> {
     await trial.kubernetes.waitUntilReplicated(installTimeoutMs);
     const tookMs = performance.now() - startedAt;
     const available = await trial.kubernetes.condition('Available');
-    if (available?.status !== 'True') row.problems.push('fully replicated, yet not Available');
+    if (available?.status !== 'True') row.problems.push('fully replicated but not Available');
     await checkSpread(trial, row);
     row.replicatedAfterS = Math.round(tookMs / 100) / 10;
     row.isPromiseKept = tookMs <= installPromiseMs;
@@ -107,7 +107,7 @@ export function reinstall(trial: Trial): Promise<void> {
     const uninstalledAt = performance.now();
     await cleared(kubernetes);
     row.remarks.push(
-      `all gone ${Math.round((performance.now() - uninstalledAt) / 1_000)} s after helm returned`,
+      `all objects deleted ${Math.round((performance.now() - uninstalledAt) / 1_000)} s after helm returned`,
     );
     const claims = await kubernetes.kubectl(['get', 'pvc', '--output=name']);
     if (claims.trim() === '') row.problems.push('the volumes are gone');
@@ -117,7 +117,7 @@ export function reinstall(trial: Trial): Promise<void> {
     await kubernetes.waitUntilReplicated(installTimeoutMs);
     row.replicatedAfterS = Math.round((performance.now() - startedAt) / 100) / 10;
     const found = await throughService(trial, 'GET', 200);
-    if (stored !== found) row.problems.push(`of what was stored (${stored}) this was found: ${found}`);
+    if (stored !== found) row.problems.push(`stored ${stored}, but found ${found}`);
   });
 }
 
@@ -125,7 +125,7 @@ export function reinstall(trial: Trial): Promise<void> {
 export async function cleared(kubernetes: Kubernetes): Promise<void> {
   const kinds =
     'all,configmaps,leases,poddisruptionbudgets,serviceaccounts,roles,rolebindings,kvorumclusters';
-  await waitFor('nothing but volumes', clearingTimeoutMs, async () => {
+  await waitFor('only volumes to remain', clearingTimeoutMs, async () => {
     const selector = `--selector=app.kubernetes.io/instance=${kubernetes.release}`;
     const left = await kubernetes.kubectl(['get', kinds, selector, '--output=name']);
     if (left.trim() === '') return true;

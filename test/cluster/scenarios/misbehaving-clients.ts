@@ -16,7 +16,7 @@ const operatorPort = 8_080;
 
 export function careless(trial: Trial): Promise<void> {
   const expectation = { failsNothing: true, mayBeRefused: true, retries: 1 };
-  return trial.underLoad('careless clients, workers replaced', expectation, async () => {
+  return trial.underLoad('misbehaving clients, workers replaced', expectation, async () => {
     const { kubernetes, installation } = trial;
     const { host, port } = await trial.serviceTarget();
     await startPod(kubernetes, installation.image);
@@ -35,11 +35,11 @@ async function replaceWorkers(trial: Trial): Promise<Action> {
   const failedOverBefore = await failedOver(kubernetes);
   const harmedAt = performance.now();
   let rounds = 0;
-  while (rounds === 0 || performance.now() - harmedAt < installation.carelessMinutes * 60_000) {
+  while (rounds === 0 || performance.now() - harmedAt < installation.misbehavingMinutes * 60_000) {
     rounds += 1;
     const before = await kubernetes.pods('worker');
     await trial.helmUpgrade(['--set-string', `cluster.pod.annotations.round=${Date.now()}`]);
-    await waitFor('other workers, all ready', rolloutMsMax, async () => {
+    await waitFor('all workers to be replaced and ready', rolloutMsMax, async () => {
       const pods = await kubernetes.pods('worker');
       return pods.every((pod) => isReady(pod) && isNew(pod, before)) ? true : undefined;
     });

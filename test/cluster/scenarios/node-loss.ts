@@ -34,7 +34,7 @@ export async function losePower(trial: Trial, withOperator = false) {
  */
 export function cutOff(trial: Trial): Promise<void> {
   return trial.underLoad(
-    'node cut off, old primary alive',
+    'node partitioned, old primary alive',
     { unavailableMsMax: nodeLossMsMax },
     async (plan) => {
       const { kubernetes } = trial;
@@ -51,7 +51,7 @@ export function cutOff(trial: Trial): Promise<void> {
       await pause(downMs);
       await inflict('NODE_HEAL', node);
       await waitForNode(kubernetes, node);
-      const furtherCalls = await waitFor('the history of the client inside', 90_000, () =>
+      const furtherCalls = await waitFor('the history of the partitioned client', 90_000, () =>
         inside.stop(false),
       );
       await kubernetes.kubectl(['delete', 'pod', 'load-inside', '--grace-period=1', '--wait=false']);
@@ -66,26 +66,29 @@ async function workersOn({ kubernetes }: Trial, node: string): Promise<number> {
 
 function told(calls: LoadCall[], node: string) {
   const good = calls.filter(isGood).length;
-  const problems = good === 0 ? ['the client inside had no good answer even before the cut'] : [];
+  const problems =
+    good === 0 ? ['the partitioned client had no successful request before the partition'] : [];
   return { problems, remarks: [`${node}; inside: ${calls.length} calls, ${good} good`] };
 }
 
 export async function goneForGood(trial: Trial): Promise<void> {
-  await trial.underLoad('node gone for good', { unavailableMsMax: nodeLossMsMax }, async () => {
+  await trial.underLoad('permanent node loss', { unavailableMsMax: nodeLossMsMax }, async () => {
     const node = await victimNode(trial, false);
     const harmedAt = performance.now();
     await inflict('NODE_KILL', node);
     await inflict('NODE_DELETE', node);
     const remarks = [node];
     // Waits on the partition counts, because workers remain missing for as long as the node's disks do.
-    await waitFor('full replication on the nodes that are left', 300_000, async () => {
+    await waitFor('full replication on the remaining nodes', 300_000, async () => {
       const { status } = await trial.kubernetes.cluster();
       const { total, fullyReplicated } = status?.partitions ?? {};
       return total !== undefined && total === fullyReplicated && performance.now() - harmedAt > 15_000
         ? true
         : undefined;
     });
-    remarks.push(`all partitions whole after ${Math.round((performance.now() - harmedAt) / 1_000)} s`);
+    remarks.push(
+      `all partitions fully replicated after ${Math.round((performance.now() - harmedAt) / 1_000)} s`,
+    );
     await inflict('NODE_START', node);
     await waitForNode(trial.kubernetes, node);
     return { harmedAt, remarks };

@@ -88,7 +88,7 @@ async function rollOut(
     await unready.stop();
   }
   const worst = await unready.stop();
-  const problems = worst > 1 ? [`${worst} workers were not ready at once`] : [];
+  const problems = worst > 1 ? [`${worst} workers were not ready at the same time`] : [];
   const tookS = Math.round((performance.now() - harmedAt) / 1_000);
   return { harmedAt, problems, remarks: [`${tookS} s, at most ${worst} not ready`] };
 }
@@ -112,7 +112,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
     { image, chart, to: 'second upgrade' },
   ];
   await trial.underLoad(
-    'earlier release, this, back, forward',
+    'earlier release: upgrade, rollback, upgrade',
     { failsNothing: true, retries: 1 },
     async () => {
       const harmedAt = performance.now();
@@ -135,12 +135,12 @@ export async function earlierRelease(trial: Trial): Promise<void> {
 
 /** Upgrades to a nonexistent image with Helm, as a user would, so that the operators are affected too. */
 export function brokenUpgrade(trial: Trial): Promise<void> {
-  return trial.underLoad('broken image, then a good one', { failsNothing: true, retries: 1 }, async () => {
+  return trial.underLoad('broken image, then a working one', { failsNothing: true, retries: 1 }, async () => {
     const { kubernetes, installation } = trial;
     const harmedAt = performance.now();
     const repository = installation.image.slice(0, installation.image.lastIndexOf(':'));
     await trial.helmUpgrade([], `${repository}:does-not-exist`);
-    const message = await waitFor('a status that says so', 180_000, async () => {
+    const message = await waitFor('the status to report the failure', 180_000, async () => {
       const found = await kubernetes.condition('Degraded');
       return found?.status === 'True' && found.reason === 'UpgradeStalled' ? found.message : undefined;
     });
@@ -159,15 +159,15 @@ export function brokenUpgrade(trial: Trial): Promise<void> {
  * Increases the volume size. Either all PVCs request the new size, or the status explains why they cannot.
  */
 export function grow(trial: Trial): Promise<void> {
-  return trial.underLoad('larger volumes', { failsNothing: true, retries: 0 }, async () => {
+  return trial.underLoad('volume expansion', { failsNothing: true, retries: 0 }, async () => {
     const { kubernetes } = trial;
     const size = '11Gi';
     const harmedAt = performance.now();
     await trial.helmUpgrade(['--set', `cluster.storage.size=${size}`]);
-    const remark = await waitFor('larger volumes, or why not', 60_000, async () => {
+    const remark = await waitFor('volume expansion, or the reason for its failure', 60_000, async () => {
       const { items } = await kubernetes.get<ClaimList>('pvc');
       const asked = items.filter(({ spec }) => spec.resources.requests.storage === size).length;
-      if (asked > 0 && asked === items.length) return `${asked} claims ask for ${size}`;
+      if (asked > 0 && asked === items.length) return `${asked} PVCs request ${size}`;
       const { status, message } = (await kubernetes.condition('Degraded')) ?? {};
       return status === 'True' && message?.includes(`cannot be expanded to ${size}`) === true
         ? message

@@ -10,7 +10,7 @@ interface Claims {
 const processLossMsMax = 2_000;
 
 export function podDeleted(trial: Trial): Promise<void> {
-  return trial.underLoad('pod deleted by force', { unavailableMsMax: processLossMsMax }, async () => {
+  return trial.underLoad('pod force-deleted', { unavailableMsMax: processLossMsMax }, async () => {
     const { metadata } = await someWorker(trial.kubernetes);
     const harmedAt = performance.now();
     await trial.kubernetes.deletePod(metadata.name);
@@ -35,7 +35,7 @@ export function volumeDeleted(trial: Trial): Promise<void> {
     const before = (await kubernetes.get<Claims>('pvc')).items.find((claim) =>
       claim.metadata.name.endsWith(metadata.name),
     );
-    if (before === undefined) throw new Error(`${metadata.name} has no claim`);
+    if (before === undefined) throw new Error(`${metadata.name} has no PVC`);
     const { name, uid } = before.metadata;
     await kubernetes.kubectl(['delete', 'pvc', name, '--wait=false']);
     const harmedAt = performance.now();

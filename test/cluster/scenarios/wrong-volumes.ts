@@ -17,7 +17,7 @@ interface Claim {
  * mismatch.
  */
 export function volumesSwapped(trial: Trial): Promise<void> {
-  return trial.underLoad("two workers' volumes swapped, then put right", {}, async () => {
+  return trial.underLoad("two workers' volumes swapped, then swapped back", {}, async () => {
     const { kubernetes } = trial;
     const { workers } = (await kubernetes.cluster()).spec;
     const names = [workers - 2, workers - 1].map((ordinal) => `${kubernetes.release}-worker-${ordinal}`);
@@ -29,7 +29,9 @@ export function volumesSwapped(trial: Trial): Promise<void> {
     for (const [index, name] of names.entries()) {
       const owner = names[1 - index] ?? '';
       remarks.push(
-        await waitFor(`${name} says whose folder it got`, 120_000, () => complaint(kubernetes, name, owner)),
+        await waitFor(`${name} to report the owner of its data directory`, 120_000, () =>
+          complaint(kubernetes, name, owner),
+        ),
       );
     }
     await exchangeClaims(kubernetes, names, workers);
@@ -101,7 +103,7 @@ const writtenSinceMs = 10_000;
 
 /** Rolls back one worker's files by ten seconds of writes, while all other workers keep running. */
 export function volumeFromBefore(trial: Trial): Promise<void> {
-  return trial.underLoad('a volume restored from an older copy', {}, async () => {
+  return trial.underLoad('a volume rolled back to a stale state', {}, async () => {
     const pod = await someWorker(trial.kubernetes);
     const data = '/proc/$pid/root/data';
     const copy = `mkdir -p ${data}/before && cp -a ${data}/${files} ${data}/before/`;

@@ -155,7 +155,7 @@ describe('permission revocation', () => {
   const watching = async () => {
     await until(() => api.store.watches.length > 0);
     const [watch] = api.store.watches;
-    if (watch === undefined) throw new Error('nobody watches');
+    if (watch === undefined) throw new Error('no watch is registered');
     return watch;
   };
 

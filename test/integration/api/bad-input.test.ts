@@ -35,7 +35,7 @@ describe('keys', () => {
     ['too long', 'k'.repeat(1_025)],
     ['far too long', 'k'.repeat(5_000)],
     ['badly percent-encoded', 'a%zz'],
-    ['cut off in a percent-encoding', 'a%2'],
+    ['truncated inside a percent-encoding', 'a%2'],
     ['not UTF-8', '%ff%fe'],
     ['overlong UTF-8', '%c0%af'],
     ['with a zero byte', 'a%00b'],

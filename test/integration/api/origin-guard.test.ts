@@ -55,11 +55,11 @@ describe('a browser request', () => {
   });
 
   const answered: [string, Record<string, string>][] = [
-    ['from a page of this server', { 'Sec-Fetch-Site': 'same-origin', 'Sec-Fetch-Mode': 'cors' }],
+    ['from the same origin', { 'Sec-Fetch-Site': 'same-origin', 'Sec-Fetch-Mode': 'cors' }],
     ['that follows a link', { 'Sec-Fetch-Site': 'cross-site', 'Sec-Fetch-Mode': 'navigate' }],
     ['by an address', { Host: '127.0.0.1:1' }],
     ['by an IPv6 address', { Host: '[::1]:7401' }],
-    ['by a name that is allowed', { Host: 'Store.Test:80' }],
+    ['by an allowed host name', { Host: 'Store.Test:80' }],
   ];
   it.each(answered)('%s is served', async (_how, headers) => {
     const { status, headers: fields } = await ask('GET', key, { Host: here(), ...headers });

@@ -92,7 +92,7 @@ describe('a queue', () => {
     const name = { 'Idempotency-Key': 'theirs' };
     await claim('prefix={jobs}/', name);
     const first = api.store.writes.at(-1);
-    if (first === undefined) throw new Error('nothing was asked for');
+    if (first === undefined) throw new Error('no request was received');
     const store = jest.spyOn(api.store, 'write');
     // Replays the first request, which is the effect of a forged checksum.
     store.mockImplementationOnce((_forged, done) => api.store.write(first, done));

@@ -74,7 +74,7 @@ describe('clients', () => {
     api.store.rows.clear();
     const put = ask(api, '/v1/kv/a', { method: 'PUT' }, 'by TLS').then(({ status }) => status);
     expect(await put.catch(() => 0)).toBe(hasTls ? 201 : 0);
-    if (!hasTls) await api.put('a', 'in plain');
+    if (!hasTls) await api.put('a', 'plaintext');
     expect(await plainStatus(api)).toBe(plain);
     for (const path of ['/livez', '/v1/status', '/v1/kv/a'])
       if (hasTls) expect([path, (await ask(api, path)).status]).toEqual([path, 200]);

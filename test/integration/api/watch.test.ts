@@ -23,7 +23,7 @@ type Watching = MemoryStore['watches'][number];
 async function begun(count = 1): Promise<Watching> {
   while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
   const watching = api.store.watches[count - 1];
-  if (watching === undefined) throw new Error('nobody watches');
+  if (watching === undefined) throw new Error('no watch is registered');
   return watching;
 }
 

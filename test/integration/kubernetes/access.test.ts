@@ -48,7 +48,7 @@ function enforced(cluster: ModelCluster): CompiledPolicy & { version: number } {
   const held = cluster.pods().map(({ metadata }) => cluster.heldAccess.get(metadata.name));
   expect(new Set(held.map((copy) => copy?.hash)).size).toBe(1);
   const [copy] = held;
-  if (copy === undefined) throw new Error('no worker has been told who may do what');
+  if (copy === undefined) throw new Error('no worker has received an access policy');
   return { ...parsePolicy(Buffer.from(copy.body).toString()).rules, version: copy.version };
 }
 

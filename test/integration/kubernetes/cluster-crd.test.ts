@@ -69,7 +69,7 @@ const refusals: { what: string; spec: object; says: RegExp }[] = [
   { what: 'another number of partitions', spec: { partitions: 128 }, says: /partitions cannot be changed/ },
   { what: 'partitions that are no power of two', spec: { partitions: 100 }, says: /must be a power of two/ },
   {
-    what: 'a single copy where there were three',
+    what: 'a replication factor reduced from three to one',
     spec: { replicationFactor: 1 },
     says: /cannot be lowered below 3/,
   },
@@ -79,7 +79,7 @@ const refusals: { what: string; spec: object; says: RegExp }[] = [
     says: /storage.className cannot be changed/,
   },
   {
-    what: 'a hasty heartbeat',
+    what: 'a heartbeat interval that is too short',
     spec: { heartbeat: { timeoutMs: 600 } },
     says: /at least twice heartbeat.intervalMs/,
   },

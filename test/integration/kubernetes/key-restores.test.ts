@@ -93,7 +93,7 @@ class Operator {
 
 function lastWork(): { worker: string; order: KeyRestoreTask } {
   const last = sent.findLast(({ order }) => order.type === 'work');
-  if (last?.order.type !== 'work') throw new Error('nobody was asked');
+  if (last?.order.type !== 'work') throw new Error('no worker received a command');
   return { worker: last.worker, order: last.order };
 }
 

@@ -42,7 +42,9 @@ export class SafetyChecker {
       if (record.epoch === 0 || !level.some(({ id }) => id === pod)) return;
       const left = level.filter(({ id }) => id !== pod && !this.isEnding(id));
       if (left.length < 2)
-        this.tell(`${pod} is ended, which leaves ${left.length} level voters to partition ${partition}`);
+        this.tell(
+          `${pod} was terminated, which leaves ${left.length} in-sync voters in partition ${partition}`,
+        );
     });
   }
 
@@ -91,7 +93,7 @@ export class SafetyChecker {
         );
       });
       if (level.length < commitQuorum(record.voters.length))
-        this.tell(`partition ${partition}: no majority is level`);
+        this.tell(`partition ${partition}: no majority is in sync`);
     });
   }
 

@@ -48,7 +48,7 @@ export const scenarios: Scenario[] = [
     missing: 1,
   },
   {
-    name: 'node gone for good',
+    name: 'permanent node loss',
     spec: { workers: 3 },
     begin: (cluster) => {
       const node = cluster.pods().find(({ metadata }) => metadata.name === 'kv-worker-1')?.spec?.nodeName;

@@ -221,13 +221,15 @@ describe('the event stream', () => {
     const [first] = await viewer.until((messages) => messages.length > 0);
     viewer.close();
     await until('its end', () => viewers.count === 1);
-    log.add('Normal', 'R', 'while it was away');
+    log.add('Normal', 'R', 'while disconnected');
     await until('the feed', () => feed.latestId !== first?.id);
     const back = await view('', { 'Last-Event-ID': first?.id ?? '' });
     const asked = await view(`?after=${first?.id ?? ''}`);
     for (const again of [back, asked]) {
       // A delta that only advances the time may arrive first.
-      const changes = await again.until((messages) => JSON.stringify(messages).includes('while it was away'));
+      const changes = await again.until((messages) =>
+        JSON.stringify(messages).includes('while disconnected'),
+      );
       expect(changes.every(({ event }) => event === 'change')).toBe(true);
     }
     back.close();

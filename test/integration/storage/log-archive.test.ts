@@ -121,7 +121,7 @@ it('limits buffering while the target is unavailable, and resumes when it recove
   const target = {
     description: 'a target',
     put(name: string, content: Uint8Array) {
-      if (isAway) return Promise.reject(new TargetError('refused', 'no room'));
+      if (isAway) return Promise.reject(new TargetError('refused', 'disk full'));
       stored.set(name, content);
       return Promise.resolve();
     },

@@ -29,7 +29,7 @@ function found(blocks: readonly Uint8Array[]): Found[] {
   const head = readBlockHeader(first);
   return readBlockItems(first, head).map((item) => {
     const bytes = readEntryBytes(head, item, (piece) => blocks[piece] ?? null);
-    if (bytes === null) throw new Error(`a piece beyond the last was asked for, of entry ${item.seq}`);
+    if (bytes === null) throw new Error(`requested a piece beyond the end of entry ${item.seq}`);
     const { partition, epoch, seq } = item;
     return { partition, epoch, seq, bytes: Buffer.from(bytes).toString('base64') };
   });

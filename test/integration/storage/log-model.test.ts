@@ -159,7 +159,7 @@ describe('LogFile against a model', () => {
   it("matches the model's results and contents after each transaction and after reopening", () => {
     const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 6 }),
-      then: fc.constantFrom('go on', 'go on', 'reopen', 'reopen', 'no room'),
+      then: fc.constantFrom('continue', 'continue', 'reopen', 'reopen', 'disk full'),
     });
     let refused = 0;
     let taken = 0;
@@ -178,7 +178,7 @@ describe('LogFile against a model', () => {
             commands.push(command);
             expected.push(model.run(command) ? 'done' : 'refused');
           }
-          if (then === 'no room') withoutRoom(log, commands);
+          if (then === 'disk full') withoutRoom(log, commands);
           const results = log.commit(commands).map(({ status }) => status);
           expect(results).toEqual(expected);
           refused += expected.filter((status) => status === 'refused').length;

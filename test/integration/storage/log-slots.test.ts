@@ -151,7 +151,7 @@ describe('log slots', () => {
 
   it.each([
     ['a large entry', append(2, 5, [sized(26, 100_000)])],
-    ['what is no entry', { type: 'ring', version: 1, bytes: new Uint8Array(100_000) }],
+    ['an invalid entry', { type: 'ring', version: 1, bytes: new Uint8Array(100_000) }],
   ] as [string, LogCommand][])(
     'leaves the slots unchanged when there is no space for %s',
     (_what, tooMuch) => {

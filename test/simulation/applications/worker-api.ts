@@ -26,7 +26,7 @@ export class WorkerApi {
     );
     process.runInContext = (callback) => runtime.run(callback);
     const notSimulated = () => {
-      throw new Error('the status views are not simulated');
+      throw new Error('the status endpoints are not simulated');
     };
     this.api = createApi({
       workerId: name,

@@ -7,13 +7,13 @@
  *   get W KEY [eventual|atleast VERSION]
  *   delete W KEY                               prefix a request with `&` to run it in the background
  *   crash W..    power W..    start W..    pause W MS    suspend W MS    leave W
- *   twin W    wipe W    full W    room W    damage W
+ *   twin W    wipe W    full W    free W    corrupt W
  *   partition 1|2,3,c    one-way 1>2    isolate W    heal
  *   drain W    remove W    stay W    controller stop|start    store down|up
  *   run MS    status    rows W
- *   whole                                      wait until the cluster is fully replicated
+ *   recovered                                  wait until the cluster is fully replicated
  *   accept                                     confirm the reported data loss
- *   kept                                       count the local stores retained for manual review
+ *   retained                                   count the local stores retained for manual review
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { defaultLimits } from '../../../core/limits.js';
@@ -146,10 +146,10 @@ export class ScenarioCluster {
 
   private awaitWhole(): string[] {
     for (let waited = 0; waited < wholeBoundMs; waited += 100) {
-      if (differenceFromWhole(this.cluster) === undefined) return ['whole'];
+      if (differenceFromWhole(this.cluster) === undefined) return ['recovered'];
       this.pass(100);
     }
-    return [`not whole: ${differenceFromWhole(this.cluster) ?? ''}`];
+    return [`not recovered: ${differenceFromWhole(this.cluster) ?? ''}`];
   }
 
   private node(word: string | undefined): WorkerNode {
@@ -168,7 +168,7 @@ export class ScenarioCluster {
     if (run === null) return ['connection refused'];
     if (kind === 'get') this.read(run, key, rest, done);
     else this.write(run, kind, key, rest, done);
-    if (background !== null) return ['begun'];
+    if (background !== null) return ['started'];
     while (answers.length === 0) this.pass(1);
     return answers;
   }
@@ -214,7 +214,7 @@ export class ScenarioCluster {
       case 'run':
         this.pass(Number(words[0]));
         return ['ok'];
-      case 'whole':
+      case 'recovered':
         return this.awaitWhole();
       case 'status':
         return this.status();
@@ -222,8 +222,8 @@ export class ScenarioCluster {
         return this.rows(this.node(words[0]));
       case 'accept':
         return this.accept();
-      case 'kept':
-        return [`${world.keptStores.size} stores are kept`];
+      case 'retained':
+        return [`${world.keptStores.size} stores are retained`];
       case 'controller':
         if (words[0] === 'stop') controller.stop();
         else controller.start();
@@ -282,11 +282,11 @@ export class ScenarioCluster {
         });
         return ['ok'];
       case 'full':
-      case 'room':
+      case 'free':
         nodes.forEach((node) => (node.disk.full = command === 'full'));
         return ['ok'];
-      case 'damage':
-        return [first?.disk.engine.damageRow(this.random) === true ? 'a row is damaged' : 'no row'];
+      case 'corrupt':
+        return [first?.disk.engine.damageRow(this.random) === true ? 'a row is corrupted' : 'no row'];
       case 'leave':
         first?.run?.process.enter(() => first.run?.worker.leave());
         return ['ok'];

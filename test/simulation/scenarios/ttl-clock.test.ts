@@ -18,7 +18,7 @@ let scenario: ScenarioCluster;
 afterEach(() => scenario.end());
 
 function run(...commands: string[]): void {
-  for (const command of commands) expect(scenario.execute(command).join()).not.toContain('not whole');
+  for (const command of commands) expect(scenario.execute(command).join()).not.toContain('not recovered');
 }
 
 /** Returns the number of rows in the result of a transaction. */
@@ -66,23 +66,23 @@ const restarts: [title: string, workers: number, commands: string[], maxDelayMs:
   [
     'a graceful rolling restart',
     3,
-    eachWorker((n) => [`leave ${n}`, 'run 1000', `crash ${n}`, `start ${n}`, 'whole']),
+    eachWorker((n) => [`leave ${n}`, 'run 1000', `crash ${n}`, `start ${n}`, 'recovered']),
     3_000,
   ],
   [
     'a crash of each worker in turn',
     3,
-    eachWorker((n) => [`crash ${n}`, 'run 2000', `start ${n}`, 'whole']),
+    eachWorker((n) => [`crash ${n}`, 'run 2000', `start ${n}`, 'recovered']),
     3_000,
   ],
   [
     'the loss of each disk in turn',
     3,
-    eachWorker((n) => [`wipe ${n}`, `start ${n}`, 'run 500', 'whole']),
+    eachWorker((n) => [`wipe ${n}`, `start ${n}`, 'run 500', 'recovered']),
     3_000,
   ],
-  ['a power loss of all workers', 3, ['power 1 2 3', 'start 1 2 3', 'whole'], 7_000],
-  ['a restart of the only worker', 1, ['crash 1', 'start 1', 'whole'], 7_000],
+  ['a power loss of all workers', 3, ['power 1 2 3', 'start 1 2 3', 'recovered'], 7_000],
+  ['a restart of the only worker', 1, ['crash 1', 'start 1', 'recovered'], 7_000],
 ];
 
 describe.each(Object.entries(timers))('a %s', (_, { start, hasExpired }) => {

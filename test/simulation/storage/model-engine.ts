@@ -225,7 +225,7 @@ export class ModelEngine implements StorageEngine {
       ) {
         adoptStage(found, snapshotNumber);
       } else if (isRuleEnabled('snapshot-before-log')) {
-        return `the table lacks copy ${snapshotNumber}`;
+        return `the table lacks snapshot ${snapshotNumber}`;
       } else {
         Object.assign(found, emptyPartition(), { snapshotNumber, appliedSeq: replica.baseSeq });
       }

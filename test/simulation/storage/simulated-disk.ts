@@ -166,10 +166,10 @@ export class SimulatedDisk {
           done('applied');
         }),
       checkpoint: (done) => later('checkpoint', () => done(engine.checkpoint())),
-      openSnapshot: (partition, done) => later('copy open', () => done(engine.openSnapshot(partition))),
+      openSnapshot: (partition, done) => later('snapshot open', () => done(engine.openSnapshot(partition))),
       readSnapshot: (handle, bytesMax, done) =>
-        later('copy read', () => done(engine.readCopy(handle, bytesMax))),
-      closeSnapshot: (handle) => later('copy close', () => engine.closeCopy(handle)),
+        later('snapshot read', () => done(engine.readCopy(handle, bytesMax))),
+      closeSnapshot: (handle) => later('snapshot close', () => engine.closeCopy(handle)),
       stage: (partition, stage, done) =>
         later('stage', () => {
           const fits = this.takes('rows', this.files?.takeRows(stage.rows.length));

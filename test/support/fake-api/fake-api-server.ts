@@ -178,7 +178,7 @@ export class FakeApiServer {
   }
 
   private create(path: ObjectPath, body: unknown): ApiAnswer {
-    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is no object');
+    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const { name } = body.metadata as { name?: string };
     if (name === undefined) return failure(422, 'Invalid', 'name is required');
     const key = this.key(path, name);
@@ -213,7 +213,7 @@ export class FakeApiServer {
     const key = this.key(path, name);
     const current = this.objects.get(key);
     if (current === undefined) return this.notFound(path, name);
-    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is no object');
+    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const stale = this.staleness(current, body.metadata);
     if (stale !== null) return stale;
     const { uid, creationTimestamp, generation, namespace } = current.metadata;
@@ -242,7 +242,7 @@ export class FakeApiServer {
   private apply(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiAnswer {
     if (query.fieldManager === undefined)
       return failure(400, 'BadRequest', 'fieldManager is required for apply patch');
-    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is no object');
+    if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const key = this.key(path, name);
     const current = this.objects.get(key);
     const { resourceVersion: _version, ...metadata } = body.metadata as Record<string, unknown>;

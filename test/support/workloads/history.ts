@@ -136,7 +136,7 @@ export class History {
   }
 }
 
-/** Returns the healthy time between two instants. */
+/** Returns the healthy time between two points in time. */
 export function healthyMs({ healthy }: History, from: number, to: number): number {
   let total = 0;
   for (const { start, end } of healthy) total += Math.max(0, Math.min(end, to) - Math.max(start, from));

@@ -392,7 +392,7 @@ describe('kvorum', () => {
     expect(await told('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ next: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
-    await eventually('the loss is told', async () => {
+    await eventually('the data loss is reported', async () => {
       const [status, explained] = await Promise.all([told('status'), told('explain', 'key')]);
       return status.findings.length > 0 && explained.findings.length > 0 ? true : undefined;
     });

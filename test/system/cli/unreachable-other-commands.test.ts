@@ -70,7 +70,7 @@ beforeAll(async () => {
   expect(spawnSync('tar', ['xzf', archive, '-C', backups]).status).toBe(0);
   const nobody = await hostileServer(() => undefined);
   nobody.close();
-  const breaking = await hostileServer(manners['ends within the body']);
+  const breaking = await hostileServer(manners['closes within the body']);
   closers.push(breaking.close);
   const answer = async (status: number, code: string) => {
     const { url, close } = await answering(status, code);

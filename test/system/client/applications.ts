@@ -93,7 +93,9 @@ function missedIn(written: readonly string[], told: readonly string[]): string[]
     const expected = written.filter(ofKey);
     const from = expected.indexOf(heard[0] ?? '');
     const isSame = from >= 0 && heard.join() === expected.slice(from).join();
-    return isSame ? [] : [`of key ${key} ${heard.length} changes were told, and ${expected.length} written`];
+    return isSame
+      ? []
+      : [`key ${key}: ${heard.length} changes were delivered and ${expected.length} written`];
   });
 }
 

@@ -70,7 +70,7 @@ const values: ClientCase[] = [
     },
   },
   {
-    name: 'keeps keys apart as they are written',
+    name: 'treats keys that differ in any byte as distinct',
     async run(kv) {
       for (const key of keys) await kv.put(key, `value of ${key}`);
       for (const key of keys) equal((await kv.get(key))?.value, `value of ${key}`);
@@ -79,7 +79,7 @@ const values: ClientCase[] = [
     },
   },
   {
-    name: 'keeps empty values, and every byte',
+    name: 'round-trips empty and binary values',
     async run(kv) {
       await kv.put('empty', '');
       equal((await kv.get('empty'))?.value, '');
@@ -94,7 +94,7 @@ const values: ClientCase[] = [
     },
   },
   {
-    name: 'checks values by a schema, when they are written and when they are read',
+    name: 'validates values against a schema on write and on read',
     async run(kv) {
       const users = kv.collection('users/', json(userSchema));
       await users.put('1', { name: 'Ada', visits: 1 });
@@ -115,7 +115,7 @@ const values: ClientCase[] = [
 
 const conditions: ClientCase[] = [
   {
-    name: 'writes only where the condition holds, and tells the version that it found',
+    name: 'writes only if the precondition is met, and otherwise reports the current version',
     async run(kv) {
       const { version } = await kv.put('lock', 'mine', { ifAbsent: true });
       const taken = await throws(ConflictError, () => kv.put('lock', 'too', { ifAbsent: true }));
@@ -131,7 +131,7 @@ const conditions: ClientCase[] = [
     },
   },
   {
-    name: 'takes no missing version for no condition',
+    name: 'does not treat a missing version as an unconditional write',
     async run(kv) {
       const found = await kv.get('absent');
       const options = { ifMatch: found?.version } as { ifMatch: string };
@@ -140,7 +140,7 @@ const conditions: ClientCase[] = [
     },
   },
   {
-    name: 'updates a value as if nobody else did',
+    name: 'updates a value atomically despite concurrent writers',
     async run(kv) {
       const counters = kv.collection('counters/', json<number>());
       const add = () => counters.update('hits', (hits = 0) => hits + 1);
@@ -159,7 +159,7 @@ const conditions: ClientCase[] = [
 
 const calls: ClientCase[] = [
   {
-    name: 'refuses what is no key, and values that are too large',
+    name: 'rejects invalid keys and oversized values',
     async run(kv) {
       const wrong = ['a'.repeat(1_025), 'zero \0 byte', 'half \ud800', undefined as unknown as string];
       for (const key of wrong) {
@@ -173,7 +173,7 @@ const calls: ClientCase[] = [
     },
   },
   {
-    name: 'reads in a session what the session has written',
+    name: 'reads its own writes in a session',
     async run(kv) {
       const session = kv.session();
       equal(session === kv, false);
@@ -188,7 +188,7 @@ const calls: ClientCase[] = [
     },
   },
   {
-    name: 'ends with the reason of its signal',
+    name: 'rejects with the abort reason of its signal',
     async run(kv) {
       const reason = new Error('enough');
       const error = await throws(Error, () => kv.put('key', 'value', { signal: AbortSignal.abort(reason) }));

@@ -21,7 +21,7 @@ async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Prom
 
 export const endingCases: readonly ClientCase[] = [
   {
-    name: 'ends keys with the one that they are tied to',
+    name: 'deletes dependent keys together with their owner',
     async run(kv) {
       const worker = kv.collection('{w7}:');
       for (const end of ['deleted', 'over']) {
@@ -43,7 +43,7 @@ export const endingCases: readonly ClientCase[] = [
     },
   },
   {
-    name: 'changes a value that goes on ending when it did',
+    name: 'preserves the expiry time when it changes a value',
     async run(kv) {
       await kv.put('session', 'ada', { ttl: 0.5 });
       await kv.put('session', 'bob', { ttl: 'keep' });
@@ -167,7 +167,7 @@ export const endingCases: readonly ClientCase[] = [
     },
   },
   {
-    name: 'reads what a key had, and takes changes back',
+    name: 'reads the version history of a key, and undoes changes',
     async run(all) {
       // Use one partition, where versions are unique across keys.
       const kv = all.collection('{past}:');
@@ -196,7 +196,7 @@ export const endingCases: readonly ClientCase[] = [
     },
   },
   {
-    name: 'takes back that a key was written, and knows where nothing is to be taken back',
+    name: 'undoes the creation of a key, and detects when there is nothing to undo',
     async run(kv) {
       const images = kv.collection('images/', bytes);
       await images.put('dot', Uint8Array.of(1, 255));

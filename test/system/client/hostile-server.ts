@@ -6,12 +6,12 @@ const head = 'HTTP/1.1 200 OK\r\nETag: "1-1"\r\nContent-Length: 5\r\n';
 export const manners = {
   'is silent': () => undefined,
   'closes the connection': (socket: Socket) => socket.destroy(),
-  'stops within the header': (socket: Socket) => socket.write('HTTP/1.1 200 OK\r\nETa'),
-  'ends within the header': (socket: Socket) => socket.end('HTTP/1.1 200 OK\r\nETa'),
-  'stops within the body': (socket: Socket) => socket.write(`${head}\r\nhel`),
-  'ends within the body': (socket: Socket) => socket.end(`${head}\r\nhel`),
-  'speaks another language': (socket: Socket) => socket.end('220 mail.example ESMTP\r\n'),
-  'never comes to an end': (socket: Socket) => {
+  'stalls within the header': (socket: Socket) => socket.write('HTTP/1.1 200 OK\r\nETa'),
+  'closes within the header': (socket: Socket) => socket.end('HTTP/1.1 200 OK\r\nETa'),
+  'stalls within the body': (socket: Socket) => socket.write(`${head}\r\nhel`),
+  'closes within the body': (socket: Socket) => socket.end(`${head}\r\nhel`),
+  'uses another protocol': (socket: Socket) => socket.end('220 mail.example ESMTP\r\n'),
+  'streams an endless body': (socket: Socket) => {
     socket.write('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n');
     const timer = setInterval(() => socket.write('1\r\na\r\n'), 10);
     socket.on('close', () => clearInterval(timer));

@@ -92,7 +92,7 @@ describe('a call', () => {
     const exported = Object.entries(client).filter(([, one]) => typeof one === 'function');
     const calls = exported.map(([name]) => name).filter((name) => !name.endsWith('Error'));
     expect(calls.sort()).toEqual([...Object.keys(functions), ...others].sort());
-    const { url } = await start('stops within the body');
+    const { url } = await start('stalls within the body');
     const kv = connect(url, { timeoutMs });
     const ended = Object.entries(functions).map(async ([name, call]) => {
       const ending = await call(kv).catch((error: unknown) => error);

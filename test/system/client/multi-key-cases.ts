@@ -42,7 +42,7 @@ async function isAbsent(kv: Collection<string>, key: string): Promise<boolean> {
 
 const many: ClientCase[] = [
   {
-    name: 'performs a batch, each operation for itself',
+    name: 'performs the operations of a batch independently',
     async run(kv) {
       const { version } = await kv.put('taken', 'first');
       const results = await batch(kv, [
@@ -65,7 +65,7 @@ const many: ClientCase[] = [
     },
   },
   {
-    name: 'deletes what begins alike',
+    name: 'deletes keys by prefix',
     async run(kv) {
       const parts = kv.collection('parts/');
       for (const key of ['a/1', 'a/2', 'b']) await parts.put(key, '');
@@ -76,7 +76,7 @@ const many: ClientCase[] = [
     },
   },
   {
-    name: 'takes and gives more in a batch than one request holds',
+    name: 'splits a batch that exceeds the request or response limit',
     async run(kv) {
       const raw = kv.collection('raw/', bytes);
       const value = Uint8Array.from({ length: 900_000 }, (_, index) => index % 256);
@@ -97,7 +97,7 @@ const many: ClientCase[] = [
     },
   },
   {
-    name: 'lists keys in the order of their bytes, over many pages',
+    name: 'lists keys in byte order across many pages',
     async run(kv) {
       const numbers = kv.collection('numbers/', json<number>());
       const keys = Array.from(
@@ -147,7 +147,7 @@ async function told(
 
 const watches: ClientCase[] = [
   {
-    name: 'watches changes, after what is there',
+    name: 'watches the initial state and then changes',
     async run(kv) {
       await kv.put('config/a', '1');
       await kv.put('config/b', '2');
@@ -165,7 +165,7 @@ const watches: ClientCase[] = [
     },
   },
   {
-    name: 'ends a watch by its signal, while it waits',
+    name: 'aborts a waiting watch through its signal',
     async run(kv) {
       const controller = new AbortController();
       const reason = new Error('enough');
@@ -199,7 +199,7 @@ const watches: ClientCase[] = [
 
 const counters: ClientCase[] = [
   {
-    name: 'adds to a number as often as it is told, and keeps its bounds',
+    name: 'applies each increment once, and enforces bounds',
     async run(kv) {
       const sums = await Promise.all(Array.from({ length: 10 }, () => increment(kv, 'hits')));
       equal(
@@ -215,7 +215,7 @@ const counters: ClientCase[] = [
     },
   },
   {
-    name: 'counts anew after the time that a number has from when it was made',
+    name: 'restarts a counter when its initial TTL expires',
     async run(kv) {
       equal(await increment(kv, 'minute', 1, { max: 2, ttl: 60 }), 1);
       equal(await increment(kv, 'minute', 1, { max: 2, ttl: 0.1 }), 2);
@@ -227,7 +227,7 @@ const counters: ClientCase[] = [
     },
   },
   {
-    name: 'writes several keys together, or runs again',
+    name: 'commits several keys atomically, and retries on conflict',
     async run(kv) {
       const order = kv.collection('{order-7}:');
       await order.put('state', 'open');
@@ -255,7 +255,7 @@ const counters: ClientCase[] = [
     },
   },
   {
-    name: 'sees in a session what it wrote by a batch, a transaction and an increment',
+    name: 'reads its own batch, transaction and increment writes in a session',
     async run(kv) {
       const session = kv.session();
       for (let turn = 1; turn <= 5; turn += 1) {
@@ -298,7 +298,7 @@ async function keptForLonger(kv: Collection<unknown>): Promise<void> {
 
 const locks: ClientCase[] = [
   {
-    name: 'ends keys after their time, and renews them',
+    name: 'expires keys after their TTL, and renews them',
     async run(kv) {
       const { version } = await kv.put('session', 'ada', { ttl: 1 });
       equal((await renew(kv, 'session', 60, { ifMatch: version })).version, version);
@@ -328,7 +328,7 @@ const locks: ClientCase[] = [
     },
   },
   {
-    name: 'lets one at a time work under a lock',
+    name: 'grants a lock to one holder at a time',
     async run(kv) {
       let working = 0;
       const order: string[] = [];
@@ -353,7 +353,7 @@ const locks: ClientCase[] = [
     },
   },
   {
-    name: 'keeps a lock for longer than its time, and tells when it is lost',
+    name: 'holds a lock beyond its TTL, and reports when it is lost',
     async run(kv) {
       await keptForLonger(kv);
       const lost = withLock(

@@ -20,7 +20,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export const queueCases: ClientCase[] = [
   {
-    name: 'hands out jobs in their order, each to one caller at a time',
+    name: 'delivers jobs in order, each to one consumer at a time',
     async run(kv) {
       const mails = kv.collection('{mails}/', json<{ to: string }>());
       const first = await enqueue(mails, 'out/', { to: 'ada' });
@@ -37,7 +37,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'appends behind a job that was imported from another cluster',
+    name: 'enqueues after a job that was imported from another cluster',
     async run(kv) {
       await kv.put('{moved}/0000000000500000', 'imported');
       await enqueue(kv, '{moved}/', 'new');
@@ -46,7 +46,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'gives a job to another when its time is over, and refuses who had it',
+    name: 'redelivers a job when its claim expires, and rejects the previous consumer',
     async run(kv) {
       await enqueue(kv, '{short}/', 'x');
       const late = await claim(kv, '{short}/', { ttl: 0.3 });
@@ -57,7 +57,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'works on jobs as they come, keeps them, and tries again what fails',
+    name: 'consumes jobs as they arrive, renews their claims, and retries failures',
     async run(kv) {
       const ending = new AbortController();
       const [done, failed]: string[][] = [[], []];
@@ -87,7 +87,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'has a job that failed done again soon, however long it could have taken',
+    name: 'retries a failed job promptly, regardless of the claim TTL',
     async run(kv) {
       const ending = new AbortController();
       await enqueue(kv, '{again}/', 'x');
@@ -102,7 +102,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'appends a job in a transaction, and ends when a queue is empty',
+    name: 'enqueues a job in a transaction, and stops when the queue is empty',
     async run(kv) {
       await transaction(kv, (t) => {
         t.put('{order-8}:state', 'paid');
@@ -115,7 +115,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'appends several jobs to one queue in a transaction, and waits for a delayed one',
+    name: 'enqueues several jobs in one transaction, and waits for a delayed one',
     async run(kv) {
       await transaction(kv, (t) => {
         t.enqueue('{several}/', 'delayed', { delay: 0.3 });

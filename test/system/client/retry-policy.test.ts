@@ -49,10 +49,10 @@ describe('after an attempt', () => {
   });
 
   it.each([
-    ['another 404 than that of a key', answer(404, 'unknown-path')],
-    ['a wrong request', answer(400, 'malformed-key')],
+    ['a 404 that is not about a key', answer(404, 'unknown-path')],
+    ['an invalid request', answer(400, 'malformed-key')],
     ['a full disk', answer(507, 'disk-full')],
-    ['a condition that does not hold', conflict],
+    ['a failed precondition', conflict],
   ])('%s is not retried', (_, outcome) => {
     expect(after(write, [outcome])).toEqual({ type: 'fail', applied: 'nothing' });
   });
@@ -113,9 +113,9 @@ describe('after an attempt', () => {
 
 describe('the reported outcome after an attempt without a response', () => {
   it.each([
-    ['a condition that may hold again', conflict],
+    ['a precondition that may be met later', conflict],
     ['an absent key, which may exist when the first attempt arrives', absent],
-    ['a refusal', answer(413, 'value-too-large')],
+    ['a rejection', answer(413, 'value-too-large')],
   ])('is unknown after %s', (_, outcome) => {
     expect(after(write, [broken, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [silent, outcome])).toEqual({ type: 'fail', applied: 'unknown' });

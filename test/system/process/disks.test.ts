@@ -100,7 +100,7 @@ describe('a multi-process cluster', () => {
     await rm(folder, { recursive: true });
     await cp(copy, folder, { recursive: true });
     await rm(copy, { recursive: true });
-    await eventually('the older files are put aside', () =>
+    await eventually('the stale files are quarantined', () =>
       Promise.resolve(readdirSync(folder).some((name) => name.includes('disowned')) ? true : undefined),
     );
     await running.backAfter(primary, second);

@@ -81,7 +81,7 @@ describe('a multi-process cluster', () => {
     await failuresDuring(await urlsWithout(primary), async () => {
       process.kill(pid, 'SIGKILL');
       const before = applied().length;
-      await eventually('writes to the key go on', () =>
+      await eventually('writes to the key resume', () =>
         Promise.resolve(applied().length > before + 3 || undefined),
       );
     });

@@ -100,7 +100,7 @@ describeWith('small disks')('workers with full disks', () => {
       handedOverAt = performance.now();
       await sleep(2_000);
       disks.makeRoom(primary);
-      await eventually('the worker has room again', async () => {
+      await eventually('the worker has free space again', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
         return full?.diskFull === false || undefined;
       });
@@ -172,7 +172,7 @@ describeWith('small disks')('workers with full disks', () => {
       process.kill(stopped, 'SIGCONT');
     }
     await running.fullyReplicated();
-    await everyPutAnswers(scene, 'writes go on', [200]);
+    await everyPutAnswers(scene, 'writes resume', [200]);
     for (const key of kept.slice(0, 10)) await deleted(scene, key);
     for (const key of kept.slice(10))
       expect(await recorder.get(urls[0] ?? '', key)).toMatchObject({ type: 'found' });

@@ -68,7 +68,7 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
       const before = (await store.get('number'))?.value;
       process.kill(await cluster.pidOf(primary), 'SIGKILL');
       await eventually(
-        'writes go on',
+        'writes resume',
         async () => (await store.get('number'))?.value !== before || undefined,
       );
       await store.put('stop', '');

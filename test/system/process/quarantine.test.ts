@@ -43,7 +43,7 @@ itWith('small disks')(
       return Promise.resolve(true);
     });
     const isPutAside = () => disks.files('worker-3').has('table.db.disowned-1');
-    await eventually('the store is put aside', () => Promise.resolve(isPutAside() || undefined));
+    await eventually('the local store is quarantined', () => Promise.resolve(isPutAside() || undefined));
     // Long enough for the controller and the workers to check it several times.
     await sleep(3_000);
     expect(isPutAside()).toBe(true);

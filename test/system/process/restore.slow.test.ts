@@ -130,7 +130,7 @@ describe('restore after total cluster loss', () => {
     expect([goneOn.status, await goneOn.text()]).toEqual([410, expect.stringContaining('history-compacted')]);
     const etag = before.headers.get('etag') ?? '';
     expect((await put(next, 'repeated', 'third', { 'If-Match': etag })).status).toBe(412);
-    await eventually('the key ends', async () =>
+    await eventually('the key expires', async () =>
       (await fetch(`${next}/v1/kv/ending`)).status === 404 ? true : undefined,
     );
   });

@@ -47,7 +47,7 @@ it('loses no data when a volume is rolled back while the only other up-to-date r
   running.restore('snapshot', 'worker-2');
   running.startWorker(2);
   running.startWorker(3);
-  await running.until('the older image is found out', ({ partitions }) => {
+  await running.until('the stale disk is detected', ({ partitions }) => {
     const isNoticed = running.logOf('controller').includes('it is an older image');
     return isNoticed && partitions.withoutQuorum === partitions.total;
   });

@@ -59,7 +59,7 @@ it.each(['gone too', 'still there'])(
     running.startController();
     for (const number of workers) running.startWorker(number);
     const offered = (state: ClusterState) => (state as Told).unconfirmedDataLoss;
-    await running.until('the loss is told', (state) => offered(state) !== null);
+    await running.until('the data loss is reported', (state) => offered(state) !== null);
     // Partitions are added to the report one at a time, as their failovers fail.
     await sleep(12_000);
     const { token, partitions } = offered(await running.status()) ?? { token: '', partitions: [] };

@@ -75,9 +75,9 @@ it('writes absent keys and reports the outcome counts', async () => {
 });
 
 it('distinguishes transient from permanent failures', async () => {
-  const away = start([], new KeyReaderError('the bucket is away', true));
+  const away = start([], new KeyReaderError('the bucket is unreachable', true));
   host.handleCommand('c', order);
-  expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is away', done: 3 });
+  expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is unreachable', done: 3 });
   const wrong = start([], new KeyReaderError('there is no backup', false));
   host.handleCommand('c', order);
   expect(await wrong.over).toMatchObject({ state: 'failed', reason: 'there is no backup' });

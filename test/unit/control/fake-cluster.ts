@@ -339,7 +339,7 @@ export class FakeCluster {
       });
       if (caughtUp.length < commitQuorum(record.voters.length)) {
         throw new Error(
-          `partition ${partition}: only ${caughtUp.length} level voters of ${record.voters.length}`,
+          `partition ${partition}: only ${caughtUp.length} in-sync voters of ${record.voters.length}`,
         );
       }
     });

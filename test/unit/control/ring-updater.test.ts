@@ -27,7 +27,7 @@ function setUp() {
     document.loaded(token, { status: 'loaded', record: stored, notes, revision: '1' }, now + 1);
   };
   const [worker] = workers.all();
-  if (worker === undefined) throw new Error('nobody is there');
+  if (worker === undefined) throw new Error('unknown worker');
   read(0);
   document.observeReplicas(worker, 1);
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };

@@ -73,11 +73,11 @@ export class ScriptedReplicas implements LocalReplicas {
   }
 
   readChanges(): void {
-    throw new Error('nobody watches here');
+    throw new Error('watches are not supported by this harness');
   }
 
   readHistory(): void {
-    throw new Error('nobody looks back here');
+    throw new Error('history reads are not supported by this harness');
   }
 
   logTime(): null {
@@ -85,7 +85,7 @@ export class ScriptedReplicas implements LocalReplicas {
   }
 
   awaitCommit(): void {
-    throw new Error('nobody watches here');
+    throw new Error('watches are not supported by this harness');
   }
 
   takeWrite(): AskedWrite {

@@ -223,7 +223,7 @@ describe('a primary whose followers have full disks', () => {
     a.from('c', { type: 'disk', full: true });
     expect(outcomeOf(a, 'both are full')).toBe('full');
     a.from('b', { type: 'disk', full: false });
-    expect(outcomeOf(a, 'b has room')).toBeUndefined();
+    expect(outcomeOf(a, 'b has space')).toBeUndefined();
   });
 
   it('assumes that a reconnected peer has free space until it reports otherwise', () => {
