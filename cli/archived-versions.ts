@@ -30,20 +30,20 @@ export interface ArchiveOptions extends ConnectionOptions {
   sourceCluster?: string;
 }
 
-/** Yields the versions of a key in the backup target `place`, newest first, or only the version `wanted`. */
+/** Yields the versions of a key in the backup target `target`, newest first, or only the version `wantedVersion`. */
 export async function* archivedVersions(
-  place: string,
+  target: string,
   key: string,
   options: ArchiveOptions,
-  wanted?: string,
+  wantedVersion?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const library = await import('../backup/index.js');
+  const backupModule = await import('../backup/index.js');
   const { sourceCluster: store = '' } = options;
   const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
-    const catalog = await library.BackupCatalog.open(await library.openTargetAt(place));
+    const catalog = await backupModule.BackupCatalog.open(await backupModule.openTargetAt(target));
     const workDirectory = createPrivateDirectory(tmpdir(), 'kvorum-history-');
-    const versions = library.readArchivedVersions(
+    const versions = backupModule.readArchivedVersions(
       catalog,
       { store, defaultStore },
       Buffer.from(key),
@@ -53,14 +53,17 @@ export async function* archivedVersions(
       const version = `${epoch}-${seq}`;
       const time = new Date(logTimeMs).toISOString();
       const found = { version, deleted: isDelete, type: contentType, bytes: value.length, time };
-      if (wanted === undefined) yield found;
-      if (version !== wanted) continue;
+      if (wantedVersion === undefined) yield found;
+      if (version !== wantedVersion) continue;
       yield { ...found, valueBase64: Buffer.from(value).toString('base64'), expiring: isExpiring };
       return;
     }
   } catch (cause) {
-    const facts = { code: 'archive-unreadable', applied: 'nothing', cause } as const;
-    throw new UnavailableError(`The log in ${place} could not be read: ${(cause as Error).message}`, facts);
+    const errorOptions = { code: 'archive-unreadable', applied: 'nothing', cause } as const;
+    throw new UnavailableError(
+      `The log in ${target} could not be read: ${(cause as Error).message}`,
+      errorOptions,
+    );
   }
 }
 
@@ -73,25 +76,28 @@ export function isOlderVersion(version: string, other: string): boolean {
 
 /** Restores an archived version with a conditional write, which fails if the key is modified concurrently. */
 export async function restoreArchivedVersion(
-  storeFor: (contentType: string) => Collection<Uint8Array>,
+  clientFor: (contentType: string) => Collection<Uint8Array>,
   key: string,
   found: ArchivedVersion,
   expiry: ExpiryOptions = {},
 ): Promise<UndoResult> {
-  const store = storeFor(found.type);
+  const store = clientFor(found.type);
   const current = await inspect(store, key);
   if (found.deleted) {
     const condition = current === undefined ? {} : { ifMatch: current.version };
-    const receipt = current === undefined ? undefined : await store.delete(key, condition);
-    return { key, version: receipt?.version ?? found.version, restored: undefined };
+    const result = current === undefined ? undefined : await store.delete(key, condition);
+    return { key, version: result?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
-  const isKept = found.expiring === true && expiry.ttl === undefined && expiry.owner === undefined;
-  if (isKept && current?.expiresIn === undefined) {
+  const keepsExpiry = found.expiring === true && expiry.ttl === undefined && expiry.owner === undefined;
+  if (keepsExpiry && current?.expiresIn === undefined) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --owner to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));
-  const { version } = await store.put(key, value, { ...condition, ...(isKept ? { ttl: 'keep' } : expiry) });
+  const { version } = await store.put(key, value, {
+    ...condition,
+    ...(keepsExpiry ? { ttl: 'keep' } : expiry),
+  });
   return { key, version, restored: found.version };
 }

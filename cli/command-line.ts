@@ -15,18 +15,18 @@ export async function runCommandLine(): Promise<never> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const program = createProgram(async (isWrite, work) => {
     try {
-      end(await work());
+      exit(await work());
     } catch (error) {
-      const isSilent = error instanceof KvorumError && error.code === 'no-response';
-      fail(error, isWrite, isSilent && isDefaultCluster(program.opts()) ? hint : '');
+      const isUnreachable = error instanceof KvorumError && error.code === 'no-response';
+      fail(error, isWrite, isUnreachable && isDefaultCluster(program.opts()) ? hint : '');
     }
   });
   try {
     await program.parseAsync();
-    return end('usage');
+    return exit('usage');
   } catch (error) {
     // Commander has already printed the message.
-    if (error instanceof CommanderError) return end(error.exitCode === 0 ? 'done' : 'usage');
+    if (error instanceof CommanderError) return exit(error.exitCode === 0 ? 'done' : 'usage');
     return fail(error, true);
   }
 }
@@ -34,9 +34,9 @@ export async function runCommandLine(): Promise<never> {
 function fail(error: unknown, isWrite: boolean, advice = ''): never {
   printNotice(error instanceof Error ? error.message : String(error));
   if (advice !== '') printNotice(advice);
-  return end(toCommandOutcome(error, isWrite));
+  return exit(toCommandOutcome(error, isWrite));
 }
 
-function end(ending: CommandOutcome | number): never {
-  process.exit(typeof ending === 'number' ? ending : exitCodes[ending].code);
+function exit(outcome: CommandOutcome | number): never {
+  process.exit(typeof outcome === 'number' ? outcome : exitCodes[outcome].code);
 }

@@ -53,7 +53,7 @@ export interface ExplainResponse {
   reportedBy: string;
 }
 
-const awayStates = new Set(['suspected', 'unreachable']);
+const downStates = new Set(['suspected', 'unreachable']);
 
 /** Returns whether every partition has a quorum, so that all keys are available. */
 export function isClusterAvailable({ partitions }: StatusResponse): boolean {
@@ -62,10 +62,10 @@ export function isClusterAvailable({ partitions }: StatusResponse): boolean {
 
 export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const { partitions, workers, phase } = status;
-  const away = workers.filter(({ state }) => awayStates.has(state)).map(({ id }) => id);
+  const down = workers.filter(({ state }) => downStates.has(state)).map(({ id }) => id);
   const awaits =
-    status.waitingFor ?? (away.length > 0 ? `${away.join(', ')} to return` : 'what the controller knows');
-  const next = away[0] === undefined ? 'kvorum status' : logCommand(away[0]);
+    status.waitingFor ?? (down.length > 0 ? `${down.join(', ')} to return` : 'what the controller knows');
+  const next = down[0] === undefined ? 'kvorum status' : logCommand(down[0]);
   const findings: Diagnostic[] = [];
   if (partitions.total === 0) {
     findings.push({ fails: `no key can be used yet: the store is ${phase}`, awaits, next });
@@ -79,7 +79,7 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
     findings.push({
       fails: `${partitions.lowReplicationFactor} of ${partitions.total} partitions have fewer than three copies, and no more are asked for`,
       awaits: 'three workers, and a replication factor of three',
-      next: isLaunched(workers[0]?.id)
+      next: isLocalProcess(workers[0]?.id)
         ? 'kvorum start --workers 3 --replication-factor 0    # once it is stopped'
         : 'kubectl get kvorumclusters -o yaml',
     });
@@ -87,13 +87,13 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const full = workers.filter(({ diskFull }) => diskFull === true).map(({ id }) => id);
   if (full[0] !== undefined) {
     const fails = `no room on the disk of ${full.join(', ')}: deleting goes on, writing does not`;
-    findings.push({ fails, awaits: 'room', next: isLaunched(full[0]) ? 'df -h' : logCommand(full[0]) });
+    findings.push({ fails, awaits: 'room', next: isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]) });
   }
-  return [...findings, ...rejectionFindings(status)];
+  return [...findings, ...diagnoseRejections(status)];
 }
 
 /** Returns one finding per kind of rejected configuration. */
-function rejectionFindings({ rejectedConfiguration: all = [] }: StatusResponse): Diagnostic[] {
+function diagnoseRejections({ rejectedConfiguration: all = [] }: StatusResponse): Diagnostic[] {
   const firstOfEachKind = all.filter((one) => one === all.find(({ kind }) => kind === one.kind));
   return firstOfEachKind.map(({ worker, kind, reason }) => {
     const workers = all.filter((other) => other.kind === kind).map((other) => other.worker);
@@ -101,7 +101,7 @@ function rejectionFindings({ rejectedConfiguration: all = [] }: StatusResponse):
     return {
       fails: `${what} rejected by ${workers.join(', ')}${reason === undefined ? '' : `: ${reason}`}`,
       awaits: `a corrected ${what}`,
-      next: isLaunched(worker) ? logCommand(worker) : `kubectl logs ${worker}`,
+      next: isLocalProcess(worker) ? logCommand(worker) : `kubectl logs ${worker}`,
     };
   });
 }
@@ -112,7 +112,7 @@ export function diagnoseBackups(
   { workers }: StatusResponse,
 ): Diagnostic[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
-  const next = isLaunched(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
+  const next = isLocalProcess(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
   return [{ fails: `backups: ${backup.message}`, awaits: 'another good backup', next }];
 }
 
@@ -130,28 +130,28 @@ export function isWritable({ voters, quorum }: ExplainResponse): boolean {
 }
 
 export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
-  const away = view.voters.filter(({ reachable }) => !reachable).map(({ id }) => id);
-  const [first] = away;
+  const down = view.voters.filter(({ reachable }) => !reachable).map(({ id }) => id);
+  const [first] = down;
   if (first === undefined) {
     if (view.toleratesReplicaLoss) return [];
     const fails = 'one more loss, and the key could not be written';
     return [{ fails, awaits: 'more copies', next: 'kvorum status' }];
   }
   const fails = isWritable(view)
-    ? `${away.join(', ')} cannot be reached; the key can be used${view.toleratesReplicaLoss ? '' : ', until one more is lost'}`
+    ? `${down.join(', ')} cannot be reached; the key can be used${view.toleratesReplicaLoss ? '' : ', until one more is lost'}`
     : `the key can be neither read nor written: ${view.quorum} of its ${view.voters.length} copies are needed`;
-  return [{ fails, awaits: `${away.join(', ')} to return, or to be replaced`, next: logCommand(first) }];
+  return [{ fails, awaits: `${down.join(', ')} to return, or to be replaced`, next: logCommand(first) }];
 }
 
 /** Returns a command that shows why a process is down. */
 function logCommand(id: string): string {
-  return isLaunched(id) ? `tail -n 20 kvorum-data/logs/${id}.log` : `kubectl describe pod ${id}`;
+  return isLocalProcess(id) ? `tail -n 20 kvorum-data/logs/${id}.log` : `kubectl describe pod ${id}`;
 }
 
 /**
  * Returns whether an ID belongs to a local process started by the launcher. Pod names start with the cluster
  * name.
  */
-function isLaunched(id = ''): boolean {
+function isLocalProcess(id = ''): boolean {
   return /^(controller|worker-\d+)$/.test(id);
 }

@@ -16,7 +16,7 @@ import { printNotice } from './output.js';
 /** Contains the prefix that the directory belongs to. */
 const markerName = '.kvorum-watch';
 const temporaryName = '.kvorum-new';
-const nameBytesMax = 255;
+const maxNameBytes = 255;
 /** With any other prefix, such as `cfg`, the keys `cfg/a` and `cfga` would compete for one file. */
 const endsWithSeparator = /(^|[/:._=-])$/;
 
@@ -27,34 +27,34 @@ export class DirectoryMirror {
   private readonly shadowed = new Map<string, Uint8Array>();
 
   private constructor(
-    private readonly folder: string,
+    private readonly root: string,
     private readonly prefix: string,
   ) {}
 
   /** @throws {@link UsageError} if the prefix is unsuitable or the directory contains other files. */
-  static async open(folder: string, prefix: string): Promise<DirectoryMirror> {
+  static async open(root: string, prefix: string): Promise<DirectoryMirror> {
     if (!endsWithSeparator.test(prefix))
       throw new UsageError(
         `--sync-dir requires a prefix that ends with one of / : . _ = -, such as ${prefix}/`,
       );
     try {
-      await mkdir(folder, { recursive: true });
-      const names = await readdir(folder);
-      const marker = path.join(folder, markerName);
+      await mkdir(root, { recursive: true });
+      const names = await readdir(root);
+      const marker = path.join(root, markerName);
       if (names.length > 0) {
         const owner = names.includes(markerName) ? await readFile(marker, 'utf8') : undefined;
-        if (owner !== prefix) throw new UsageError(`${folder} has other files in it, which would be deleted`);
+        if (owner !== prefix) throw new UsageError(`${root} has other files in it, which would be deleted`);
       }
       await writeFile(marker, prefix);
     } catch (error) {
       if (error instanceof UsageError) throw error;
-      throw new UsageError(`${folder} cannot be used: ${(error as Error).message}`, { cause: error });
+      throw new UsageError(`${root} cannot be used: ${(error as Error).message}`, { cause: error });
     }
-    return new DirectoryMirror(path.resolve(folder), prefix);
+    return new DirectoryMirror(path.resolve(root), prefix);
   }
 
   /** Applies one event of a watch with `initial`. */
-  async take(change: Change<Uint8Array>): Promise<void> {
+  async apply(change: Change<Uint8Array>): Promise<void> {
     if (change.type === 'reset') {
       this.listed = new Set();
       this.shadowed.clear();
@@ -114,7 +114,7 @@ export class DirectoryMirror {
     const { listed } = this;
     this.listed = null;
     if (listed === null) return;
-    for (const name of await readdir(this.folder, { recursive: true })) {
+    for (const name of await readdir(this.root, { recursive: true })) {
       const isKept = name === markerName || (listed.has(name) && !this.shadowed.has(name));
       if (!isKept) await this.remove(name);
     }
@@ -130,7 +130,7 @@ export class DirectoryMirror {
   }
 
   private pathOf(name: string): string {
-    return path.join(this.folder, name);
+    return path.join(this.root, name);
   }
 }
 
@@ -161,7 +161,7 @@ function fileNameOf(key: string): string | undefined {
     (part) =>
       !['', '.', '..', markerName, temporaryName].includes(part) &&
       !part.includes('\\') &&
-      Buffer.byteLength(part) <= nameBytesMax,
+      Buffer.byteLength(part) <= maxNameBytes,
   );
   return isValid ? parts.join(path.sep) : undefined;
 }

@@ -38,7 +38,7 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-const noes = [ConflictError, LockTimeoutError, OutOfBoundsError];
+const negativeResultErrors = [ConflictError, LockTimeoutError, OutOfBoundsError];
 
 /** Maps an error to an outcome. `isWrite` states whether the command may have changed data. */
 export function toCommandOutcome(error: unknown, isWrite: boolean): CommandOutcome {
@@ -47,7 +47,8 @@ export function toCommandOutcome(error: unknown, isWrite: boolean): CommandOutco
   if (!(error instanceof KvorumError)) return isWrite ? 'unknown' : 'notApplied';
   if (error.applied === 'unknown') return isWrite ? 'unknown' : 'notApplied';
   if (error instanceof LockLostError) return 'unknown';
-  if (noes.some((kind) => error instanceof kind) || error.code === 'history-compacted') return 'no';
+  if (negativeResultErrors.some((kind) => error instanceof kind) || error.code === 'history-compacted')
+    return 'no';
   if (error instanceof AccessError) return 'notAllowed';
   // A proxy with no cluster behind it also responds, often with 404.
   if (error instanceof UnavailableError || error.code === 'unexpected-response') return 'notApplied';

@@ -13,9 +13,9 @@ const launchers: Record<string, () => Promise<unknown>> = {
 const [, , first = '', second = ''] = process.argv;
 if (first === 'help' && second === 'start') process.argv.splice(2, 2, second, '--help');
 /** With `--data-dir`, `restore` creates a new cluster. Otherwise it restores keys into a running one. */
-const isForNewStore = process.argv.some((word) => /^--data-dir(=|$)/.test(word));
+const hasDataDirectory = process.argv.some((word) => /^--data-dir(=|$)/.test(word));
 const name = process.argv[2] ?? '';
-const launch = name === 'restore' && !isForNewStore ? undefined : launchers[name];
+const launch = name === 'restore' && !hasDataDirectory ? undefined : launchers[name];
 
 if (launch !== undefined) {
   process.argv.splice(2, 1);

@@ -3,7 +3,7 @@ import { writeSync } from 'node:fs';
 import { exitCodes } from './exit-codes.js';
 
 const stdoutDescriptor = 1;
-const patienceMs = 2_000;
+const slowNoticeMs = 2_000;
 
 /**
  * Writes to stdout and resolves when all bytes are written. Uses `writeSync` because the Node.js stream
@@ -16,13 +16,13 @@ export async function writeData(data: string | Uint8Array): Promise<void> {
   try {
     while (written < bytes.length) written += writeSync(stdoutDescriptor, bytes, written);
   } catch (error) {
-    if (isUnread(error)) process.exit(exitCodes.done.code);
+    if (isBrokenPipe(error)) process.exit(exitCodes.done.code);
     if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
     await drain(bytes.subarray(written));
   }
 }
 
-function isUnread(error: unknown): boolean {
+function isBrokenPipe(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | null | undefined)?.code === 'EPIPE';
 }
 
@@ -30,7 +30,7 @@ function isUnread(error: unknown): boolean {
 function drain(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     process.stdout.write(bytes, (error) => {
-      if (isUnread(error)) process.exit(exitCodes.done.code);
+      if (isBrokenPipe(error)) process.exit(exitCodes.done.code);
       if (error instanceof Error) reject(error);
       else resolve();
     });
@@ -46,14 +46,14 @@ export function printNotice(text: string): void {
   process.stderr.write(`kvorum: ${text}\n`);
 }
 
-/** Runs `ask`, and prints a notice to a terminal if it has not finished after two seconds. */
-export async function withSlowNotice<Result>(ask: () => Promise<Result>): Promise<Result> {
-  const tell = () => {
+/** Runs `operation`, and prints a notice to a terminal if it has not finished after two seconds. */
+export async function withSlowNotice<Result>(operation: () => Promise<Result>): Promise<Result> {
+  const notify = () => {
     if (process.stderr.isTTY) printNotice('no answer yet, still trying (--timeout)');
   };
-  const timer = setTimeout(tell, patienceMs);
+  const timer = setTimeout(notify, slowNoticeMs);
   try {
-    return await ask();
+    return await operation();
   } finally {
     clearTimeout(timer);
   }

@@ -32,7 +32,7 @@ export interface CommandExit {
   /** The exit code, or 128 plus the signal number if a signal terminated the command. */
   code: number;
   /** The signal that the CLI received while the command was running, if any. */
-  told: NodeJS.Signals | undefined;
+  receivedSignal: NodeJS.Signals | undefined;
 }
 
 /** Any other terminating signal ends the CLI, and the watchdog then stops the command. */
@@ -58,9 +58,9 @@ export async function runCommand(
   // Start the watchdog first, so that the command is never unsupervised while a process is being created.
   sendToWatchdog(null);
   let supervisor: Supervisor | undefined;
-  let told: NodeJS.Signals | undefined;
+  let receivedSignal: NodeJS.Signals | undefined;
   const forward = (name: NodeJS.Signals) => {
-    told = name;
+    receivedSignal = name;
     // The terminal has already sent Ctrl-C to the whole foreground process group.
     if (name !== 'SIGINT' || marker === null || !isatty(0)) supervisor?.processes.signal(name);
   };
@@ -82,7 +82,7 @@ export async function runCommand(
     const [code, name] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     child.stdin?.destroy();
     await supervisor.finish();
-    return { code: code ?? 128 + constants.signals[name ?? 'SIGKILL'], told };
+    return { code: code ?? 128 + constants.signals[name ?? 'SIGKILL'], receivedSignal };
   } finally {
     for (const name of forwardedSignals) process.off(name, forward);
   }

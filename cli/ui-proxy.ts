@@ -21,12 +21,19 @@ export interface UiProxyOptions {
 }
 
 const host = '127.0.0.1';
-const bodyBytesMax = 2 ** 26;
-const askMs = 3_000;
+const maxBodyBytes = 2 ** 26;
+const requestTimeoutMs = 3_000;
 /** Request headers that are forwarded. */
-const passedOn = ['accept', 'content-type', 'if-match', 'if-none-match', 'idempotency-key', 'authorization'];
+const forwardedHeaders = [
+  'accept',
+  'content-type',
+  'if-match',
+  'if-none-match',
+  'idempotency-key',
+  'authorization',
+];
 /** Response headers that describe the upstream connection and are not forwarded. */
-const ownFields = new Set(['connection', 'keep-alive', 'transfer-encoding', 'content-length']);
+const hopByHopHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding', 'content-length']);
 const newSecret = () => randomBytes(18).toString('base64url');
 
 export class UiProxy {
@@ -41,7 +48,7 @@ export class UiProxy {
 
   constructor(private readonly options: UiProxyOptions) {
     this.server = createServer((request, response) => {
-      this.answer(request, response).catch(() => response.destroy());
+      this.handleRequest(request, response).catch(() => response.destroy());
     });
   }
 
@@ -73,39 +80,39 @@ export class UiProxy {
     return `kvorum-ui-${this.port}`;
   }
 
-  private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { url: target = '/' } = request;
-    const refusal = this.guard.rejectionReason(getRequestOrigin(request), true);
-    if (refusal !== '') refuse(response, 403, refusal);
-    else if (target.startsWith('/open/')) this.letIn(target.slice('/open/'.length), response);
-    else if (this.isKnown(request)) await this.serve(target.replace(/[?#].*/, ''), request, response);
-    else refuse(response, 403, 'Open the address that `kvorum ui` has written.');
+    const rejection = this.guard.rejectionReason(getRequestOrigin(request), true);
+    if (rejection !== '') sendProblem(response, 403, rejection);
+    else if (target.startsWith('/open/')) this.signIn(target.slice('/open/'.length), response);
+    else if (this.isSignedIn(request)) await this.serve(target.replace(/[?#].*/, ''), request, response);
+    else sendProblem(response, 403, 'Open the address that `kvorum ui` has written.');
   }
 
-  private isKnown({ headers }: IncomingMessage): boolean {
+  private isSignedIn({ headers }: IncomingMessage): boolean {
     const cookies = headers.cookie?.split(/; */) ?? [];
-    return cookies.some((cookie) => isSame(cookie, `${this.cookieName}=${this.session}`));
+    return cookies.some((cookie) => secretsEqual(cookie, `${this.cookieName}=${this.session}`));
   }
 
   private async serve(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const isLivePage = path === '/' || path.startsWith('/page/');
-    const controllers = isLivePage || path === '/ui/links.json' ? await this.options.controllers() : [];
+    const isStatusPage = path === '/' || path.startsWith('/page/');
+    const controllers = isStatusPage || path === '/ui/links.json' ? await this.options.controllers() : [];
     if (path === '/ui/links.json') {
       response.writeHead(200, { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' });
       response.end(JSON.stringify({ livePage: controllers.length === 0 ? null : '../' }));
-    } else if (!isLivePage) {
-      await this.passOn(request, response, this.workersInOrder(), this.options.token);
+    } else if (!isStatusPage) {
+      await this.forward(request, response, this.workersInOrder(), this.options.token);
     } else if (controllers.length === 0) {
       response.writeHead(303, { Location: '/ui/' }).end();
     } else {
-      await this.passOn(request, response, await this.activeFirst(controllers));
+      await this.forward(request, response, await this.activeFirst(controllers));
     }
   }
 
-  private letIn(secret: string, response: ServerResponse): void {
-    const isSingle = isSame(secret, this.singleUseLink);
-    if (!isSingle && !isSame(secret, this.link)) {
-      refuse(response, 403, 'This address was used already.');
+  private signIn(secret: string, response: ServerResponse): void {
+    const isSingle = secretsEqual(secret, this.singleUseLink);
+    if (!isSingle && !secretsEqual(secret, this.link)) {
+      sendProblem(response, 403, 'This address was used already.');
       return;
     }
     if (isSingle) this.singleUseLink = newSecret();
@@ -122,7 +129,7 @@ export class UiProxy {
   private async activeFirst(controllers: readonly string[]): Promise<readonly string[]> {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {
-      const isActive = await this.fetch(`${url}/v1/ring`, AbortSignal.timeout(askMs)).then(
+      const isActive = await this.fetch(`${url}/v1/ring`, AbortSignal.timeout(requestTimeoutMs)).then(
         ({ ok }) => ok,
         () => false,
       );
@@ -132,44 +139,47 @@ export class UiProxy {
   }
 
   private fetch(url: string, signal: AbortSignal, init: Partial<Parameters<AgentFetch>[1]> = {}) {
-    const usual = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
-    return this.options.fetch(url, { ...usual, ...init, signal });
+    const defaults = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
+    return this.options.fetch(url, { ...defaults, ...init, signal });
   }
 
   /**
    * Forwards a request to the first server that responds. Retrying is safe because the UI's writes carry
    * idempotency keys.
    */
-  private async passOn(
+  private async forward(
     request: IncomingMessage,
     response: ServerResponse,
     servers: readonly string[],
     token?: string,
   ): Promise<void> {
-    const body = await bodyOf(request);
+    const body = await readBody(request);
     if (body === null) {
-      refuse(response, 413, 'This is larger than any value.');
+      sendProblem(response, 413, 'This is larger than any value.');
       return;
     }
-    const gone = new AbortController();
-    response.on('close', () => gone.abort());
-    const init = { method: request.method ?? 'GET', headers: fieldsOf(request, token), body };
+    const disconnect = new AbortController();
+    response.on('close', () => disconnect.abort());
+    const init = { method: request.method ?? 'GET', headers: selectHeaders(request, token), body };
     for (const server of servers) {
-      let reply: Response;
+      let upstream: Response;
       try {
-        reply = await this.fetch(`${server}${request.url ?? '/'}`, gone.signal, init);
+        upstream = await this.fetch(`${server}${request.url ?? '/'}`, disconnect.signal, init);
       } catch {
-        if (gone.signal.aborted) return;
+        if (disconnect.signal.aborted) return;
         this.worker = (this.options.workers.indexOf(server) + 1) % this.options.workers.length;
         continue;
       }
-      response.writeHead(reply.status, [...reply.headers].filter(([name]) => !ownFields.has(name)).flat());
+      response.writeHead(
+        upstream.status,
+        [...upstream.headers].filter(([name]) => !hopByHopHeaders.has(name)).flat(),
+      );
       response.flushHeaders();
-      if (reply.body === null) response.end();
-      else await pipeline(Readable.fromWeb(reply.body), response);
+      if (upstream.body === null) response.end();
+      else await pipeline(Readable.fromWeb(upstream.body), response);
       return;
     }
-    refuse(response, 503, 'Nothing of the store answers.');
+    sendProblem(response, 503, 'Nothing of the store answers.');
   }
 }
 
@@ -177,8 +187,8 @@ export class UiProxy {
  * Returns the headers to forward, using `token` if the request has none. Pass no token for controllers, which
  * need none and do not support TLS.
  */
-function fieldsOf({ headers }: IncomingMessage, token: string | undefined): Record<string, string> {
-  const fields = passedOn.flatMap((name): [string, string][] => {
+function selectHeaders({ headers }: IncomingMessage, token: string | undefined): Record<string, string> {
+  const fields = forwardedHeaders.flatMap((name): [string, string][] => {
     const value = headers[name];
     return typeof value === 'string' ? [[name, value]] : [];
   });
@@ -187,24 +197,24 @@ function fieldsOf({ headers }: IncomingMessage, token: string | undefined): Reco
   return { ...known, ...Object.fromEntries(fields) };
 }
 
-function isSame(given: string, secret: string): boolean {
+function secretsEqual(given: string, secret: string): boolean {
   const [one, other] = [Buffer.from(given), Buffer.from(secret)];
   return one.length === other.length && timingSafeEqual(one, other);
 }
 
 /** Sends an error in the API's problem format, which the UI can parse. */
-function refuse(response: ServerResponse, status: number, detail: string): void {
+function sendProblem(response: ServerResponse, status: number, detail: string): void {
   response.writeHead(status, { 'Content-Type': 'application/problem+json', 'Cache-Control': 'no-store' });
   response.end(`${JSON.stringify({ status, code: 'ui', detail })}\n`);
 }
 
 /** Reads the request body. Returns undefined for GET and HEAD, and null if it is too large. */
-async function bodyOf(request: IncomingMessage): Promise<Uint8Array | undefined | null> {
+async function readBody(request: IncomingMessage): Promise<Uint8Array | undefined | null> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > bodyBytesMax) return null;
+    if (length > maxBodyBytes) return null;
     chunks.push(chunk);
   }
   return request.method === 'GET' || request.method === 'HEAD' ? undefined : Buffer.concat(chunks);

@@ -8,11 +8,11 @@ export interface Value {
 }
 
 /** The highest value size limit that a cluster can be configured with. */
-const valueBytesMax = 16 * 1024 * 1024;
+const maxValueBytes = 16 * 1024 * 1024;
 const binaryType = 'application/octet-stream';
 
 export async function readValue(source: string | undefined): Promise<Value> {
-  if (source === undefined && !isGivenInput()) {
+  if (source === undefined && !isStdinRedirected()) {
     throw new UsageError(`no value: give it as VALUE ('' is the empty one), - for stdin, or @FILE`);
   }
   if (source === undefined || source === '-') {
@@ -39,7 +39,7 @@ export function validateArgumentText(argument: string): string {
 /**
  * Returns whether stdin is a pipe, file or socket. Prevents storing an empty value when stdin is `/dev/null`.
  */
-function isGivenInput(): boolean {
+function isStdinRedirected(): boolean {
   const input = fstatSync(0);
   return input.isFIFO() || input.isFile() || input.isSocket();
 }
@@ -51,11 +51,11 @@ async function readAll(stream: AsyncIterable<unknown>, name: string): Promise<Ui
     for await (const chunk of stream) {
       chunks.push(chunk as Uint8Array);
       length += (chunk as Uint8Array).length;
-      if (length > valueBytesMax) break;
+      if (length > maxValueBytes) break;
     }
   } catch (error) {
     throw new UsageError(`${name} cannot be read: ${(error as Error).message}`, { cause: error });
   }
-  if (length > valueBytesMax) throw new UsageError(`${name} is longer than any store takes`);
+  if (length > maxValueBytes) throw new UsageError(`${name} is longer than any store takes`);
   return Buffer.concat(chunks);
 }

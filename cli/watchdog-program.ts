@@ -3,11 +3,11 @@ import { createInterface } from 'node:readline';
 import { CommandProcesses } from './command-processes.js';
 import { maxGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';
 
-let order: WatchdogCommand | null = null;
+let instruction: WatchdogCommand | null = null;
 let timer: NodeJS.Timeout | undefined;
 
 async function stop({ command, killAt, isTerminated }: WatchdogCommand): Promise<void> {
-  order = null;
+  instruction = null;
   const deadline = Math.min(killAt ?? Infinity, monotonicMs() + maxGraceMs);
   const processes = new CommandProcesses(command);
   if (!isTerminated) processes.signal('SIGTERM');
@@ -17,10 +17,10 @@ async function stop({ command, killAt, isTerminated }: WatchdogCommand): Promise
 
 function stopIfDue(): void {
   clearTimeout(timer);
-  const dueAt = (order?.isTerminated === true ? order.killAt : order?.terminateAt) ?? null;
-  if (order === null || dueAt === null) return;
+  const dueAt = (instruction?.isTerminated === true ? instruction.killAt : instruction?.terminateAt) ?? null;
+  if (instruction === null || dueAt === null) return;
   const waitMs = dueAt - monotonicMs();
-  if (waitMs <= 0) void stop(order);
+  if (waitMs <= 0) void stop(instruction);
   else scheduleCheck(waitMs);
 }
 
@@ -32,10 +32,10 @@ function scheduleCheck(waitMs: number): void {
 
 createInterface({ input: process.stdin })
   .on('line', (line) => {
-    order = JSON.parse(line) as WatchdogCommand | null;
+    instruction = JSON.parse(line) as WatchdogCommand | null;
     scheduleCheck(0);
   })
   .on('close', () => {
     clearTimeout(timer);
-    if (order !== null) void stop(order);
+    if (instruction !== null) void stop(instruction);
   });

@@ -29,9 +29,9 @@ export function monotonicMs(): number {
 }
 
 /** Sends an order to the watchdog. The first call starts it, and it exits when this process does. */
-export function sendToWatchdog(order: WatchdogCommand | null): void {
+export function sendToWatchdog(instruction: WatchdogCommand | null): void {
   input ??= startWatchdog();
-  input.write(`${JSON.stringify(order)}\n`);
+  input.write(`${JSON.stringify(instruction)}\n`);
 }
 
 function startWatchdog(): Writable {
@@ -42,12 +42,12 @@ function startWatchdog(): Writable {
     stdio: ['pipe', 'ignore', 'ignore'],
     windowsHide: true,
   });
-  const restartWithNextOrder = () => {
+  const restartOnNextSend = () => {
     if (input === child.stdin) input = undefined;
   };
   child.once('error', (error) => printNotice(`cannot start the watchdog process: ${error.message}`));
-  child.once('exit', restartWithNextOrder);
-  child.stdin.on('error', restartWithNextOrder);
+  child.once('exit', restartOnNextSend);
+  child.stdin.on('error', restartOnNextSend);
   child.unref();
   return child.stdin;
 }

@@ -10,7 +10,7 @@ import { createClient, type ConnectionOptions } from '../connection/connection-o
 import type { CommandRunner } from './definition.js';
 
 /** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */
-async function makeToken({ output }: ConnectionOptions): Promise<CommandOutcome> {
+async function printNewToken({ output }: ConnectionOptions): Promise<CommandOutcome> {
   const token = generateToken();
   const tokenSha256 = hashToken(token);
   if (output === 'json') await writeJson({ token, tokenSha256 });
@@ -18,7 +18,7 @@ async function makeToken({ output }: ConnectionOptions): Promise<CommandOutcome>
   return 'done';
 }
 
-async function whoAmI(options: ConnectionOptions): Promise<CommandOutcome> {
+async function printIdentity(options: ConnectionOptions): Promise<CommandOutcome> {
   const identity = await whoami(createClient(options));
   if (options.output === 'json') await writeJson(identity);
   else {
@@ -36,7 +36,7 @@ export function addAuthCommands(program: Command, run: CommandRunner): void {
     .command('whoami')
     .description('show your authenticated identity and permissions')
     .action((_options, command: Command) =>
-      run(false, () => whoAmI(command.optsWithGlobals<ConnectionOptions>())),
+      run(false, () => printIdentity(command.optsWithGlobals<ConnectionOptions>())),
     );
   program
     .command('token')
@@ -45,6 +45,6 @@ export function addAuthCommands(program: Command, run: CommandRunner): void {
       new Argument('<new>', 'print a new token, and its hash for the access policy file').choices(['new']),
     )
     .action((_new, _options, command: Command) =>
-      run(false, () => makeToken(command.optsWithGlobals<ConnectionOptions>())),
+      run(false, () => printNewToken(command.optsWithGlobals<ConnectionOptions>())),
     );
 }

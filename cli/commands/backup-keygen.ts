@@ -6,7 +6,7 @@ import type { ConnectionOptions } from '../connection/connection-options.js';
 import type { CommandRunner } from './definition.js';
 
 /** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
-async function makeBackupKey({ output }: ConnectionOptions): Promise<CommandOutcome> {
+async function printNewKeyPair({ output }: ConnectionOptions): Promise<CommandOutcome> {
   const { generateAgeKeyPair } = await import('../../platform/age-encryption.js');
   const pair = await generateAgeKeyPair();
   if (output === 'json') {
@@ -24,6 +24,6 @@ export function addBackupKeygenCommand(program: Command, run: CommandRunner): vo
     .command('backup-keygen')
     .description('generate an age key pair for backup encryption')
     .action((_options, command: Command) =>
-      run(false, () => makeBackupKey(command.optsWithGlobals<ConnectionOptions>())),
+      run(false, () => printNewKeyPair(command.optsWithGlobals<ConnectionOptions>())),
     );
 }

@@ -17,7 +17,7 @@ import { runCommand } from '../subprocess.js';
 import { findController, isLoopback, type ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson } from '../output.js';
-import { endpointsOf, readToken, type ConnectionOptions } from '../connection/connection-options.js';
+import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseResponse } from '../connection/legacy-responses.js';
 import { sharedHelp, type CommandRunner } from './definition.js';
 
@@ -25,7 +25,7 @@ interface BackupCommandOptions extends ControllerOptions {
   to?: string;
 }
 
-interface Progress {
+interface BackupProgress {
   id: string;
   phase: 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
   reason: string;
@@ -38,23 +38,23 @@ interface Progress {
 
 const backupsPath = '/v1/backups';
 const pollMs = 500;
-const askMs = 5_000;
+const requestTimeoutMs = 5_000;
 /**
  * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
  */
-const silenceMs = 30_000;
+const unreachableTimeoutMs = 30_000;
 const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js');
 
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
-  if (options.place !== undefined)
+  if (options.kubeCluster !== undefined)
     throw new UsageError('in Kubernetes a KvorumBackup makes one: kubectl explain kvorumbackup.spec');
   const controller = await findController(options);
   if (controller === null)
     throw new UsageError('the workers do not say where the controller is: --controller does');
-  const begun = await begin(controller, options);
-  const ended = await follow(controller, begun);
-  const { id, phase, reason, recoveryPointMs, bytes } = ended;
-  if (options.output === 'json') await writeJson(ended);
+  const started = await startBackup(controller, options);
+  const completed = await waitForBackup(controller, started);
+  const { id, phase, reason, recoveryPointMs, bytes } = completed;
+  if (options.output === 'json') await writeJson(completed);
   else if (phase !== 'Failed') await writeData(`${id}\n`);
   if (phase === 'Completed') {
     printNotice(
@@ -71,30 +71,34 @@ async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
 
 /** Returns the backup target configured with `start --backup-target`, or null if there is none. */
 export async function defaultBackupTarget(controller: string): Promise<string | null> {
-  return (await ask<{ target: string | null }>(controller + backupsPath)).target;
+  return (await requestController<{ target: string | null }>(controller + backupsPath)).target;
 }
 
 /** Returns the ID of the running cluster, or '' if its controller is unknown or does not respond. */
 export async function runningClusterId(options: ControllerOptions): Promise<string> {
   const controller = await findController(options);
   if (controller === null) return '';
-  const backups = await ask<{ clusterId?: string }>(controller + backupsPath).catch(() => null);
+  const backups = await requestController<{ clusterId?: string }>(controller + backupsPath).catch(() => null);
   return backups?.clusterId ?? '';
 }
 
 /** Starts a backup. `--to` must be a local directory that the cluster's processes see at the same path. */
-async function begin(controller: string, options: BackupCommandOptions): Promise<Progress> {
+async function startBackup(controller: string, options: BackupCommandOptions): Promise<BackupProgress> {
   const { to } = options;
   const credentials = credentialsFor(controller, options);
-  if (to === undefined) return ask<Progress>(controller + backupsPath, {}, credentials);
+  if (to === undefined) return requestController<BackupProgress>(controller + backupsPath, {}, credentials);
   if (/^\w+:\/\//.test(to))
     throw new UsageError('--to takes a folder; others are set by start --backup-target');
-  const folder = path.resolve(to);
-  const proof = await createWriteAccessProof(folder).catch((error: unknown) => {
-    throw new UsageError(`${folder} cannot be written to: ${(error as Error).message}`, { cause: error });
+  const directory = path.resolve(to);
+  const proof = await createWriteAccessProof(directory).catch((error: unknown) => {
+    throw new UsageError(`${directory} cannot be written to: ${(error as Error).message}`, { cause: error });
   });
   try {
-    return await ask<Progress>(controller + backupsPath, { folder, proof: proof.text }, credentials);
+    return await requestController<BackupProgress>(
+      controller + backupsPath,
+      { folder: directory, proof: proof.text },
+      credentials,
+    );
   } finally {
     await proof.remove();
   }
@@ -105,7 +109,7 @@ function credentialsFor(controller: string, options: ConnectionOptions): Record<
   const token = readToken();
   if (token === undefined) return {};
   const url = new URL(controller);
-  const usesTls = endpointsOf(options).some((endpoint) => endpoint.startsWith('https:'));
+  const usesTls = resolveEndpoints(options).some((endpoint) => endpoint.startsWith('https:'));
   if (usesTls && url.protocol === 'http:' && !isLoopback(url))
     throw new UsageError(
       `refusing to send KVORUM_TOKEN to ${controller} without TLS; run this command on the controller's host`,
@@ -113,23 +117,24 @@ function credentialsFor(controller: string, options: ConnectionOptions): Record<
   return { Authorization: `Bearer ${token.trim()}` };
 }
 
-async function follow(controller: string, begun: Progress): Promise<Progress> {
-  let progress = begun;
-  let heardAt = performance.now();
+async function waitForBackup(controller: string, started: BackupProgress): Promise<BackupProgress> {
+  let progress = started;
+  let lastResponseAt = performance.now();
   while (progress.completedAtMs === 0) {
     await pause(pollMs);
     try {
-      progress = await ask<Progress>(`${controller}${backupsPath}/${begun.id}`);
-      heardAt = performance.now();
-      tell(progress);
+      progress = await requestController<BackupProgress>(`${controller}${backupsPath}/${started.id}`);
+      lastResponseAt = performance.now();
+      printProgress(progress);
     } catch (error) {
-      if (!(error instanceof UnavailableError) || performance.now() - heardAt > silenceMs) throw error;
+      if (!(error instanceof UnavailableError) || performance.now() - lastResponseAt > unreachableTimeoutMs)
+        throw error;
     }
   }
   return progress;
 }
 
-function tell({ phase, partitionsCompleted, partitions }: Progress): void {
+function printProgress({ phase, partitionsCompleted, partitions }: BackupProgress): void {
   if (!process.stderr.isTTY) return;
   const text =
     phase === 'Running' ? `${partitionsCompleted} of ${partitions} partitions` : phase.toLowerCase();
@@ -138,33 +143,36 @@ function tell({ phase, partitionsCompleted, partitions }: Progress): void {
   );
 }
 
-async function ask<Answer>(url: string, body?: object, credentials = {}): Promise<Answer> {
+async function requestController<Answer>(url: string, body?: object, credentials = {}): Promise<Answer> {
   const post = {
     method: 'POST',
     headers: { 'Content-Type': 'application/json', ...credentials },
     body: JSON.stringify(body),
   };
-  let reply: Response;
-  let answer: unknown;
+  let response: Response;
+  let parsed: unknown;
   try {
-    const signal = AbortSignal.timeout(askMs);
-    reply = await fetch(url, { ...(body === undefined ? {} : post), signal, redirect: 'manual' });
-    answer = parseResponse(await reply.text());
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    response = await fetch(url, { ...(body === undefined ? {} : post), signal, redirect: 'manual' });
+    parsed = parseResponse(await response.text());
   } catch (cause) {
-    const facts = { code: 'no-response', applied: 'nothing', cause } as const;
-    throw new UnavailableError(`No controller answers at ${url}: --controller says where it is`, facts);
+    const errorOptions = { code: 'no-response', applied: 'nothing', cause } as const;
+    throw new UnavailableError(
+      `No controller answers at ${url}: --controller says where it is`,
+      errorOptions,
+    );
   }
-  if (reply.ok) return answer as Answer;
-  const { code = 'unexpected-response', detail = 'This is no answer of a controller.' } = answer as Record<
+  if (response.ok) return parsed as Answer;
+  const { code = 'unexpected-response', detail = 'This is no answer of a controller.' } = parsed as Record<
     string,
     string
   >;
-  const kind = [401, 403].includes(reply.status)
+  const errorClass = [401, 403].includes(response.status)
     ? AccessError
-    : reply.status === 503
+    : response.status === 503
       ? UnavailableError
       : InvalidRequestError;
-  throw new kind(`${detail} (${reply.status} ${code}, at ${url})`, { code, applied: 'nothing' });
+  throw new errorClass(`${detail} (${response.status} ${code}, at ${url})`, { code, applied: 'nothing' });
 }
 
 /** Returns whether `name` is a backup target (an S3 URL or a directory) rather than an export file. */
@@ -183,16 +191,16 @@ export interface VerifyBackupOptions extends ConnectionOptions {
 }
 
 export async function verifyBackups(
-  place: string,
+  location: string,
   options: VerifyBackupOptions,
 ): Promise<CommandOutcome | number> {
-  const library = await import('../../backup/index.js');
-  const exposed = checkNoInlinePrivateKey();
-  if (exposed !== '') throw new UsageError(exposed);
+  const backupModule = await import('../../backup/index.js');
+  const keyProblem = checkNoInlinePrivateKey();
+  if (keyProblem !== '') throw new UsageError(keyProblem);
   exportDecryptionKey(options.backupIdentity ?? '');
-  if (options.restore === true && options.all !== true) return runTestRestore(place, options);
-  const target = await library.openTargetAt(place).catch((error: unknown) => {
-    throw error instanceof library.InvalidTargetError
+  if (options.restore === true && options.all !== true) return runTestRestore(location, options);
+  const target = await backupModule.openTargetAt(location).catch((error: unknown) => {
+    throw error instanceof backupModule.InvalidTargetError
       ? new UsageError(error.message, { cause: error })
       : error;
   });
@@ -205,18 +213,18 @@ export async function verifyBackups(
   const { problems, warnings, ranges, unchecked } = await withPrivateDirectory(
     tmpdir(),
     'kvorum-verify-',
-    (workDirectory) => library.verifyTarget(target, { ...selection, workDirectory, onVerified }),
+    (workDirectory) => backupModule.verifyTarget(target, { ...selection, workDirectory, onVerified }),
   );
   for (const warning of warnings) printNotice(`warning: ${warning}`);
-  for (const one of ranges)
+  for (const window of ranges)
     printNotice(
-      `verified recovery points of cluster ${one.store}: ${library.formatRecoveryWindows(one.ranges, library.formatTimestamp)}`,
+      `verified recovery points of cluster ${window.store}: ${backupModule.formatRecoveryWindows(window.ranges, backupModule.formatTimestamp)}`,
     );
   if (unchecked > 0)
     printNotice(`other backups not checked: ${unchecked}. Use --all to verify every recovery point.`);
   for (const problem of problems) printNotice(`verification failed: ${problem}`);
   if (problems.length > 0) return 'no';
-  return options.restore === true ? runTestRestore(place, options) : 'done';
+  return options.restore === true ? runTestRestore(location, options) : 'done';
 }
 
 function describeVerified({
@@ -230,20 +238,20 @@ function describeVerified({
   missingPartitions,
 }: VerifiedBackup): string {
   const size = `${partitions} partitions, ${(bytes / 1e6).toFixed(1)} MB`;
-  const locked = '; all hashes match, but decryption was not tested because no private key was given';
-  const what = keys === null ? size + locked : `${keys} keys in ${size}`;
+  const encryptedNote = '; all hashes match, but decryption was not tested because no private key was given';
+  const contents = keys === null ? size + encryptedNote : `${keys} keys in ${size}`;
   if (outcome === 'good')
-    return `${id} is whole${hasLog ? ', and so is the log' : ''}: the store at ${at ?? ''}, ${what}`;
+    return `${id} is whole${hasLog ? ', and so is the log' : ''}: the store at ${at ?? ''}, ${contents}`;
   const missing =
     missingPartitions.length === 0 ? '' : `; partitions missing: ${missingPartitions.join(' ')}`;
-  return `${id} is partial, it shows no one instant: ${what}${missing}`;
+  return `${id} is partial, it shows no one instant: ${contents}${missing}`;
 }
 
 /** Restores the selected recovery point into a temporary cluster, and returns the exit code of the test. */
-async function runTestRestore(place: string, options: VerifyBackupOptions): Promise<number> {
+async function runTestRestore(location: string, options: VerifyBackupOptions): Promise<number> {
   const { sourceCluster, backup, at, output } = options;
   const selection = Object.entries({
-    from: place,
+    from: location,
     'source-cluster': sourceCluster,
     backup,
     at: at === undefined ? at : new Date(at).toISOString(),

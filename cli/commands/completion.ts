@@ -9,7 +9,7 @@ const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
 export const completionCommandName = '__complete';
 
-interface Choices {
+interface Completions {
   /** For each command, its name and aliases and the words that can follow it. */
   commands: { names: string[]; words: string[] }[];
   /** Completions before a command has been typed. */
@@ -17,7 +17,7 @@ interface Choices {
 }
 
 /** Words omitted for the kubectl plugin, which starts no local cluster and already selects the target. */
-const notForKubectl = new Set([
+const hiddenFromKubectl = new Set([
   'start',
   'unquarantine',
   'restore',
@@ -35,12 +35,12 @@ async function completionScript(program: Command, shell: string): Promise<string
   const { launcherSettings } = await import('../local/config.js');
   const { restoreSettings } = await import('../local/restore-settings.js');
   const optionsOf = (settings: object) => Object.keys(settings).flatMap((key) => flagNames(key).slice(0, 1));
-  const launched = { start: optionsOf(launcherSettings), restore: optionsOf(restoreSettings) };
-  const { commands, first } = choicesOf(program, launched);
+  const launcherOptions = { start: optionsOf(launcherSettings), restore: optionsOf(restoreSettings) };
+  const { commands, first } = collectCompletions(program, launcherOptions);
   const cases = commands.map(({ names, words }) => `    ${names.join('|')}) fitting="${words.join(' ')}" ;;`);
-  const choice = [...cases, `    *) fitting="${first.join(' ')}" ;;`].join('\n');
-  if (shell === 'bash') return bashScript(choice);
-  if (shell === 'zsh') return zshScript(choice);
+  const caseBranches = [...cases, `    *) fitting="${first.join(' ')}" ;;`].join('\n');
+  if (shell === 'bash') return bashScript(caseBranches);
+  if (shell === 'zsh') return zshScript(caseBranches);
   throw new UsageError(`there is no completion for '${shell}', only for ${shells.join(' and ')}`);
 }
 
@@ -48,42 +48,42 @@ async function completionScript(program: Command, shell: string): Promise<string
  * Returns completions in kubectl's plugin format: the matching words, then `:4` to disable file completion.
  */
 function kubectlCompletion(program: Command, typed: readonly string[]): string {
-  const { commands, first } = choicesOf(program, { start: [], restore: [] });
-  const [begun = ''] = typed.slice(-1);
+  const { commands, first } = collectCompletions(program, { start: [], restore: [] });
+  const [partial = ''] = typed.slice(-1);
   const command = commands.find(({ names }) => typed.slice(0, -1).some((word) => names.includes(word)));
-  const fitting = (command?.words ?? first).filter(
-    (word) => word.startsWith(begun) && !notForKubectl.has(word),
+  const matches = (command?.words ?? first).filter(
+    (word) => word.startsWith(partial) && !hiddenFromKubectl.has(word),
   );
-  return [...fitting, ':4', ''].join('\n');
+  return [...matches, ':4', ''].join('\n');
 }
 
-/** Collects the completion words. `launched` holds the options of commands that run as separate programs. */
-function choicesOf(program: Command, launched: Record<string, string[]>): Choices {
+/** Collects the completion words. `launcherOptions` holds the options of commands that run as separate programs. */
+function collectCompletions(program: Command, launcherOptions: Record<string, string[]>): Completions {
   const shared = longOptions(program);
-  const shown = program.commands.filter((command) => command.name() !== completionCommandName);
-  const commands = shown.map((command) => {
+  const visible = program.commands.filter((command) => command.name() !== completionCommandName);
+  const commands = visible.map((command) => {
     const name = command.name();
     const own = [...longOptions(command), ...(name === 'completion' ? shells : [])];
-    const ofProgram = launched[name] ?? [];
+    const fromLauncher = launcherOptions[name] ?? [];
     return {
       names: [name, ...command.aliases()],
       // `restore` has both CLI options and launcher options.
-      words: name === 'start' ? ofProgram : [...new Set([...own, ...ofProgram, ...shared])],
+      words: name === 'start' ? fromLauncher : [...new Set([...own, ...fromLauncher, ...shared])],
     };
   });
-  return { commands, first: [...shown.map((command) => command.name()), ...shared] };
+  return { commands, first: [...visible.map((command) => command.name()), ...shared] };
 }
 
 function longOptions(command: Command): string[] {
   return command.options.flatMap(({ long, hidden }) => (hidden ? [] : (long ?? [])));
 }
 
-function bashScript(choice: string): string {
+function bashScript(caseBranches: string): string {
   return `_kvorum() {
   local fitting command=
   [ "$COMP_CWORD" -gt 1 ] && command="\${COMP_WORDS[1]}"
   case "$command" in
-${choice}
+${caseBranches}
   esac
   COMPREPLY=($(compgen -W "$fitting" -- "\${COMP_WORDS[COMP_CWORD]}"))
 }
@@ -92,13 +92,13 @@ complete -o default -F _kvorum kvorum
 }
 
 /** Returns the zsh script. It requires `compinit`, which most configurations already run. */
-function zshScript(choice: string): string {
+function zshScript(caseBranches: string): string {
   return `#compdef kvorum
 _kvorum() {
   local fitting command=
   (( CURRENT > 2 )) && command="$words[2]"
   case "$command" in
-${choice}
+${caseBranches}
   esac
   compadd -- \${=fitting} || _files
 }

@@ -33,24 +33,24 @@ interface UndoCommandOptions extends HistoryCommandOptions {
 
 /** Prints a key's versions as they arrive, because the history can be long. */
 async function history(key: string, options: HistoryCommandOptions): Promise<CommandOutcome> {
-  const checked = validateArgumentText(key);
+  const validKey = validateArgumentText(key);
   let found = 0;
   let oldest = '';
-  for await (const row of versionsOf(createClient(options), checked)) {
+  for await (const row of versionsOf(createClient(options), validKey)) {
     found += 1;
     oldest = row.version;
-    const what = row.deleted ? 'deleted' : `${row.bytes} bytes`;
+    const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
     if (options.output === 'json') await writeJson(row);
-    else await writeData(`${row.version.padEnd(20)}  ${what}\n`);
+    else await writeData(`${row.version.padEnd(20)}  ${summary}\n`);
   }
   for await (const row of options.archive === undefined
     ? []
-    : archivedVersions(options.archive, checked, options)) {
+    : archivedVersions(options.archive, validKey, options)) {
     if (oldest !== '' && !isOlderVersion(row.version, oldest)) continue;
     found += 1;
-    const what = row.deleted ? 'deleted' : `${row.bytes} bytes`;
+    const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
     if (options.output === 'json') await writeJson(row);
-    else await writeData(`${row.version.padEnd(20)}  ${what.padEnd(16)}  ${row.time}\n`);
+    else await writeData(`${row.version.padEnd(20)}  ${summary.padEnd(16)}  ${row.time}\n`);
   }
   if (found > 0) return 'done';
   printNotice(`the store remembers no change of ${JSON.stringify(key)}`);
@@ -58,21 +58,21 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
 }
 
 async function undo(key: string, options: UndoCommandOptions): Promise<CommandOutcome> {
-  const checked = validateArgumentText(key);
-  const undone = await runWrite(() => takeBackFrom(checked, options));
-  if (options.output === 'json') await writeJson(undone);
-  else printNotice(undone.restored === undefined ? 'the key is absent again' : `back to ${undone.restored}`);
+  const validKey = validateArgumentText(key);
+  const result = await runWrite(() => undoWithArchive(validKey, options));
+  if (options.output === 'json') await writeJson(result);
+  else printNotice(result.restored === undefined ? 'the key is absent again' : `back to ${result.restored}`);
   return 'done';
 }
 
-async function takeBackFrom(key: string, options: UndoCommandOptions): Promise<UndoResult> {
+async function undoWithArchive(key: string, options: UndoCommandOptions): Promise<UndoResult> {
   const { to, archive } = options;
   const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.owner };
   try {
     return await takeBack(createClient(options), key, { to, ...expiry });
   } catch (error) {
-    const isGone = error instanceof KvorumError && error.code === 'history-compacted';
-    if (!isGone || archive === undefined) throw error;
+    const isCompacted = error instanceof KvorumError && error.code === 'history-compacted';
+    if (!isCompacted || archive === undefined) throw error;
     if (to === undefined)
       throw new UsageError(
         'the store has forgotten what was there before: say with --to which version you want back, of those that ' +

@@ -31,9 +31,10 @@ interface VerifyCommandOptions extends ImportCommandOptions {
 
 /** Writes an export to stdout. */
 async function runExport(prefix: string, options: ExportCommandOptions): Promise<CommandOutcome> {
-  const wanted = { prefix: validateArgumentText(prefix), omitExpiring: options.omitExpiring };
+  const selection = { prefix: validateArgumentText(prefix), omitExpiring: options.omitExpiring };
   const timeoutMs = await bulkRequestTimeoutMs(options);
-  for await (const text of exportKeys(createClient(options), { ...wanted, timeoutMs })) await writeData(text);
+  for await (const text of exportKeys(createClient(options), { ...selection, timeoutMs }))
+    await writeData(text);
   return 'done';
 }
 

@@ -29,9 +29,9 @@ const mediaType = /^[\x21-\x7e][\x20-\x7e]{0,254}$/;
 
 async function get(key: string, options: GetCommandOptions): Promise<CommandOutcome> {
   const store = createClient(options);
-  const checked = validateArgumentText(key);
-  const entry = await withSlowNotice(() => store.get(checked, { version: options.atVersion }));
-  if (entry === undefined) return noSuchKey(key, options.atVersion);
+  const validKey = validateArgumentText(key);
+  const entry = await withSlowNotice(() => store.get(validKey, { version: options.atVersion }));
+  if (entry === undefined) return reportMissingKey(key, options.atVersion);
   if (options.output === 'json') {
     await writeJson(entryToJson(entry));
   } else {
@@ -49,13 +49,13 @@ async function put(
 ): Promise<CommandOutcome> {
   const { ifAbsent, ifMatch, contentType: type } = options;
   checkContentType(type);
-  const checked = validateArgumentText(key);
+  const validKey = validateArgumentText(key);
   const { bytes, contentType } = await readValue(source);
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
   const condition = { ttl, owner: options.owner, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
   const store = createClient(options, type ?? contentType);
-  const receipt = await runWrite(() => store.put(checked, bytes, condition));
-  if (options.output === 'json') await writeJson(receipt);
+  const result = await runWrite(() => store.put(validKey, bytes, condition));
+  if (options.output === 'json') await writeJson(result);
   return 'done';
 }
 
@@ -66,12 +66,12 @@ export function checkContentType(type: string | undefined): void {
 
 async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcome> {
   const { ifMatch } = options;
-  const checked = validateArgumentText(key);
-  if (options.recursive === true) return rmAll(checked, options);
+  const validKey = validateArgumentText(key);
+  if (options.recursive === true) return rmAll(validKey, options);
   const condition = ifMatch === undefined ? {} : { ifMatch };
-  const receipt = await runWrite(() => createClient(options).delete(checked, condition));
-  if (receipt === undefined) return noSuchKey(key);
-  if (options.output === 'json') await writeJson(receipt);
+  const result = await runWrite(() => createClient(options).delete(validKey, condition));
+  if (result === undefined) return reportMissingKey(key);
+  if (options.output === 'json') await writeJson(result);
   return 'done';
 }
 
@@ -82,7 +82,7 @@ async function rmAll(prefix: string, options: ConnectionOptions): Promise<Comman
   return deleted === 0 ? 'no' : 'done';
 }
 
-function noSuchKey(key: string, version?: string): CommandOutcome {
+function reportMissingKey(key: string, version?: string): CommandOutcome {
   const where = version === undefined ? '' : ` with a value in version ${version}`;
   printNotice(`there is no key ${JSON.stringify(key)}${where}`);
   return 'no';

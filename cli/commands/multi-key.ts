@@ -43,8 +43,8 @@ async function ls(prefix: string, options: LsOptions): Promise<CommandOutcome> {
 async function incr(key: string, by: number, options: IncrOptions): Promise<CommandOutcome> {
   const { min, max, output } = options;
   const ttl = options.ttl === undefined ? undefined : options.ttl / 1_000;
-  const checked = validateArgumentText(key);
-  const value = await withSlowNotice(() => increment(createClient(options), checked, by, { min, max, ttl }));
+  const validKey = validateArgumentText(key);
+  const value = await withSlowNotice(() => increment(createClient(options), validKey, by, { min, max, ttl }));
   if (output === 'json') await writeJson({ key, value });
   else await writeData(`${value}\n`);
   return 'done';
@@ -52,19 +52,19 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
 
 /** Sends the JSON in `file` to `/v1/txn` and prints the response. */
 async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
-  const content = jsonIn(await contentOf(file), file);
+  const content = parseJsonObject(await readText(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
   await writeJson(await withSlowNotice(() => requestJson<object>(partsOf(createClient(options)), call)));
   return 'done';
 }
 
-async function contentOf(file: string): Promise<string> {
+async function readText(file: string): Promise<string> {
   const bytes = await buffer(readInput(file));
   if (!isUtf8(bytes)) throw new UsageError(`${file} is not valid UTF-8; use valueBase64 for binary values`);
   return new TextDecoder().decode(bytes);
 }
 
-function jsonIn(source: string, file: string): object {
+function parseJsonObject(source: string, file: string): object {
   try {
     const content = JSON.parse(source) as unknown;
     if (typeof content === 'object' && content !== null) return content;

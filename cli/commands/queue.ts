@@ -25,14 +25,14 @@ interface ConsumeOptions extends ConnectionOptions {
 }
 
 const defaultClaimMs = 30_000;
-const queueText = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
+const queueHelp = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
 
 /** Registers the queue commands. */
 export function addQueueCommands(program: Command, run: CommandRunner): void {
   program
     .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
-    .argument('<QUEUE>', queueText)
+    .argument('<QUEUE>', queueHelp)
     .argument('[VALUE]', sharedHelp.value)
     .option('--content-type <TYPE>', sharedHelp.contentType)
     .option(
@@ -46,7 +46,7 @@ export function addQueueCommands(program: Command, run: CommandRunner): void {
   program
     .command('consume')
     .description('run a command for each job of a queue, oldest first')
-    .argument('<QUEUE>', queueText)
+    .argument('<QUEUE>', queueHelp)
     .argument(
       '<COMMAND...>',
       'command to run, after --; receives the job on stdin, and KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
@@ -74,14 +74,14 @@ export function addQueueCommands(program: Command, run: CommandRunner): void {
   program
     .command('dead-letters')
     .description('list the keys of dead-lettered jobs; -o json adds their values')
-    .argument('<QUEUE>', queueText)
+    .argument('<QUEUE>', queueHelp)
     .action((queue: string, _options, command: Command) =>
       run(false, () => listDeadLetters(queue, command.optsWithGlobals<ConnectionOptions>())),
     );
   program
     .command('redrive')
     .description('move dead-lettered jobs back to their queue')
-    .argument('<QUEUE>', queueText)
+    .argument('<QUEUE>', queueHelp)
     .argument('[KEY]', 'key of the job, as listed by `dead-letters` (default: all)')
     .action((queue: string, key: string | undefined, _options, command: Command) =>
       run(true, () => redrive(queue, key, command.optsWithGlobals<ConnectionOptions>())),
@@ -98,14 +98,14 @@ async function enqueue(
   options: EnqueueOptions,
 ): Promise<CommandOutcome> {
   checkContentType(options.contentType);
-  const checked = validateArgumentText(queue);
+  const validKey = validateArgumentText(queue);
   const { bytes, contentType } = await readValue(source);
   const store = createClient(options, options.contentType ?? contentType);
-  const receipt = await runWrite(() =>
-    client.enqueue(store, checked, bytes, { delay: seconds(options.delay) }),
+  const result = await runWrite(() =>
+    client.enqueue(store, validKey, bytes, { delay: seconds(options.delay) }),
   );
-  if (options.output === 'json') await writeJson(receipt);
-  else await writeData(`${receipt.key}\n`);
+  if (options.output === 'json') await writeJson(result);
+  else await writeData(`${result.key}\n`);
   return 'done';
 }
 
@@ -120,30 +120,30 @@ async function consume(
 ): Promise<CommandOutcome> {
   const store = createClient(options);
   const stopping = new AbortController();
-  let told: NodeJS.Signals | undefined;
+  let receivedSignal: NodeJS.Signals | undefined;
   let fatal: Error | undefined;
   let started = 0;
   /** Jobs whose latest attempt in this process has failed. */
   const failed = new Set<string>();
   /** Stops the loop and returns a job that has not had a fair attempt. */
-  const stopWithout = async (job: client.Job<Uint8Array>) => {
+  const releaseAndStop = async (job: client.Job<Uint8Array>) => {
     stopping.abort();
     await client.release(store, job, { cancel: true });
   };
-  const perform = async (job: client.Job<Uint8Array>) => {
+  const runJob = async (job: client.Job<Uint8Array>) => {
     const { key, value, version, attempt, signal, remainingMs } = job;
     const environment = { KVORUM_KEY: key, KVORUM_VERSION: version, KVORUM_ATTEMPT: String(attempt) };
     const lease = { signal, remainingMs, ttlMs: options.ttl };
-    const end = await runCommand(command, { environment, lease, input: value }).catch((error: unknown) => {
+    const exit = await runCommand(command, { environment, lease, input: value }).catch((error: unknown) => {
       if (!(error instanceof UsageError)) throw error;
       fatal = error;
     });
-    if (end === undefined) return stopWithout(job);
+    if (exit === undefined) return releaseAndStop(job);
     started += 1;
-    told = end.told;
-    if (told !== undefined && end.code !== 0) return stopWithout(job);
-    if (told !== undefined) stopping.abort();
-    if (end.code !== 0) throw new Error(`${command[0]} exited with code ${end.code}`);
+    receivedSignal = exit.receivedSignal;
+    if (receivedSignal !== undefined && exit.code !== 0) return releaseAndStop(job);
+    if (receivedSignal !== undefined) stopping.abort();
+    if (exit.code !== 0) throw new Error(`${command[0]} exited with code ${exit.code}`);
     failed.delete(key);
   };
   const onError = (error: unknown, job: client.FailedJob<Uint8Array> | undefined) => {
@@ -153,11 +153,11 @@ async function consume(
       const next = job.deadLettered ? '; moved to the dead-letter queue' : '';
       printNotice(`job ${job.key} failed in attempt ${job.attempt}: ${message}${next}`);
     } else if (options.untilEmpty === true) {
-      fatal = started === 0 ? (error as Error) : partlyDone(error as Error);
+      fatal = started === 0 ? (error as Error) : partialProgressError(error as Error);
       stopping.abort();
     } else printNotice(message);
   };
-  await client.consume(store, validateArgumentText(queue), perform, {
+  await client.consume(store, validateArgumentText(queue), runJob, {
     ttl: seconds(options.ttl),
     maxAttempts: options.maxAttempts,
     retryAfter: seconds(options.retryAfter),
@@ -167,13 +167,13 @@ async function consume(
     onError,
   });
   if (fatal !== undefined) throw fatal;
-  if (told !== undefined) process.kill(process.pid, told);
+  if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
   if (failed.size === 0) return 'done';
   printNotice(`${failed.size} job(s) failed; list dead-lettered jobs with: kvorum dead-letters '${queue}'`);
   return 'no';
 }
 
-function partlyDone(cause: Error): client.UnknownOutcomeError {
+function partialProgressError(cause: Error): client.UnknownOutcomeError {
   const code = cause instanceof client.KvorumError ? cause.code : 'no-response';
   const message = `Some jobs were processed, and others may be left. ${cause.message}`;
   return new client.UnknownOutcomeError(message, { code, applied: 'unknown', cause });

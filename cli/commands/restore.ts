@@ -37,13 +37,13 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     throw new UsageError(
       `which keys? kvorum restore users/ brings back those that begin so, '' all; --data-dir makes a new store`,
     );
-  const library = await import('../../backup/index.js');
-  const exposed = checkNoInlinePrivateKey();
-  if (exposed !== '') throw new UsageError(exposed);
+  const backupModule = await import('../../backup/index.js');
+  const keyProblem = checkNoInlinePrivateKey();
+  if (keyProblem !== '') throw new UsageError(keyProblem);
   exportDecryptionKey(options.backupIdentity ?? '');
-  const from = options.from ?? (await placeOf(options));
+  const from = options.from ?? (await findBackupTarget(options));
   const { at: atMs = null, backup = '', sourceCluster: store = '', onConflict, dryRun, output } = options;
-  const into = createClient(options);
+  const destination = createClient(options);
   const defaultStore = store === '' ? await runningClusterId(options) : '';
   const selection = { target: from, store, defaultStore, backup, atMs, prefix: validateArgumentText(prefix) };
   const task = {
@@ -54,17 +54,19 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
   };
   let written = 0;
   try {
-    const source = await library.KeySource.open(task, () => Date.now());
+    const source = await backupModule.KeySource.open(task, () => Date.now());
     const { id, clusterId, instantMs, partitions } = source.found;
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
     const timeoutMs = await bulkRequestTimeoutMs(options);
     printNotice(
       `from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`} (cluster ${clusterId})`,
     );
-    const totals = await library.restoreKeys(source.batches(), {
+    const totals = await backupModule.restoreKeys(source.batches(), {
       async write(rows) {
         const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
-        return toBatchResult(await importKeys(into, lines, { partial: true, onConflict, dryRun, timeoutMs }));
+        return toBatchResult(
+          await importKeys(destination, lines, { partial: true, onConflict, dryRun, timeoutMs }),
+        );
       },
       onProgress({ counts }, done) {
         if (dryRun !== true) written = counts.created + counts.replaced;
@@ -74,9 +76,10 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     if (output === 'json') await writeJson({ backup: id, instant, ...toJson(totals) });
     return printSummary(totals, task.prefix, options);
   } catch (error) {
-    if (error instanceof KvorumError && written > 0) throw interruption(error, error.code, written);
-    if (!(error instanceof library.KeyReaderError)) throw error;
-    if (written > 0) throw interruption(error, 'archive-unreadable', written);
+    if (error instanceof KvorumError && written > 0)
+      throw interruptedRestoreError(error, error.code, written);
+    if (!(error instanceof backupModule.KeyReaderError)) throw error;
+    if (written > 0) throw interruptedRestoreError(error, 'archive-unreadable', written);
     printNotice(error.message);
     return 'notApplied';
   }
@@ -86,11 +89,11 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
  * Returns the controller's backup target. A directory target is usable only if the controller is on this
  * host.
  */
-async function placeOf(options: RestoreKeysOptions): Promise<string> {
+async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);
-  const place = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
-  const isHere = controller !== null && isLoopback(new URL(controller));
-  if (place !== null && (isHere || place.startsWith('s3://'))) return place;
+  const target = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
+  const isLocal = controller !== null && isLoopback(new URL(controller));
+  if (target !== null && (isLocal || target.startsWith('s3://'))) return target;
   throw new UsageError('say where the backups are: --from FOLDER, or --from s3://BUCKET/PREFIX');
 }
 
@@ -117,7 +120,7 @@ function toJson({ counts, samples }: KeyRestoreTotals): object {
 }
 
 /** Returns the error for a restore that failed after it had written keys. */
-function interruption(cause: Error, code: string, written: number): Error {
+function interruptedRestoreError(cause: Error, code: string, written: number): Error {
   const message = `${written} keys were restored; run the same command to resume after fixing this error in the next batch: ${cause.message}`;
   return new UnknownOutcomeError(message, { code, applied: 'unknown', cause });
 }
@@ -140,8 +143,8 @@ function printSummary(
 
 function showProgress(done: number, partitions: number): void {
   if (!process.stderr.isTTY) return;
-  const isOver = done === partitions;
-  process.stderr.write(`\r\u001b[K${isOver ? '' : `kvorum: ${done} of ${partitions} partitions`}`);
+  const isComplete = done === partitions;
+  process.stderr.write(`\r\u001b[K${isComplete ? '' : `kvorum: ${done} of ${partitions} partitions`}`);
 }
 
 const fullRestoreHelp = `

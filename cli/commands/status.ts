@@ -19,7 +19,7 @@ import {
 import type { ClusterConnection } from '../connection/kubernetes/cluster-discovery.js';
 import { formatTable, writeData, writeJson } from '../output.js';
 import {
-  endpointsOf,
+  resolveEndpoints,
   createFetch,
   isDefaultCluster,
   normalizeUrl,
@@ -45,17 +45,17 @@ async function status(options: ControllerOptions): Promise<CommandOutcome> {
     ]);
     const titles = ['WORKER', 'URL', 'STATE', 'PRIMARIES', 'REPLICAS', restarts === null ? '' : 'RESTART'];
     const { backup } = restarts ?? {};
-    const newest = backup?.state === 'good' ? `${backup.message}\n` : '';
-    const summary = restarts === null ? '' : `\n${restarts.summary}\n${newest}`;
+    const backupLine = backup?.state === 'good' ? `${backup.message}\n` : '';
+    const summary = restarts === null ? '' : `\n${restarts.summary}\n${backupLine}`;
     const table = `${formatTable([titles, ...rows])}${summary}`;
     await writeData(
-      `${view.message ?? view.phase}, as ${view.reportedBy} sees it\n\n${table}${textOf(findings)}`,
+      `${view.message ?? view.phase}, as ${view.reportedBy} sees it\n\n${table}${formatDiagnostics(findings)}`,
     );
   }
   return isClusterAvailable(view) ? 'done' : 'no';
 }
 
-interface Seen {
+interface StatusReport {
   view: StatusResponse;
   findings: Diagnostic[];
   /** Restart safety report, or null if the controller did not provide one. */
@@ -63,7 +63,7 @@ interface Seen {
 }
 
 /** Reads the status from the controller, which has more detail, or from a worker if it is down or unknown. */
-async function readStatus(options: ControllerOptions): Promise<Seen> {
+async function readStatus(options: ControllerOptions): Promise<StatusReport> {
   // Reserve half of the timeout for the workers, in case the controller does not respond.
   const timeout = options.timeout / 2;
   const given = options.controller ?? (isDefaultCluster(options) ? defaultControllerUrl : undefined);
@@ -80,15 +80,22 @@ async function readStatus(options: ControllerOptions): Promise<Seen> {
       findings.push(controllerUnreachableDiagnostic(controller));
     }
   }
-  const { place } = options;
+  const { kubeCluster } = options;
   const { view } = await fetchStatus<StatusResponse>(
-    endpointsOf(options),
+    resolveEndpoints(options),
     statusPath,
     timeout,
     createFetch(options),
   );
-  const restarts = place === undefined ? null : await readRestarts(place.controllers, timeout, place.fetch);
-  return { view, findings: [...findings, ...diagnoseStatus(view).map(asTyped(place))], restarts };
+  const restarts =
+    kubeCluster === undefined
+      ? null
+      : await readRestarts(kubeCluster.controllers, timeout, kubeCluster.fetch);
+  return {
+    view,
+    findings: [...findings, ...diagnoseStatus(view).map(withClusterFlags(kubeCluster))],
+    restarts,
+  };
 }
 
 /** Reads the restart safety report, trying each controller because only the active one serves it. */
@@ -114,14 +121,14 @@ async function readRestarts(
 
 async function explain(key: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const target = `/v1/explain?key=${encodeURIComponent(validateArgumentText(key))}`;
-  const { place, timeout } = options;
+  const { kubeCluster, timeout } = options;
   const { view } = await fetchStatus<ExplainResponse>(
-    endpointsOf(options),
+    resolveEndpoints(options),
     target,
     timeout,
     createFetch(options),
   );
-  const findings = diagnoseKey(view).map(asTyped(place));
+  const findings = diagnoseKey(view).map(withClusterFlags(kubeCluster));
   if (options.output === 'json') {
     await writeJson({ ...view, findings });
   } else {
@@ -130,18 +137,19 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
       lag === undefined ? '' : String(lag),
     ]);
     const table = formatTable([['COPY', 'URL', 'ROLE', 'REACHABLE', 'ENTRIES BEHIND'], ...rows]);
-    const place = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.reportedBy} sees it`;
-    await writeData(`${place}\n\n${table}${textOf(findings)}`);
+    const location = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.reportedBy} sees it`;
+    await writeData(`${location}\n\n${table}${formatDiagnostics(findings)}`);
   }
   return isWritable(view) ? 'done' : 'no';
 }
 
 /** Returns a function that adapts a finding's suggested command to target the same cluster. */
-function asTyped(place: ClusterConnection | undefined): (finding: Diagnostic) => Diagnostic {
-  return (finding) => (place === undefined ? finding : { ...finding, next: place.typed(finding.next) });
+function withClusterFlags(kubeCluster: ClusterConnection | undefined): (finding: Diagnostic) => Diagnostic {
+  return (finding) =>
+    kubeCluster === undefined ? finding : { ...finding, next: kubeCluster.addSelectionFlags(finding.next) };
 }
 
-function textOf(findings: readonly Diagnostic[]): string {
+function formatDiagnostics(findings: readonly Diagnostic[]): string {
   return findings
     .map(({ fails, awaits, next }) => `\nfails:  ${fails}\nawaits: ${awaits}\nnext:   ${next}\n`)
     .join('');

@@ -8,7 +8,7 @@ import { findController, type ControllerOptions } from '../connection/controller
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
-import { endpointsOf, createFetch, readToken } from '../connection/connection-options.js';
+import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
 import { directFetch, fetchStatus } from '../connection/status-client.js';
 import { integerUpTo, sharedHelp, type CommandRunner } from './definition.js';
 
@@ -19,13 +19,13 @@ interface UiOptions extends ControllerOptions {
 
 /** Runs the proxy until the process is interrupted. */
 async function ui(options: UiOptions): Promise<CommandOutcome> {
-  const { place, timeout, port = 0 } = options;
-  const workers = endpointsOf(options);
+  const { kubeCluster, timeout, port = 0 } = options;
+  const workers = resolveEndpoints(options);
   const fetch = createFetch(options) ?? directFetch;
-  await expectStore(workers, timeout, fetch);
+  await checkReachable(workers, timeout, fetch);
   const controller = await findController(options);
   const local = controller === null ? [] : [controller];
-  const controllers = place?.controllers ?? (() => Promise.resolve(local));
+  const controllers = kubeCluster?.controllers ?? (() => Promise.resolve(local));
   const proxy = new UiProxy({ workers, controllers, fetch, token: readToken() });
   await proxy.listen(port).catch((cause: unknown) => {
     throw new UsageError(`port ${port} cannot be used: ${String(cause)}`, { cause });
@@ -42,7 +42,7 @@ async function ui(options: UiOptions): Promise<CommandOutcome> {
  * Checks that the cluster is reachable. An authentication error is accepted, because the UI prompts for a
  * token.
  */
-async function expectStore(
+async function checkReachable(
   workers: readonly string[],
   timeout: number,
   fetch: typeof directFetch,
@@ -57,8 +57,8 @@ async function expectStore(
 /** Opens the browser if a display is available. Failures are ignored, because the URL is also printed. */
 function openBrowser(address: string): void {
   const { platform, env } = process;
-  const hasScreen = env.DISPLAY !== undefined || env.WAYLAND_DISPLAY !== undefined;
-  if (platform === 'linux' && !hasScreen) return;
+  const hasDisplay = env.DISPLAY !== undefined || env.WAYLAND_DISPLAY !== undefined;
+  if (platform === 'linux' && !hasDisplay) return;
   const programs: Partial<Record<NodeJS.Platform, string[]>> = {
     darwin: ['open'],
     win32: ['cmd', '/c', 'start', ''],

@@ -16,8 +16,8 @@ interface WatchCommandOptions extends ConnectionOptions {
 }
 
 /** Minimum time for which the watch retries an unreachable cluster before it fails. */
-const patienceMs = 60_000;
-const shownMax = 100;
+const minOutageTimeoutMs = 60_000;
+const maxValueLength = 100;
 
 /** Watches until the process receives a signal or the cluster stays unreachable past the timeout. */
 async function watch(
@@ -26,39 +26,40 @@ async function watch(
   options: WatchCommandOptions,
 ): Promise<CommandOutcome> {
   const { syncDir, output } = options;
-  const folder = syncDir === undefined ? undefined : await DirectoryMirror.open(syncDir, prefix);
-  const wanted = {
+  const mirror = syncDir === undefined ? undefined : await DirectoryMirror.open(syncDir, prefix);
+  const selection = {
     prefix: validateArgumentText(prefix),
-    initial: folder !== undefined || options.initial === true,
+    initial: mirror !== undefined || options.initial === true,
   };
-  const timeoutMs = Math.max(patienceMs, options.timeout);
-  let isLive = !wanted.initial;
-  for await (const change of changesOf(createClient(options), { ...wanted, timeoutMs })) {
-    await folder?.take(change);
-    if (command.length === 0 && (folder === undefined || output === 'json')) await tell(change, output);
-    if (change.type === 'synced') isLive = true;
-    if (change.type === 'reset') isLive = false;
+  const timeoutMs = Math.max(minOutageTimeoutMs, options.timeout);
+  let isSynced = !selection.initial;
+  for await (const change of changesOf(createClient(options), { ...selection, timeoutMs })) {
+    await mirror?.apply(change);
+    if (command.length === 0 && (mirror === undefined || output === 'json'))
+      await printChange(change, output);
+    if (change.type === 'synced') isSynced = true;
+    if (change.type === 'reset') isSynced = false;
     // Run the command once after the initial state, and then once per change.
-    if (command.length > 0 && isLive) await run(command, change);
+    if (command.length > 0 && isSynced) await run(command, change);
   }
   return 'done';
 }
 
-async function tell(change: Change<Uint8Array>, output: ConnectionOptions['output']): Promise<void> {
+async function printChange(change: Change<Uint8Array>, output: ConnectionOptions['output']): Promise<void> {
   if (output === 'json') {
     return writeJson(change.type === 'put' ? { type: 'put', ...entryToJson(change) } : change);
   }
-  if (change.type === 'put') return writeData(`put ${change.key} ${shown(change.value)}\n`);
+  if (change.type === 'put') return writeData(`put ${change.key} ${formatValue(change.value)}\n`);
   if (change.type === 'delete') return writeData(`${change.expired ? 'expire' : 'delete'} ${change.key}\n`);
   if (change.type === 'reset') printNotice('the change history was compacted; listing all keys again');
 }
 
 /** Formats a value as a single, truncated line. */
-function shown(value: Uint8Array): string {
+function formatValue(value: Uint8Array): string {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(value);
     const line = /\p{Control}/u.test(text) ? JSON.stringify(text) : text;
-    return line.length > shownMax ? `${line.slice(0, shownMax)}…` : line;
+    return line.length > maxValueLength ? `${line.slice(0, maxValueLength)}…` : line;
   } catch {
     return `(${value.length} bytes)`;
   }
@@ -66,11 +67,13 @@ function shown(value: Uint8Array): string {
 
 async function run(command: readonly string[], change: Change<Uint8Array>): Promise<void> {
   const { type } = change;
-  const named: Record<string, string> =
+  const keyVariables: Record<string, string> =
     'key' in change ? { KVORUM_KEY: change.key, KVORUM_VERSION: change.version } : {};
-  const { code, told } = await runCommand(command, { environment: { KVORUM_CHANGE: type, ...named } });
+  const { code, receivedSignal } = await runCommand(command, {
+    environment: { KVORUM_CHANGE: type, ...keyVariables },
+  });
   // A signal such as Ctrl-C stops the watch as well as the command.
-  if (told !== undefined) process.kill(process.pid, told);
+  if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
   if (code !== 0) printNotice(`${command[0]} ended with ${code}`);
 }
 

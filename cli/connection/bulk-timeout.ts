@@ -5,7 +5,7 @@
 import { whoami } from '../../client/src/index.js';
 import { createClient, type ConnectionOptions } from './connection-options.js';
 
-const patienceMs = 50_000;
+const minBulkTimeoutMs = 50_000;
 
 /**
  * Checks connectivity and returns the per-request timeout in milliseconds. Throws `KvorumError` if the check
@@ -13,5 +13,5 @@ const patienceMs = 50_000;
  */
 export async function bulkRequestTimeoutMs(options: ConnectionOptions): Promise<number> {
   await whoami(createClient(options));
-  return Math.max(patienceMs, options.timeout);
+  return Math.max(minBulkTimeoutMs, options.timeout);
 }

@@ -12,27 +12,27 @@ export interface ConnectionOptions {
   timeout: number;
   output: 'text' | 'json';
   /** Connection details of a cluster in Kubernetes. Set by `--kube`. */
-  place?: ClusterConnection;
+  kubeCluster?: ClusterConnection;
 }
 
 /** Default endpoints: all workers of `npm start`, because any one may be down. */
-const onThisMachine = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
+const localEndpoints = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
 
-type Address = Pick<ConnectionOptions, 'endpoint' | 'place'>;
+type EndpointOptions = Pick<ConnectionOptions, 'endpoint' | 'kubeCluster'>;
 
 /**
  * Returns the worker URLs from the first available source: `--kube`, `--endpoint`, `KVORUM_URL`, or the local
  * default. An unreachable source never falls back to the next.
  */
-export function endpointsOf({ endpoint, place }: Address): string[] {
-  if (place !== undefined) return place.endpoints;
-  const given = endpoint ?? environmentText('KVORUM_URL') ?? onThisMachine;
+export function resolveEndpoints({ endpoint, kubeCluster }: EndpointOptions): string[] {
+  if (kubeCluster !== undefined) return kubeCluster.endpoints;
+  const given = endpoint ?? readEnvironment('KVORUM_URL') ?? localEndpoints;
   return given.split(',').map(normalizeUrl);
 }
 
 /** Returns whether no cluster was specified, so that the local default applies. */
-export function isDefaultCluster({ endpoint, place }: Address): boolean {
-  return place === undefined && endpoint === undefined && environmentText('KVORUM_URL') === undefined;
+export function isDefaultCluster({ endpoint, kubeCluster }: EndpointOptions): boolean {
+  return kubeCluster === undefined && endpoint === undefined && readEnvironment('KVORUM_URL') === undefined;
 }
 
 /** Normalizes an address to a URL, defaulting to `http://`. Throws `UsageError` if it is invalid. */
@@ -47,17 +47,17 @@ export function normalizeUrl(address: string): string {
  * Returns the token from `KVORUM_TOKEN`. There is no flag for it, because `ps` shows arguments to all users.
  */
 export function readToken(): string | undefined {
-  const token = environmentText('KVORUM_TOKEN');
+  const token = readEnvironment('KVORUM_TOKEN');
   if (token === undefined || /^[ -~]*\s*$/.test(token)) return token;
   throw new UsageError('KVORUM_TOKEN is not ASCII, so it cannot be sent');
 }
 
 /** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
 export function createFetch({
-  place,
-  ca = environmentText('KVORUM_CA'),
+  kubeCluster,
+  ca = readEnvironment('KVORUM_CA'),
 }: ConnectionOptions): AgentFetch | undefined {
-  if (place !== undefined) return place.fetch;
+  if (kubeCluster !== undefined) return kubeCluster.fetch;
   return ca === undefined ? undefined : fetchWithCa(ca);
 }
 
@@ -65,10 +65,10 @@ export function createFetch({
 export function createClient(options: ConnectionOptions, contentType?: string): Collection<Uint8Array> {
   const codec: Codec<Uint8Array> = contentType === undefined ? bytes : { ...bytes, contentType };
   const connection = { timeoutMs: options.timeout, token: readToken(), fetch: createFetch(options) };
-  return connect(endpointsOf(options), connection).collection('', codec);
+  return connect(resolveEndpoints(options), connection).collection('', codec);
 }
 
-function environmentText(name: string): string | undefined {
+function readEnvironment(name: string): string | undefined {
   const text = process.env[name];
   return text === '' ? undefined : text;
 }

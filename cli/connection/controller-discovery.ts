@@ -6,7 +6,7 @@
 import type { AgentFetch } from './http-agent-fetch.js';
 import type { StatusResponse } from '../diagnostics.js';
 import {
-  endpointsOf,
+  resolveEndpoints,
   createFetch,
   isDefaultCluster,
   normalizeUrl,
@@ -20,17 +20,17 @@ export interface ControllerOptions extends ConnectionOptions {
 
 /** Default controller URL of a local cluster. */
 export const defaultControllerUrl = 'http://localhost:7400';
-const askMs = 2_000;
+const requestTimeoutMs = 2_000;
 
 /** Returns the controller URL, or null if it cannot be determined. */
 export async function findController(options: ControllerOptions): Promise<string | null> {
   if (options.controller !== undefined) return normalizeUrl(options.controller);
-  if (options.place !== undefined) return null;
+  if (options.kubeCluster !== undefined) return null;
   if (isDefaultCluster(options)) return defaultControllerUrl;
   const fetch = createFetch(options) ?? directFetch;
-  for (const worker of endpointsOf(options)) {
-    const named = await namedBy(worker, fetch).catch(() => null);
-    if (named !== null) return (await isControllerOf(worker, named)) ? named : null;
+  for (const worker of resolveEndpoints(options)) {
+    const reported = await fetchReportedController(worker, fetch).catch(() => null);
+    if (reported !== null) return (await isControllerOf(worker, reported)) ? reported : null;
   }
   return null;
 }
@@ -38,20 +38,27 @@ export async function findController(options: ControllerOptions): Promise<string
 /**
  * Returns the controller URL that a worker reports, replacing a loopback address with the worker's host name.
  */
-async function namedBy(worker: string, fetch: AgentFetch): Promise<string | null> {
+async function fetchReportedController(worker: string, fetch: AgentFetch): Promise<string | null> {
   const request = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
-  const reply = await fetch(`${worker}/ui/links.json`, { ...request, signal: AbortSignal.timeout(askMs) });
-  const { livePage } = (await reply.json()) as { livePage?: unknown };
+  const response = await fetch(`${worker}/ui/links.json`, {
+    ...request,
+    signal: AbortSignal.timeout(requestTimeoutMs),
+  });
+  const { livePage } = (await response.json()) as { livePage?: unknown };
   if (typeof livePage !== 'string') return null;
-  const named = new URL(livePage);
-  if (isLoopback(named)) named.hostname = new URL(worker).hostname;
-  return named.origin;
+  const reported = new URL(livePage);
+  if (isLoopback(reported)) reported.hostname = new URL(worker).hostname;
+  return reported.origin;
 }
 
 async function isControllerOf(worker: string, controller: string): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const { view } = await fetchControllerStatus<StatusResponse>([controller], '/v1/status', askMs);
+    const { view } = await fetchControllerStatus<StatusResponse>(
+      [controller],
+      '/v1/status',
+      requestTimeoutMs,
+    );
     return view.workers.some(({ url }) => new URL(url).port === port);
   } catch {
     return false;

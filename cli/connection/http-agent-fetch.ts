@@ -18,35 +18,35 @@ export interface ConnectionRequest {
 /**
  * Creates a `fetch` function.
  *
- * @param begin - Starts the HTTP request.
- * @param answerOf - Converts a connection error to a synthetic response, or returns null to reject.
+ * @param startRequest - Starts the HTTP request.
+ * @param toErrorResponse - Converts a connection error to a synthetic response, or returns null to reject.
  */
 export function createAgentFetch(
-  begin: (url: URL, asked: ConnectionRequest) => ClientRequest,
-  answerOf: (error: Error) => Response | null = () => null,
+  startRequest: (url: URL, request: ConnectionRequest) => ClientRequest,
+  toErrorResponse: (error: Error) => Response | null = () => null,
 ): AgentFetch {
   return (url, { method, headers, body, signal }) =>
     new Promise((resolve, reject) => {
-      const sent = begin(new URL(url), { method, headers, signal });
-      sent.on('response', (answer) => resolve(responseOf(answer)));
+      const sent = startRequest(new URL(url), { method, headers, signal });
+      sent.on('response', (response) => resolve(toFetchResponse(response)));
       sent.on('error', (error) => {
-        const answer = answerOf(error);
-        if (answer === null) reject(error);
-        else resolve(answer);
+        const response = toErrorResponse(error);
+        if (response === null) reject(error);
+        else resolve(response);
       });
       sent.end(body);
     });
 }
 
-function responseOf(answer: IncomingMessage): Response {
-  const { statusCode: status = 0 } = answer;
-  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [
+function toFetchResponse(response: IncomingMessage): Response {
+  const { statusCode: status = 0 } = response;
+  const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
     name,
     String(value),
   ]);
   if (!bodilessStatuses.has(status)) {
-    return new Response(Readable.toWeb(answer) as ReadableStream, { status, headers });
+    return new Response(Readable.toWeb(response) as ReadableStream, { status, headers });
   }
-  answer.resume();
+  response.resume();
   return new Response(null, { status, headers });
 }

@@ -14,7 +14,7 @@ interface KubeOptions extends ClusterSelectionOptions, ConnectionOptions {
   kube?: true;
 }
 
-const refinements = ['context', 'namespace', 'cluster'] as const;
+const selectionOptions = ['context', 'namespace', 'cluster'] as const;
 /** Commands that skip cluster discovery. */
 const localCommands = new Set(['start', 'unquarantine', 'restore', 'completion', completionCommandName]);
 
@@ -27,29 +27,29 @@ export function addKubeOptions(program: Command): void {
     .option('--cluster <NAME>', 'name of the KvorumCluster, if the namespace has several')
     .hook('preAction', async (_program, command) => {
       const options = command.optsWithGlobals<KubeOptions>();
-      const alone = refinements.find((name) => options[name] !== undefined);
-      if (options.kube === undefined && alone !== undefined) {
-        throw new UsageError(`--${alone} is for a store in Kubernetes, which takes --kube`);
+      const selectionOption = selectionOptions.find((name) => options[name] !== undefined);
+      if (options.kube === undefined && selectionOption !== undefined) {
+        throw new UsageError(`--${selectionOption} is for a store in Kubernetes, which takes --kube`);
       }
       if (options.kube === undefined || localCommands.has(command.name())) return;
-      await find(program, options);
+      await discoverCluster(program, options);
     });
 }
 
 /** Discovers the cluster and stores its connection details in the global options. */
-async function find(program: Command, options: KubeOptions): Promise<void> {
-  const begunAt = performance.now();
+async function discoverCluster(program: Command, options: KubeOptions): Promise<void> {
+  const startedAt = performance.now();
   try {
     // Imported lazily, because the Kubernetes client is large.
     const { findCluster } = await import('./kubernetes/cluster-discovery.js');
-    const place = await findCluster(options, options.timeout);
-    printNotice(place.name);
-    program.setOptionValue('place', place);
+    const cluster = await findCluster(options, options.timeout);
+    printNotice(cluster.name);
+    program.setOptionValue('kubeCluster', cluster);
   } catch (cause) {
     if (cause instanceof UsageError || cause instanceof KvorumError) throw cause;
     // The error is unexpected, but no request has been sent to Kvorum, so nothing was applied.
     throw new UnavailableError(String(cause), { code: 'no-kubernetes', applied: 'nothing', cause });
   }
-  const leftMs = options.timeout - (performance.now() - begunAt);
-  program.setOptionValue('timeout', Math.max(1, Math.ceil(leftMs)));
+  const remainingMs = options.timeout - (performance.now() - startedAt);
+  program.setOptionValue('timeout', Math.max(1, Math.ceil(remainingMs)));
 }

@@ -16,7 +16,7 @@ export interface StatusReadResult<View> {
 }
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
-const askMsMax = 3_000;
+const maxRequestMs = 3_000;
 
 /**
  * Reads a status endpoint of the controller without sending `KVORUM_TOKEN`: these endpoints are public, and
@@ -39,22 +39,26 @@ export async function fetchStatus<View>(
   fetch: AgentFetch = directFetch,
 ): Promise<StatusReadResult<View>> {
   let failure: KvorumError | undefined;
-  const endsAt = performance.now() + timeoutMs;
+  const deadline = performance.now() + timeoutMs;
   for (const url of urls) {
-    const limitMs = Math.ceil(Math.min(askMsMax, endsAt - performance.now()));
+    const limitMs = Math.ceil(Math.min(maxRequestMs, deadline - performance.now()));
     if (limitMs <= 0) break;
-    const answer = await ask<View>(fetch, url + target, limitMs);
-    if (!(answer instanceof Error)) return { url, view: answer };
-    failure = answer;
+    const result = await requestStatus<View>(fetch, url + target, limitMs);
+    if (!(result instanceof Error)) return { url, view: result };
+    failure = result;
   }
-  throw failure ?? new UnavailableError('No time was left', notAnswered);
+  throw failure ?? new UnavailableError('No time was left', noResponse);
 }
 
-const notAnswered = { code: 'no-response', applied: 'nothing' } as const;
+const noResponse = { code: 'no-response', applied: 'nothing' } as const;
 
 export const directFetch: AgentFetch = (url, init) => fetch(url, init);
 
-async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promise<View | KvorumError> {
+async function requestStatus<View>(
+  fetch: AgentFetch,
+  url: string,
+  limitMs: number,
+): Promise<View | KvorumError> {
   const token = readToken();
   const headers: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
   let status: number;
@@ -62,9 +66,9 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
   try {
     const signal = AbortSignal.timeout(limitMs);
     const init = { method: 'GET', headers, signal, redirect: 'manual', cache: 'no-store' } as const;
-    const reply = await fetch(url, init);
-    status = reply.status;
-    view = await reply
+    const response = await fetch(url, init);
+    status = response.status;
+    view = await response
       .text()
       .then(parseResponse)
       .catch((error: unknown) => {
@@ -74,23 +78,23 @@ async function ask<View>(fetch: AgentFetch, url: string, limitMs: number): Promi
   } catch (cause) {
     const { message } = ((cause as Error).cause ?? {}) as Partial<Error>;
     if (message === 'bad port') {
-      const facts = { code: 'malformed-address', applied: 'nothing', cause } as const;
-      return new InvalidRequestError(`Node.js blocks the port of ${url}`, facts);
+      const errorOptions = { code: 'malformed-address', applied: 'nothing', cause } as const;
+      return new InvalidRequestError(`Node.js blocks the port of ${url}`, errorOptions);
     }
-    return new UnavailableError(`Nothing answers at ${url}`, { ...notAnswered, cause });
+    return new UnavailableError(`Nothing answers at ${url}`, { ...noResponse, cause });
   }
   const { code = 'unexpected-response', detail = 'This is no answer of a store.' } = (view ?? {}) as {
     code?: string;
     detail?: string;
   };
   // Status responses contain `reportedBy`, and `/v1/whoami` responses contain `subject`.
-  const isView = typeof view === 'object' && view !== null && ('reportedBy' in view || 'subject' in view);
-  if (status === 200 && isView) return view as View;
-  const facts = { code, applied: 'nothing' } as const;
-  return new (classOf(status, code))(`${detail} (${status} ${code}, at ${url})`, facts);
+  const isStatus = typeof view === 'object' && view !== null && ('reportedBy' in view || 'subject' in view);
+  if (status === 200 && isStatus) return view as View;
+  const errorOptions = { code, applied: 'nothing' } as const;
+  return new (errorClassFor(status, code))(`${detail} (${status} ${code}, at ${url})`, errorOptions);
 }
 
-function classOf(status: number, code: string): typeof KvorumError {
+function errorClassFor(status: number, code: string): typeof KvorumError {
   if (status === 401 || status === 403) return AccessError;
   if (code === 'unknown-path') return UnsupportedError;
   return status === 400 ? InvalidRequestError : UnavailableError;

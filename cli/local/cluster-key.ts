@@ -7,8 +7,8 @@ import path from 'node:path';
 import { generateClusterKey } from '../../platform/stream/cluster-keys.js';
 
 /** Returns the path of the key file, creating it if needed. The data directory must exist and be locked. */
-export function ensureClusterKeyFile(folder: string): string {
-  const file = path.join(path.resolve(folder), 'cluster.key');
+export function ensureClusterKeyFile(directory: string): string {
+  const file = path.join(path.resolve(directory), 'cluster.key');
   if (existsSync(file)) return file;
   writeFileSync(`${file}.new`, generateClusterKey(), { mode: 0o600, flush: true });
   renameSync(`${file}.new`, file);

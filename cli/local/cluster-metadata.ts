@@ -25,55 +25,56 @@ export interface RequestedTopology {
 }
 
 export interface DataDirectoryState {
-  folder: string;
+  directory: string;
   /** The stored metadata; null for a new directory. */
   found: ClusterMetadata | null;
   /** Whether the directory contains cluster data, which fixes the partition count. */
   hasData: boolean;
-  partitionsDefault: number;
+  defaultPartitions: number;
   newId: () => string;
 }
 
 export type ResolvedTopology =
-  { type: 'agreed'; note: ClusterMetadata } | { type: 'refused'; reason: string };
+  { type: 'agreed'; metadata: ClusterMetadata } | { type: 'refused'; reason: string };
 
 /** Combines the stored metadata with the requested topology, or rejects the request if they conflict. */
-export function resolveTopology(facts: DataDirectoryState, wanted: RequestedTopology): ResolvedTopology {
-  const { folder, found, hasData } = facts;
+export function resolveTopology(state: DataDirectoryState, requested: RequestedTopology): ResolvedTopology {
+  const { directory, found, hasData } = state;
   const before = hasData ? found : null;
-  const partitions = wanted.partitions ?? before?.partitions ?? facts.partitionsDefault;
+  const partitions = requested.partitions ?? before?.partitions ?? state.defaultPartitions;
   if (before !== null && partitions !== before.partitions) {
     const reason =
-      `${folder} holds a cluster of ${before.partitions} partitions, which cannot become ${partitions}: ` +
+      `${directory} holds a cluster of ${before.partitions} partitions, which cannot become ${partitions}: ` +
       `leave --partitions out, or choose another folder with --data-dir`;
     return { type: 'refused', reason };
   }
-  const { workers } = wanted;
-  const chosen = chosenFactor(wanted.replicationFactor, found);
+  const { workers } = requested;
+  const chosen = explicitFactor(requested.replicationFactor, found);
   const replicationFactor = desiredReplicationFactor({
     chosen,
     workers,
     before: before?.replicationFactor ?? 0,
   });
   if (replicationFactor > workers) {
-    const origin = (wanted.replicationFactor ?? 0) > 0 ? '--replication-factor asks for' : `${folder} holds`;
+    const origin =
+      (requested.replicationFactor ?? 0) > 0 ? '--replication-factor asks for' : `${directory} holds`;
     const reason =
       `${origin} ${replicationFactor} replicas, --workers gives only ${workers} workers: start as many workers as ` +
       `replicas, or ask for fewer replicas with --replication-factor`;
     return { type: 'refused', reason };
   }
-  const note: ClusterMetadata = {
+  const metadata: ClusterMetadata = {
     formatVersion: 1,
-    clusterId: found?.clusterId ?? facts.newId(),
+    clusterId: found?.clusterId ?? state.newId(),
     partitions,
     replicationFactor,
     replicationFactorChosen: chosen !== null,
   };
-  return { type: 'agreed', note };
+  return { type: 'agreed', metadata };
 }
 
 /** Returns the replication factor that the user set, or null if it follows the number of workers. */
-function chosenFactor(wanted: number | null, found: ClusterMetadata | null): number | null {
-  if (wanted !== null) return wanted === 0 ? null : wanted;
+function explicitFactor(requested: number | null, found: ClusterMetadata | null): number | null {
+  if (requested !== null) return requested === 0 ? null : requested;
   return found?.replicationFactorChosen === true ? found.replicationFactor : null;
 }

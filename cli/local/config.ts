@@ -30,13 +30,13 @@ import { readSettings, type StartupSettings } from '../../platform/process-lifec
 
 /** Default offset of the peer ports from the client ports. */
 export const peerPortOffset = 100;
-const workersMax = 64;
+const maxWorkers = 64;
 
 export const launcherSettings = {
   workers: integerSetting({
     description: 'number of workers; if omitted, at least as many as the data directory contains',
     default: 4,
-    range: { min: 1, max: workersMax },
+    range: { min: 1, max: maxWorkers },
   }),
   replicationFactor: integerSetting({
     description: 'number of replicas per partition, saved for later starts; 0 means one per worker, up to 3',

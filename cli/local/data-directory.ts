@@ -33,10 +33,10 @@ export type RequestedCluster = Omit<RequestedTopology, 'workers'> & { workers: n
 
 export class DataDirectory {
   private constructor(
-    readonly folder: string,
+    readonly directory: string,
     private readonly lock: ProcessLock,
-    readonly note: ClusterMetadata,
-    readonly home: string,
+    readonly metadata: ClusterMetadata,
+    readonly deploymentId: string,
     readonly keyFile: string,
     readonly workers: number,
     /** A `RestoreSpec` as JSON; '' for a cluster that starts empty. */
@@ -46,60 +46,64 @@ export class DataDirectory {
   /**
    * Creates or opens the directory and locks it.
    *
-   * @throws StartupError if it is unusable, in use, or incompatible with `wanted`.
+   * @throws StartupError if it is unusable, in use, or incompatible with `requested`.
    */
-  static open(folder: string, wanted: RequestedCluster, defaults: DataDirectoryDefaults): DataDirectory {
-    rejectObsoleteFolder(folder);
-    prepareDataDirectory(folder, ownFiles);
-    prepareDataDirectory(path.join(folder, 'logs'), /\.log(\.old)?$/);
-    const lock = lockFolder(folder);
+  static open(
+    directory: string,
+    requested: RequestedCluster,
+    defaults: DataDirectoryDefaults,
+  ): DataDirectory {
+    rejectObsoleteDirectory(directory);
+    prepareDataDirectory(directory, ownFiles);
+    prepareDataDirectory(path.join(directory, 'logs'), /\.log(\.old)?$/);
+    const lock = lockDirectory(directory);
     try {
-      const known = knownWorkers(folder);
+      const known = highestWorkerNumber(directory);
       // By default, start every worker that has a data directory; otherwise keys could be unavailable.
-      const workers = wanted.workers ?? Math.max(defaults.workers, known);
-      const agreement = resolveTopology(
+      const workers = requested.workers ?? Math.max(defaults.workers, known);
+      const topology = resolveTopology(
         {
-          folder,
-          found: readNote(folder),
-          hasData: known > 0 || existsSync(ringFile(folder)),
-          partitionsDefault: defaults.partitions,
+          directory,
+          found: readMetadata(directory),
+          hasData: known > 0 || existsSync(ringFile(directory)),
+          defaultPartitions: defaults.partitions,
           newId: randomId,
         },
-        { ...wanted, workers },
+        { ...requested, workers },
       );
-      if (agreement.type === 'refused') throw new StartupError(agreement.reason);
-      if (workers < known) refuseToLeaveData(folder, workers);
-      writeNote(folder, agreement.note);
-      writeFileSync(pidFile(folder), String(process.pid));
-      const home = ensureDeploymentId(folder);
-      const restore = wantedRestore(folder);
+      if (topology.type === 'refused') throw new StartupError(topology.reason);
+      if (workers < known) rejectUnsafeScaleDown(directory, workers);
+      writeMetadata(directory, topology.metadata);
+      writeFileSync(pidFile(directory), String(process.pid));
+      const deploymentId = ensureDeploymentId(directory);
+      const restore = readRestoreSource(directory);
       return new DataDirectory(
-        folder,
+        directory,
         lock,
-        agreement.note,
-        home,
-        ensureClusterKeyFile(folder),
+        topology.metadata,
+        deploymentId,
+        ensureClusterKeyFile(directory),
         workers,
         restore,
       );
     } catch (error) {
       lock.release();
-      throw error instanceof StartupError ? error : toDataDirectoryError(folder, error);
+      throw error instanceof StartupError ? error : toDataDirectoryError(directory, error);
     }
   }
 
   /** Returns the data directory of the named process. */
-  of(name: string): string {
-    return path.join(this.folder, name);
+  processDirectory(name: string): string {
+    return path.join(this.directory, name);
   }
 
   logFile(name: string): string {
-    return path.join(this.folder, 'logs', `${name}.log`);
+    return path.join(this.directory, 'logs', `${name}.log`);
   }
 
   /** Removes the restore source once the restore has completed. */
-  restored(): void {
-    rmSync(restoreFile(this.folder), { force: true });
+  markRestored(): void {
+    rmSync(restoreFile(this.directory), { force: true });
   }
 
   close(): void {
@@ -107,75 +111,79 @@ export class DataDirectory {
   }
 }
 
-function restoreFile(folder: string): string {
-  return path.join(folder, 'restore.json');
+function restoreFile(directory: string): string {
+  return path.join(directory, 'restore.json');
 }
 
 /** Returns the restore source as JSON, or ''. A controller ignores it if the cluster already exists. */
-function wantedRestore(folder: string): string {
-  const file = restoreFile(folder);
+function readRestoreSource(directory: string): string {
+  const file = restoreFile(directory);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
 }
 
 /** Whether the directory contains an unfinished restore. */
-export function isRestoreInProgress(folder: string): boolean {
-  return existsSync(restoreFile(folder));
+export function isRestoreInProgress(directory: string): boolean {
+  return existsSync(restoreFile(directory));
 }
 
 /**
  * Checks that a restore can be started or resumed in the directory.
  *
- * @param wanted - A `RestoreSpec` as JSON.
+ * @param requested - A `RestoreSpec` as JSON.
  * @throws StartupError if the directory contains a cluster or a different restore.
  */
-export function checkRestore(folder: string, wanted: string): void {
-  if (!existsSync(folder)) return;
-  const before = wantedRestore(folder);
+export function checkRestore(directory: string, requested: string): void {
+  if (!existsSync(directory)) return;
+  const before = readRestoreSource(directory);
   // The same restore may be resumed even if it was interrupted after the ring was created.
-  if (existsSync(ringFile(folder)) && before !== wanted)
-    throw new StartupError(`${folder} holds a store: choose a new folder with --data-dir`);
-  const isOther = before === '' ? knownWorkers(folder) > 0 : before !== wanted;
+  if (existsSync(ringFile(directory)) && before !== requested)
+    throw new StartupError(`${directory} holds a store: choose a new folder with --data-dir`);
+  const isOther = before === '' ? highestWorkerNumber(directory) > 0 : before !== requested;
   if (isOther) {
     const what = before === '' ? 'was used by a store' : 'holds what was begun from another backup';
-    throw new StartupError(`${folder} ${what}: choose a new folder with --data-dir`);
+    throw new StartupError(`${directory} ${what}: choose a new folder with --data-dir`);
   }
 }
 
 /** Records the restore source. Call it after {@link checkRestore} and before the first start. */
-export function recordRestoreSource(folder: string, wanted: string): void {
-  writeFileSync(`${restoreFile(folder)}.new`, `${wanted}\n`, { flush: true });
-  renameSync(`${restoreFile(folder)}.new`, restoreFile(folder));
+export function recordRestoreSource(directory: string, requested: string): void {
+  writeFileSync(`${restoreFile(directory)}.new`, `${requested}\n`, { flush: true });
+  renameSync(`${restoreFile(directory)}.new`, restoreFile(directory));
 }
 
-function pidFile(folder: string): string {
-  return path.join(folder, 'launcher.pid');
+function pidFile(directory: string): string {
+  return path.join(directory, 'launcher.pid');
 }
 
-function ringFile(folder: string): string {
-  return path.join(folder, 'controller', 'ring.json');
+function ringFile(directory: string): string {
+  return path.join(directory, 'controller', 'ring.json');
 }
 
-function noteFile(folder: string): string {
-  return path.join(folder, 'cluster.json');
+function metadataFile(directory: string): string {
+  return path.join(directory, 'cluster.json');
 }
 
 /** Returns the highest number among the `worker-N` directories, or 0 if there are none. */
-function knownWorkers(folder: string): number {
-  const numbers = readdirSync(folder).map((name) => Number(/^worker-([1-9]\d{0,2})$/.exec(name)?.[1] ?? 0));
+function highestWorkerNumber(directory: string): number {
+  const numbers = readdirSync(directory).map((name) =>
+    Number(/^worker-([1-9]\d{0,2})$/.exec(name)?.[1] ?? 0),
+  );
   return Math.max(0, ...numbers);
 }
 
-function lockFolder(folder: string): ProcessLock {
+function lockDirectory(directory: string): ProcessLock {
   let lock: ProcessLock | null;
   try {
-    lock = ProcessLock.tryAcquire(path.join(folder, 'launcher.lock'));
+    lock = ProcessLock.tryAcquire(path.join(directory, 'launcher.lock'));
   } catch (error) {
-    throw toDataDirectoryError(folder, error);
+    throw toDataDirectoryError(directory, error);
   }
   if (lock !== null) return lock;
-  const holder = existsSync(pidFile(folder)) ? ` (process ${readFileSync(pidFile(folder), 'utf8')})` : '';
+  const holder = existsSync(pidFile(directory))
+    ? ` (process ${readFileSync(pidFile(directory), 'utf8')})`
+    : '';
   throw new StartupError(
-    `${folder} is in use by another launcher${holder}: stop that one, or choose another folder with --data-dir`,
+    `${directory} is in use by another launcher${holder}: stop that one, or choose another folder with --data-dir`,
   );
 }
 
@@ -185,15 +193,16 @@ function lockFolder(folder: string): ProcessLock {
  *
  * @throws StartupError with the upgrade path
  */
-function rejectObsoleteFolder(folder: string): void {
-  const note = readJson(noteFile(folder));
-  const isComplete = note?.formatVersion === 1 && Number.isSafeInteger(note.replicationFactor);
-  if (isComplete && note.replicationFactorChosen === undefined)
-    throw new StartupError(obsoleteFormatMessage(noteFile(folder)));
+function rejectObsoleteDirectory(directory: string): void {
+  const metadata = readJson(metadataFile(directory));
+  const isComplete = metadata?.formatVersion === 1 && Number.isSafeInteger(metadata.replicationFactor);
+  if (isComplete && metadata.replicationFactorChosen === undefined)
+    throw new StartupError(obsoleteFormatMessage(metadataFile(directory)));
   try {
-    parseRingJson(readJson(ringFile(folder))?.ring);
+    parseRingJson(readJson(ringFile(directory))?.ring);
   } catch (error) {
-    if (error instanceof ObsoleteRingError) throw new StartupError(obsoleteFormatMessage(ringFile(folder)));
+    if (error instanceof ObsoleteRingError)
+      throw new StartupError(obsoleteFormatMessage(ringFile(directory)));
   }
 }
 
@@ -206,21 +215,21 @@ function readJson(file: string): Record<string, unknown> | null {
   }
 }
 
-function readNote(folder: string): ClusterMetadata | null {
-  const file = noteFile(folder);
-  if (!existsSync(file)) return noteFromRing(folder);
-  let note: Partial<ClusterMetadata> | null;
+function readMetadata(directory: string): ClusterMetadata | null {
+  const file = metadataFile(directory);
+  if (!existsSync(file)) return metadataFromRing(directory);
+  let metadata: Partial<ClusterMetadata> | null;
   try {
-    note = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterMetadata> | null;
+    metadata = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterMetadata> | null;
   } catch (error) {
-    const known = noteFromRing(folder);
+    const known = metadataFromRing(directory);
     if (known !== null) return known;
     const text = `${file} is damaged: put it back, or choose another folder with --data-dir`;
     throw new StartupError(text, { cause: error });
   }
-  const { formatVersion, clusterId, partitions, replicationFactor } = note ?? {};
-  const isWhole = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
-  if (formatVersion !== 1 || typeof clusterId !== 'string' || !isWhole) {
+  const { formatVersion, clusterId, partitions, replicationFactor } = metadata ?? {};
+  const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
+  if (formatVersion !== 1 || typeof clusterId !== 'string' || !isValid) {
     throw new StartupError(
       Number(formatVersion) > 1
         ? `${file} was written by a newer release: start that one, or choose another folder with --data-dir`
@@ -228,17 +237,20 @@ function readNote(folder: string): ClusterMetadata | null {
     );
   }
   // The ring takes precedence: a restored cluster has the partition count of its backup.
-  return { ...(note as ClusterMetadata), partitions: noteFromRing(folder)?.partitions ?? Number(partitions) };
+  return {
+    ...(metadata as ClusterMetadata),
+    partitions: metadataFromRing(directory)?.partitions ?? Number(partitions),
+  };
 }
 
 /**
  * Throws StartupError if a partition would lose its quorum. An unreadable ring is left for the controller to
  * report.
  */
-function refuseToLeaveData(folder: string, workers: number): void {
+function rejectUnsafeScaleDown(directory: string, workers: number): void {
   let ring: RingRecord;
   try {
-    ring = parseRingJson((JSON.parse(readFileSync(ringFile(folder), 'utf8')) as { ring?: unknown }).ring);
+    ring = parseRingJson((JSON.parse(readFileSync(ringFile(directory), 'utf8')) as { ring?: unknown }).ring);
   } catch {
     return;
   }
@@ -250,14 +262,14 @@ function refuseToLeaveData(folder: string, workers: number): void {
 /**
  * Reconstructs the cluster metadata from the persisted ring. Returns null if the ring is missing or invalid.
  */
-function noteFromRing(folder: string): ClusterMetadata | null {
-  const file = ringFile(folder);
+function metadataFromRing(directory: string): ClusterMetadata | null {
+  const file = ringFile(directory);
   if (!existsSync(file)) return null;
   try {
     const { ring } = JSON.parse(readFileSync(file, 'utf8')) as { ring?: Record<string, unknown> };
     const { clusterId, partitionCount: partitions, replicationFactor } = ring ?? {};
-    const isWhole = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
-    if (typeof clusterId !== 'string' || !isWhole) return null;
+    const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
+    if (typeof clusterId !== 'string' || !isValid) return null;
     // The default never exceeds the safe factor, so a larger one was set explicitly.
     const replicationFactorChosen = Number(replicationFactor) > safeReplicationFactor;
     return {
@@ -274,9 +286,9 @@ function noteFromRing(folder: string): ClusterMetadata | null {
 }
 
 /** Writes the cluster metadata atomically and durably, because the directory is unusable without it. */
-function writeNote(folder: string, note: ClusterMetadata): void {
-  const file = noteFile(folder);
-  const text = `${JSON.stringify(note, null, 2)}\n`;
+function writeMetadata(directory: string, metadata: ClusterMetadata): void {
+  const file = metadataFile(directory);
+  const text = `${JSON.stringify(metadata, null, 2)}\n`;
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
   writeFileSync(`${file}.new`, text, { flush: true });
   renameSync(`${file}.new`, file);

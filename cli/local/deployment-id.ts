@@ -7,7 +7,7 @@ import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } fr
 import path from 'node:path';
 import { randomId } from '../../platform/random.js';
 
-interface HomeNote {
+interface DeploymentRecord {
   home: string;
   path: string;
   inode: string;
@@ -17,55 +17,55 @@ interface HomeNote {
   bornAt: string;
 }
 
-const homeFile = 'home.json';
+const recordFile = 'home.json';
 
 /**
  * Returns the directory's deployment ID, generating one if needed. The directory must exist and be locked.
  */
-export function ensureDeploymentId(folder: string): string {
-  const file = path.join(path.resolve(folder), homeFile);
-  const found = readNote(file);
-  return found !== null && isOriginal(file, found) ? found.home : settle(file);
+export function ensureDeploymentId(directory: string): string {
+  const file = path.join(path.resolve(directory), recordFile);
+  const found = readRecord(file);
+  return found !== null && isOriginal(file, found) ? found.home : createDeploymentId(file);
 }
 
 /** Returns null if the file is missing or invalid. Generating a new deployment ID is harmless. */
-function readNote(file: string): HomeNote | null {
+function readRecord(file: string): DeploymentRecord | null {
   try {
-    const note = JSON.parse(readFileSync(file, 'utf8')) as Partial<HomeNote> | null;
-    const { home, path: at, inode, bornAt } = note ?? {};
-    const isWhole = [home, at, inode, bornAt].every((field) => typeof field === 'string') && home !== '';
-    return isWhole ? (note as HomeNote) : null;
+    const record = JSON.parse(readFileSync(file, 'utf8')) as Partial<DeploymentRecord> | null;
+    const { home, path: at, inode, bornAt } = record ?? {};
+    const isValid = [home, at, inode, bornAt].every((field) => typeof field === 'string') && home !== '';
+    return isValid ? (record as DeploymentRecord) : null;
   } catch {
     return null;
   }
 }
 
-function isOriginal(file: string, note: HomeNote): boolean {
+function isOriginal(file: string, record: DeploymentRecord): boolean {
   const descriptor = openSync(file, 'r');
   try {
     const { ino, birthtimeNs } = fstatSync(descriptor, { bigint: true });
-    const isSameFile = note.path === file && note.inode === String(ino);
-    return isSameFile && (note.bornAt === '' || note.bornAt === String(birthtimeNs));
+    const isSameFile = record.path === file && record.inode === String(ino);
+    return isSameFile && (record.bornAt === '' || record.bornAt === String(birthtimeNs));
   } finally {
     closeSync(descriptor);
   }
 }
 
-function settle(file: string): string {
+function createDeploymentId(file: string): string {
   const home = randomId();
   const descriptor = openSync(file, 'w');
   try {
     const write = (bornAt: string) => {
       const { ino } = fstatSync(descriptor, { bigint: true });
-      const note: HomeNote = { home, path: file, inode: String(ino), bornAt };
+      const record: DeploymentRecord = { home, path: file, inode: String(ino), bornAt };
       // Pad with spaces, so that a shorter rewrite leaves no remains of the previous content.
-      writeSync(descriptor, JSON.stringify(note).padEnd(1_024), 0);
+      writeSync(descriptor, JSON.stringify(record).padEnd(1_024), 0);
     };
-    const born = () => String(fstatSync(descriptor, { bigint: true }).birthtimeNs);
-    const bornAt = born();
+    const readBirthTime = () => String(fstatSync(descriptor, { bigint: true }).birthtimeNs);
+    const bornAt = readBirthTime();
     write(bornAt);
     // Some file systems have no creation time and report the time of the last change instead.
-    if (born() !== bornAt) write('');
+    if (readBirthTime() !== bornAt) write('');
     fsyncSync(descriptor);
   } finally {
     closeSync(descriptor);

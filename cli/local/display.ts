@@ -6,10 +6,10 @@ import type { ClusterStatus } from './status-client.js';
 import type { ManagedProcess } from './managed-process.js';
 
 export interface Display {
-  /** Shows the processes and the cluster status. `view` is null if the controller does not respond. */
-  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void;
+  /** Shows the processes and the cluster status. `status` is null if the controller does not respond. */
+  show(processes: readonly ManagedProcess[], status: ClusterStatus | null): void;
   /** Prints a message that remains visible above the table. */
-  say(text: string): void;
+  print(text: string): void;
   /** Stops updating the table. */
   end(): void;
 }
@@ -19,22 +19,22 @@ export function createDisplay(output: NodeJS.WriteStream): Display {
 }
 
 /** Returns a short description of a process's state. */
-function stateOf(managed: ManagedProcess, view: ClusterStatus | null): string {
-  if (managed.state === 'waiting') return `${managed.ending}; starts again soon`;
-  if (managed.state === 'ended') return managed.ending;
+function describeState(managed: ManagedProcess, status: ClusterStatus | null): string {
+  if (managed.state === 'waiting') return `${managed.exitDescription}; starts again soon`;
+  if (managed.state === 'ended') return managed.exitDescription;
   if (managed.state !== 'running') return managed.state;
-  if (managed.plan.role === 'controller') return view === null ? 'starting' : 'running';
-  return view?.workers.find(({ id }) => id === managed.plan.name)?.state ?? 'starting';
+  if (managed.plan.role === 'controller') return status === null ? 'starting' : 'running';
+  return status?.workers.find(({ id }) => id === managed.plan.name)?.state ?? 'starting';
 }
 
 /** Formats the cluster's phase for display. */
-class Phase {
+class PhaseFormatter {
   private isKnown = false;
 
-  of(view: ClusterStatus | null): string {
-    if (view === null) return this.isKnown ? 'the controller does not answer' : 'starting';
+  format(status: ClusterStatus | null): string {
+    if (status === null) return this.isKnown ? 'the controller does not answer' : 'starting';
     this.isKnown = true;
-    const { message, waitingFor } = view;
+    const { message, waitingFor } = status;
     if (waitingFor === null) return message;
     return `${message}, waiting for ${waitingFor}`;
   }
@@ -42,28 +42,28 @@ class Phase {
 
 class LineDisplay implements Display {
   private readonly shown = new Map<string, string>();
-  private readonly phase = new Phase();
+  private readonly phase = new PhaseFormatter();
   private shownPhase = '';
 
   constructor(private readonly output: NodeJS.WriteStream) {}
 
-  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
+  show(processes: readonly ManagedProcess[], status: ClusterStatus | null): void {
     for (const managed of processes) {
-      const line = `${managed.pid ?? '-'} ${stateOf(managed, view)}`;
+      const line = `${managed.pid ?? '-'} ${describeState(managed, status)}`;
       const { name, url } = managed.plan;
       // The state of a running worker is unknown while the controller does not respond, so print nothing.
-      if (view === null && managed.state === 'running' && this.shown.has(name)) continue;
+      if (status === null && managed.state === 'running' && this.shown.has(name)) continue;
       if (this.shown.get(name) === line) continue;
       this.shown.set(name, line);
-      this.say(`${name.padEnd(12)} ${url}  pid ${line}`);
+      this.print(`${name.padEnd(12)} ${url}  pid ${line}`);
     }
-    const message = this.phase.of(view);
+    const message = this.phase.format(status);
     if (message === this.shownPhase) return;
     this.shownPhase = message;
-    this.say(`cluster      ${message}`);
+    this.print(`cluster      ${message}`);
   }
 
-  say(text: string): void {
+  print(text: string): void {
     this.output.write(`${text}\n`);
   }
 
@@ -75,28 +75,28 @@ class LineDisplay implements Display {
 const clearLine = '\u001b[2K';
 
 class TableDisplay implements Display {
-  private readonly phase = new Phase();
+  private readonly phase = new PhaseFormatter();
   private lines: string[] = [];
   private ended = false;
 
   constructor(private readonly output: NodeJS.WriteStream) {}
 
-  show(processes: readonly ManagedProcess[], view: ClusterStatus | null): void {
+  show(processes: readonly ManagedProcess[], status: ClusterStatus | null): void {
     if (this.ended) return;
     const rows = processes.map((managed) => {
       const { name, url } = managed.plan;
-      const worker = view?.workers.find(({ id }) => id === name);
+      const worker = status?.workers.find(({ id }) => id === name);
       const counts = worker === undefined ? ['', ''] : [String(worker.primaries), String(worker.replicas)];
-      return [name, url, String(managed.pid ?? '-'), ...counts, stateOf(managed, view)];
+      return [name, url, String(managed.pid ?? '-'), ...counts, describeState(managed, status)];
     });
     const table = [['process', 'url', 'pid', 'primaries', 'replicas', 'state'], ...rows];
     const widths =
       table[0]?.map((_, column) => Math.max(...table.map((row) => row[column]?.length ?? 0))) ?? [];
     const lines = table.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
-    this.draw(['', ...lines, '', `cluster: ${this.phase.of(view)}`]);
+    this.draw(['', ...lines, '', `cluster: ${this.phase.format(status)}`]);
   }
 
-  say(text: string): void {
+  print(text: string): void {
     const { lines } = this;
     this.erase();
     this.output.write(`${text}\n`);

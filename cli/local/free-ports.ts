@@ -6,7 +6,7 @@ import type { PlannedPort } from './process-plan.js';
 /** Range of candidate ports, below the ephemeral ports of Linux. */
 const firstPort = 17_400;
 const lastPort = 32_000;
-const portTries = 20;
+const maxAttempts = 20;
 
 /**
  * Returns a `--port` with which all ports are free, or the last candidate if none is. Candidates are random:
@@ -16,8 +16,8 @@ export async function findFreeBasePort(
   host: string,
   portsWith: (port: number) => readonly PlannedPort[],
 ): Promise<number> {
-  for (let tries = 1; ; tries += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     const port = randomInt(firstPort, lastPort);
-    if (tries === portTries || (await checkPortsFree(host, portsWith(port), 0)) === null) return port;
+    if (attempt === maxAttempts || (await checkPortsFree(host, portsWith(port), 0)) === null) return port;
   }
 }

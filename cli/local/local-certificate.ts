@@ -11,7 +11,7 @@ import {
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
 
-const everywhere = new Set(['0.0.0.0', '::']);
+const wildcardAddresses = new Set(['0.0.0.0', '::']);
 
 /**
  * Returns the certificate files, creating or renewing them as needed. `ca` is the file that clients must
@@ -20,42 +20,47 @@ const everywhere = new Set(['0.0.0.0', '::']);
  * @param host - The address on which the workers listen.
  */
 export function ensureLocalCertificate(
-  folder: string,
+  dataDirectory: string,
   host: string,
   now = Date.now(),
 ): CertificateFiles & { ca: string } {
-  const place = path.resolve(folder, 'tls');
-  mkdirSync(place, { recursive: true, mode: 0o700 });
+  const directory = path.resolve(dataDirectory, 'tls');
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const names = [...new Set(['localhost', '127.0.0.1', '::1', hostname(), host])];
-  const wanted = names.filter((name) => !everywhere.has(name));
+  const hostNames = names.filter((name) => !wildcardAddresses.has(name));
   const authority =
-    kept(place, 'ca', (found) => isValidCa(found, now)) ??
-    written(place, 'ca', createCa(`Kvorum on ${hostname()}`, now));
-  const isKept = kept(place, 'tls', (found) => isValidCertificate(found, authority, wanted, now)) !== null;
-  if (!isKept) written(place, 'tls', issueCertificate(authority, wanted, now));
-  const file = (name: string) => path.join(place, name);
+    readIfUsable(directory, 'ca', (found) => isValidCa(found, now)) ??
+    writeCertificate(directory, 'ca', createCa(`Kvorum on ${hostname()}`, now));
+  const isValid =
+    readIfUsable(directory, 'tls', (found) => isValidCertificate(found, authority, hostNames, now)) !== null;
+  if (!isValid) writeCertificate(directory, 'tls', issueCertificate(authority, hostNames, now));
+  const file = (name: string) => path.join(directory, name);
   return { tlsCert: file('tls.crt'), tlsKey: file('tls.key'), ca: file('ca.crt') };
 }
 
-function kept(
-  place: string,
+function readIfUsable(
+  directory: string,
   name: string,
   isUsable: (found: CertificateWithKey) => boolean,
 ): CertificateWithKey | null {
-  const [cert, key] = [`${name}.crt`, `${name}.key`].map((file) => path.join(place, file));
+  const [cert, key] = [`${name}.crt`, `${name}.key`].map((file) => path.join(directory, file));
   if (cert === undefined || key === undefined || !existsSync(cert) || !existsSync(key)) return null;
   const found = { cert: readFileSync(cert, 'utf8'), key: readFileSync(key, 'utf8') };
   return isUsable(found) ? found : null;
 }
 
-function written(place: string, name: string, made: CertificateWithKey): CertificateWithKey {
-  for (const [end, text] of [
-    ['key', made.key],
-    ['crt', made.cert],
+function writeCertificate(
+  directory: string,
+  name: string,
+  certificate: CertificateWithKey,
+): CertificateWithKey {
+  for (const [extension, text] of [
+    ['key', certificate.key],
+    ['crt', certificate.cert],
   ] as const) {
-    const file = path.join(place, `${name}.${end}`);
-    writeFileSync(`${file}.new`, text, { mode: end === 'key' ? 0o600 : 0o644, flush: true });
+    const file = path.join(directory, `${name}.${extension}`);
+    writeFileSync(`${file}.new`, text, { mode: extension === 'key' ? 0o600 : 0o644, flush: true });
     renameSync(`${file}.new`, file);
   }
-  return made;
+  return certificate;
 }

@@ -11,18 +11,18 @@ import type { PlannedProcess } from './process-plan.js';
 const startingPollMs = 250;
 const steadyPollMs = 2_000;
 /** Maximum wait for replicas to get in sync, so that the welcome message can report full replication. */
-const levelMs = 3_000;
+const syncWaitMs = 3_000;
 const stopTimeoutMs = 30_000;
 const closeApiTimeoutMs = 5_000;
 
 export class LocalCluster {
   private readonly processes: ManagedProcess[];
-  private view: ClusterStatus | null = null;
+  private status: ClusterStatus | null = null;
   private started = false;
   private ready = false;
   private usableSince: number | null = null;
   /** Whether the message that any worker may fail has been printed. */
-  private saidSafe = false;
+  private hasReportedReplication = false;
   /** The kinds of rejected configuration that have been printed and are not corrected yet. */
   private rejected = new Set<string>();
   private stopping = false;
@@ -34,13 +34,13 @@ export class LocalCluster {
     private readonly display: Display,
     private readonly texts: {
       /** Returns the message to print when the cluster first becomes usable. */
-      welcome: (processes: readonly ManagedProcess[], view: ClusterStatus) => string;
+      welcome: (processes: readonly ManagedProcess[], status: ClusterStatus) => string;
       /** Returns the message to print once any worker may fail, if that was not yet true at the welcome. */
-      safe: (processes: readonly ManagedProcess[]) => string;
+      fullyReplicated: (processes: readonly ManagedProcess[]) => string;
     },
   ) {
     const changed = () => this.show();
-    this.processes = planned.map((plan) => new ManagedProcess(plan, { ...options, changed }));
+    this.processes = planned.map((plan) => new ManagedProcess(plan, { ...options, onChange: changed }));
   }
 
   start(): void {
@@ -74,51 +74,54 @@ export class LocalCluster {
   }
 
   private poll(): void {
-    void this.look().then(() => {
+    void this.refreshStatus().then(() => {
       if (this.stopping) return;
       this.timer = setTimeout(() => this.poll(), this.ready ? steadyPollMs : startingPollMs);
     });
   }
 
-  private async look(): Promise<void> {
+  private async refreshStatus(): Promise<void> {
     const [controller] = this.processes;
     if (controller === undefined) return;
-    const view = await fetchClusterStatus(controller.plan.url);
+    const status = await fetchClusterStatus(controller.plan.url);
     if (this.stopping) return;
-    this.view = view;
+    this.status = status;
     this.show();
-    if (view !== null) this.printRejections(view);
-    if (view?.isUsable !== true) return;
-    if (this.ready) this.tellOnceSafe(view);
-    else this.greet(view);
+    if (status !== null) this.printRejections(status);
+    if (status?.isAvailable !== true) return;
+    if (this.ready) this.reportFullReplication(status);
+    else this.printWelcomeWhenReady(status);
   }
 
-  private printRejections(view: ClusterStatus): void {
-    const rejected = new Set(view.rejected);
+  private printRejections(status: ClusterStatus): void {
+    const rejected = new Set(status.rejected);
     for (const kind of rejected)
       if (!this.rejected.has(kind))
-        this.display.say(`Warning: ${kind.replaceAll('_', ' ')} rejected. Run 'kvorum status' for details.`);
+        this.display.print(
+          `Warning: ${kind.replaceAll('_', ' ')} rejected. Run 'kvorum status' for details.`,
+        );
     this.rejected = rejected;
   }
 
-  private greet(view: ClusterStatus): void {
+  private printWelcomeWhenReady(status: ClusterStatus): void {
     const now = performance.now();
     this.usableSince ??= now;
-    if (!view.isSafe && !view.keepsFewCopies && now - this.usableSince < levelMs) return;
+    if (!status.isFullyReplicated && !status.hasLowReplicationFactor && now - this.usableSince < syncWaitMs)
+      return;
     this.ready = true;
-    this.saidSafe = view.isSafe;
-    this.display.say(this.texts.welcome(this.processes, view));
+    this.hasReportedReplication = status.isFullyReplicated;
+    this.display.print(this.texts.welcome(this.processes, status));
     this.show();
   }
 
-  private tellOnceSafe(view: ClusterStatus): void {
-    if (this.saidSafe || !view.isSafe) return;
-    this.saidSafe = true;
-    this.display.say(this.texts.safe(this.processes));
+  private reportFullReplication(status: ClusterStatus): void {
+    if (this.hasReportedReplication || !status.isFullyReplicated) return;
+    this.hasReportedReplication = true;
+    this.display.print(this.texts.fullyReplicated(this.processes));
     this.show();
   }
 
   private show(): void {
-    if (this.started) this.display.show(this.processes, this.view);
+    if (this.started) this.display.show(this.processes, this.status);
   }
 }

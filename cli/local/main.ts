@@ -20,23 +20,23 @@ import type { CertificateFiles } from '../../platform/tls/server-certificate.js'
 import { StartupError } from '../../platform/startup-error.js';
 
 /** A second signal within this time is ignored, because the terminal and npm both deliver the same one. */
-const echoMs = 500;
+const duplicateSignalMs = 500;
 
-const { values: asked, given, warnings } = readLauncherConfiguration();
+const { values: configured, given, warnings } = readLauncherConfiguration();
 for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
-exportDecryptionKey(asked.backupIdentity);
-const folder = path.resolve(asked.dataDir);
-const data = openFolder(asked);
-const values = { ...asked, workers: data.workers };
+exportDecryptionKey(configured.backupIdentity);
+const directory = path.resolve(configured.dataDir);
+const data = openDataDirectory(configured);
+const values = { ...configured, workers: data.workers };
 const problems = validateLauncherSettings(values);
-if (problems.length > 0) refuse(problems);
-const certificate = certificateOf(values);
+if (problems.length > 0) exitWithProblems(problems);
+const certificate = resolveCertificate(values);
 const planned = planProcesses(values, given, data, certificate);
-const inTheWay = await checkPortsFree(
+const portProblem = await checkPortsFree(
   values.host,
   planned.flatMap(({ ports }) => ports),
 );
-if (inTheWay !== null) refuse([inTheWay]);
+if (portProblem !== null) exitWithProblems([portProblem]);
 
 const { restart, restartDelayMs } = values;
 /**
@@ -44,14 +44,14 @@ const { restart, restartDelayMs } = values;
  * identifies it.
  */
 const container = process.pid === 1 ? hostname() : '';
-const needs = { hasRules: values.accessPolicyFile !== '', ca: certificate?.ca, container };
+const requirements = { requiresToken: values.accessPolicyFile !== '', ca: certificate?.ca, container };
 const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDisplay(process.stdout), {
   welcome(processes, view) {
     // This start may have completed an interrupted restore.
-    data.restored();
-    return formatWelcome(processes, view, folder, needs);
+    data.markRestored();
+    return formatWelcome(processes, view, directory, requirements);
   },
-  safe: (processes) => formatFullyReplicatedNotice(processes, container),
+  fullyReplicated: (processes) => formatFullyReplicatedNotice(processes, container),
 });
 // If this process exits in any other way, its children exit too, because their IPC channel closes.
 let stoppingSince: number | null = null;
@@ -59,27 +59,27 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => st
 stopOnHangUp(() => stop('SIGHUP'));
 cluster.start();
 
-function openFolder({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
-  const wanted = {
+function openDataDirectory({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
+  const requested = {
     workers: given.has('workers') ? workers : null,
     partitions: given.has('partitions') ? partitions : null,
     replicationFactor: given.has('replicationFactor') ? replicationFactor : null,
   };
   try {
-    return DataDirectory.open(folder, wanted, { partitions, workers });
+    return DataDirectory.open(directory, requested, { partitions, workers });
   } catch (error) {
-    if (error instanceof StartupError) return refuse([error.message]);
+    if (error instanceof StartupError) return exitWithProblems([error.message]);
     throw error;
   }
 }
 
 /** Returns the user's certificate or one from the data directory's own CA; null if TLS is disabled. */
-function certificateOf(given: LauncherSettingValues): (CertificateFiles & { ca?: string }) | null {
+function resolveCertificate(given: LauncherSettingValues): (CertificateFiles & { ca?: string }) | null {
   if (effectiveTlsMode(given) === 'none') return null;
-  return given.tlsCert === '' ? ensureLocalCertificate(folder, given.host) : given;
+  return given.tlsCert === '' ? ensureLocalCertificate(directory, given.host) : given;
 }
 
-function refuse(problems: readonly string[]): never {
+function exitWithProblems(problems: readonly string[]): never {
   for (const problem of problems) process.stderr.write(`kvorum: ${problem}\n`);
   process.exit(configurationExitCode);
 }
@@ -94,7 +94,7 @@ function stop(signal: string): void {
       process.stdout.write('stopped\n');
       process.exit(0);
     });
-  } else if (now - stoppingSince > echoMs) {
+  } else if (now - stoppingSince > duplicateSignalMs) {
     cluster.killAll();
     process.exit(1);
   }

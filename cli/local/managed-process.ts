@@ -25,11 +25,11 @@ export type ProcessState = 'stopped' | 'running' | 'waiting' | 'ended' | 'stoppi
 export interface ManagedProcessOptions {
   restart: boolean;
   restartDelayMs: number;
-  changed: (managed: ManagedProcess) => void;
+  onChange: (managed: ManagedProcess) => void;
 }
 
 /** A log file is rotated when it exceeds this size. One previous file is kept. */
-const logBytesMax = 16 * 1024 * 1024;
+const maxLogBytes = 16 * 1024 * 1024;
 const secrets: ReadonlySet<string> = new Set([credentialsVariable, decryptionKeyVariable]);
 const logCheckMs = 60_000;
 const root = path.resolve(import.meta.dirname, '../..');
@@ -37,11 +37,11 @@ const root = path.resolve(import.meta.dirname, '../..');
 export class ManagedProcess {
   state: ProcessState = 'stopped';
   /** Description of how the process last exited; '' if it has never exited. */
-  ending = '';
+  exitDescription = '';
   private child: ChildProcess | null = null;
   private timer: NodeJS.Timeout | undefined;
   private logTimer: NodeJS.Timeout | undefined;
-  private whenEnded: (() => void)[] = [];
+  private exitWaiters: (() => void)[] = [];
 
   constructor(
     readonly plan: PlannedProcess,
@@ -63,22 +63,22 @@ export class ManagedProcess {
     closeSync(log);
     this.child = child;
     this.logTimer ??= setInterval(() => this.checkLog(), logCheckMs).unref();
-    let refusal = '';
-    child.on('message', (message) => (refusal = refusalIn(message)));
-    child.on('error', (error) => this.ended(child, `cannot be started: ${error.message}`, false));
+    let startupError = '';
+    child.on('message', (message) => (startupError = parseStartupError(message)));
+    child.on('error', (error) => this.handleExit(child, `cannot be started: ${error.message}`, false));
     child.on('exit', (code, signal) => {
       const how = signal === null ? `ended with code ${code ?? 0}` : `was ended by ${signal}`;
       // A process that rejected its configuration is not restarted, because it would reject it again.
-      const ending = refusal === '' ? how : `refused to start: ${refusal}`;
+      const exitDescription = startupError === '' ? how : `refused to start: ${startupError}`;
       const { restartDelayMs } = this.options;
-      this.ended(
+      this.handleExit(
         child,
-        ending,
+        exitDescription,
         code !== configurationExitCode,
         code === restartExitCode ? 0 : restartDelayMs,
       );
     });
-    this.become('running');
+    this.setState('running');
   }
 
   /** Resolves when a worker has finished its requests and accepts no new ones, or after `timeoutMs`. */
@@ -102,56 +102,61 @@ export class ManagedProcess {
     clearTimeout(this.timer);
     const { child } = this;
     if (child === null) {
-      this.become('stopped');
+      this.setState('stopped');
       return;
     }
-    this.become('stopping');
-    const ended = new Promise<void>((resolve) => this.whenEnded.push(resolve));
+    this.setState('stopping');
+    const exited = new Promise<void>((resolve) => this.exitWaiters.push(resolve));
     const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
     // The callback ignores the send error that occurs if the process has just exited.
     if (all && child.connected) child.send('stop-all', () => undefined);
     else child.kill('SIGTERM');
-    await ended;
+    await exited;
     clearTimeout(timer);
   }
 
   kill(): void {
     clearTimeout(this.timer);
-    if (this.child !== null) this.become('stopping');
+    if (this.child !== null) this.setState('stopping');
     this.child?.kill('SIGKILL');
   }
 
-  private ended(child: ChildProcess, ending: string, worthAnotherTry: boolean, delayMs = 0): void {
+  private handleExit(
+    child: ChildProcess,
+    exitDescription: string,
+    isRestartable: boolean,
+    delayMs = 0,
+  ): void {
     if (this.child !== child) return;
     this.child = null;
-    this.ending = ending;
-    for (const resolve of this.whenEnded.splice(0)) resolve();
+    this.exitDescription = exitDescription;
+    for (const resolve of this.exitWaiters.splice(0)) resolve();
     if (this.state === 'stopping') {
-      this.become('stopped');
-    } else if (this.options.restart && worthAnotherTry) {
+      this.setState('stopped');
+    } else if (this.options.restart && isRestartable) {
       this.timer = setTimeout(() => this.start(), delayMs);
-      this.become('waiting');
+      this.setState('waiting');
     } else {
-      this.become('ended');
+      this.setState('ended');
     }
   }
 
   private checkLog(): void {
     try {
-      emptyLog(this.plan.logFile);
+      rotateOpenLog(this.plan.logFile);
     } catch {
       // The disk may be full, or the file may just have been removed. The next check retries.
     }
   }
 
-  private become(state: ProcessState): void {
+  private setState(state: ProcessState): void {
     this.state = state;
-    this.options.changed(this);
+    this.options.onChange(this);
   }
 }
 
 /** Returns the reason in a child's `refused` IPC message, or '' for any other message. */
-function refusalIn(message: unknown): string {
+function parseStartupError(message: unknown): string {
   if (typeof message !== 'object' || message === null || !('type' in message)) return '';
   const { type, reason } = message as { type: unknown; reason?: unknown };
   return type === 'refused' && typeof reason === 'string' ? reason : '';
@@ -170,14 +175,14 @@ function openLog(file: string): number {
  * Rotates a log file that is in use by copying and truncating it. The process keeps appending to the same
  * file.
  */
-function emptyLog(file: string): void {
+function rotateOpenLog(file: string): void {
   if (!isTooLarge(file)) return;
   copyFileSync(file, `${file}.old`);
   truncateSync(file);
 }
 
 function isTooLarge(file: string): boolean {
-  return existsSync(file) && statSync(file).size > logBytesMax;
+  return existsSync(file) && statSync(file).size > maxLogBytes;
 }
 
 /**
@@ -187,7 +192,7 @@ function isTooLarge(file: string): boolean {
  */
 function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
   const isSecret = (name: string) => role === 'worker' && secrets.has(name);
-  const isMeant = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
-  const entries = Object.entries(process.env).filter(([name]) => isMeant(name));
+  const isInherited = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
+  const entries = Object.entries(process.env).filter(([name]) => isInherited(name));
   return Object.fromEntries(entries);
 }

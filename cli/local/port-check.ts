@@ -7,35 +7,35 @@ import type { PlannedPort } from './process-plan.js';
 const timeoutMs = 5_000;
 const retryMs = 200;
 /** Maximum number of ports listed in the error message. The rest are only counted. */
-const namedMax = 3;
+const maxListedPorts = 3;
 
 /**
- * Waits up to `patienceMs` for all ports to be free. Returns null if they are, and an error message
+ * Waits up to `waitMs` for all ports to be free. Returns null if they are, and an error message
  * otherwise.
  */
 export async function checkPortsFree(
   host: string,
   ports: readonly PlannedPort[],
-  patienceMs = timeoutMs,
+  waitMs = timeoutMs,
 ): Promise<string | null> {
-  const giveUpAt = performance.now() + patienceMs;
+  const giveUpAt = performance.now() + waitMs;
   for (;;) {
     const problems: string[] = [];
-    for (const { port, use } of ports) {
+    for (const { port, purpose: use } of ports) {
       const error = await tryPort(host, port);
       if (error?.fault === 'host') return error.message;
       if (error !== null) problems.push(`${error.finding} (needed for ${use})`);
     }
     if (problems.length === 0) return null;
     if (performance.now() > giveUpAt)
-      return `${listed(problems)}: stop that, or choose other ports with --port`;
+      return `${formatProblems(problems)}: stop that, or choose other ports with --port`;
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }
 
-function listed(problems: readonly string[]): string {
-  const rest = problems.length - namedMax;
-  const named = problems.slice(0, namedMax).join(', ');
+function formatProblems(problems: readonly string[]): string {
+  const rest = problems.length - maxListedPorts;
+  const named = problems.slice(0, maxListedPorts).join(', ');
   return rest > 0 ? `${named}, and ${rest} more` : named;
 }
 

@@ -15,7 +15,7 @@ import type { DataDirectory } from './data-directory.js';
 export interface PlannedPort {
   port: number;
   /** The port's purpose, for error messages. */
-  use: string;
+  purpose: string;
 }
 
 export interface PlannedProcess {
@@ -36,33 +36,43 @@ export interface PlannedProcess {
 export function planProcesses(
   values: LauncherSettingValues,
   given: ReadonlyMap<string, string>,
-  data: Pick<DataDirectory, 'of' | 'home' | 'keyFile' | 'logFile' | 'note' | 'restore'>,
+  data: Pick<
+    DataDirectory,
+    'processDirectory' | 'deploymentId' | 'keyFile' | 'logFile' | 'metadata' | 'restore'
+  >,
   /** Null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
   const { host, port, workers, logLevel, acceptDataLoss, readMode } = values;
-  const { clusterId, partitions, replicationFactor, replicationFactorChosen } = data.note;
+  const { clusterId, partitions, replicationFactor, replicationFactorChosen } = data.metadata;
   const shared = [
-    ...['--cluster-id', clusterId, '--deployment-id', data.home, '--cluster-key-file', data.keyFile],
+    ...['--cluster-id', clusterId, '--deployment-id', data.deploymentId, '--cluster-key-file', data.keyFile],
     ...['--host', host, '--log-level', logLevel],
     ...sharedArguments(given),
   ];
   // A wildcard listen address cannot be used as a destination.
-  const reached = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
+  const connectHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
   const names = Array.from({ length: workers }, (_, index) => `worker-${index + 1}`);
   const clientPort = (index: number) => port + 1 + index;
   const peerPort = (index: number) => peerPortBase(values) + 1 + index;
   const list = names.map(
-    (name, index) => `${name}@${hostAndPort(reached, peerPort(index))}:${clientPort(index)}`,
+    (name, index) => `${name}@${hostAndPort(connectHost, peerPort(index))}:${clientPort(index)}`,
   );
   const controller: PlannedProcess = {
     name: 'controller',
     role: 'controller',
-    url: httpUrl(reached, port),
+    url: httpUrl(connectHost, port),
     nodeOptions: [],
     program: path.join('operator', 'main.js'),
     arguments: [
-      ...['--data-dir', data.of('controller'), '--port', String(port), '--workers', list.join(',')],
+      ...[
+        '--data-dir',
+        data.processDirectory('controller'),
+        '--port',
+        String(port),
+        '--workers',
+        list.join(','),
+      ],
       ...['--partitions', String(partitions)],
       ...(effectiveTlsMode(values) === 'required' ? ['--client-tls'] : []),
       ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
@@ -72,7 +82,7 @@ export function planProcesses(
       ...shared,
     ],
     logFile: data.logFile('controller'),
-    ports: [{ port, use: 'controller' }],
+    ports: [{ port, purpose: 'controller' }],
   };
   const planned = names.map((name, index): PlannedProcess => {
     const ports = ['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))];
@@ -80,23 +90,23 @@ export function planProcesses(
       '--id',
       name,
       '--data-dir',
-      data.of(name),
+      data.processDirectory(name),
       '--read-mode',
       readMode,
-      ...entry(values, certificate),
+      ...securityArguments(values, certificate),
     ];
-    own.push('--status-page-url', `${httpUrl(reached, port)}/`);
+    own.push('--status-page-url', `${httpUrl(connectHost, port)}/`);
     return {
       name,
       role: 'worker',
-      url: httpUrl(reached, clientPort(index), effectiveTlsMode(values) === 'required'),
+      url: httpUrl(connectHost, clientPort(index), effectiveTlsMode(values) === 'required'),
       nodeOptions: workerNodeOptions,
       program: path.join('node', 'main.js'),
       arguments: [...own, ...ports, ...shared],
       logFile: data.logFile(name),
       ports: [
-        { port: clientPort(index), use: `${name}, for clients` },
-        { port: peerPort(index), use: `${name}, for its peers` },
+        { port: clientPort(index), purpose: `${name}, for clients` },
+        { port: peerPort(index), purpose: `${name}, for its peers` },
       ],
     };
   });
@@ -112,7 +122,7 @@ function backupArguments(
   given: ReadonlyMap<string, string>,
 ): string[] {
   const target = parseTarget(backupTarget);
-  const place = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
+  const location = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
   const keys = [
     'backupSchedule',
     'backupRetention',
@@ -125,11 +135,11 @@ function backupArguments(
     const [flag] = flagNames(key);
     return value === undefined || flag === undefined ? [] : [flag, value];
   });
-  return [...(backupTarget === '' ? [] : ['--backup-target', place]), ...others];
+  return [...(backupTarget === '' ? [] : ['--backup-target', location]), ...others];
 }
 
 /** Returns a worker's options for access control and TLS. */
-function entry(values: LauncherSettingValues, certificate: CertificateFiles | null): string[] {
+function securityArguments(values: LauncherSettingValues, certificate: CertificateFiles | null): string[] {
   const { accessPolicyFile: file, auditLevel } = values;
   const rules = file === '' ? [] : ['--access-policy-file', path.resolve(file), '--audit-level', auditLevel];
   if (certificate === null) return rules;

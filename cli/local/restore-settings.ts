@@ -74,8 +74,8 @@ export function validateRestoreSettings({
   if (dataDir === '') problems.push('--data-dir must name a new folder for the store');
   if (at !== '' && Number.isNaN(Date.parse(at))) problems.push(`--at: there is no time ${at}`);
   if (replicationFactor > workers) problems.push('--replication-factor must be at most --workers');
-  const exposed = checkNoInlinePrivateKey();
-  if (exposed !== '') problems.push(exposed);
+  const keyProblem = checkNoInlinePrivateKey();
+  if (keyProblem !== '') problems.push(keyProblem);
   return problems;
 }
 

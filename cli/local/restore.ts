@@ -23,38 +23,43 @@ import { findFreeBasePort } from './free-ports.js';
 
 const interruptedExitCode = 130;
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
-const patienceMs = 15_000;
+const failureTimeoutMs = 15_000;
 
 const { values, given } = readRestoreSettings();
 exportDecryptionKey(values.backupIdentity);
-const folder = path.resolve(values.dataDir);
-const data = await openFolder();
-const cluster = new LocalCluster(await planFreePorts(), { restart: true, restartDelayMs: 500 }, progress(), {
-  welcome: () => '',
-  safe: () => '',
-});
-let isEnding = false;
+const directory = path.resolve(values.dataDir);
+const data = await openDataDirectory();
+const cluster = new LocalCluster(
+  await planFreePorts(),
+  { restart: true, restartDelayMs: 500 },
+  createProgressDisplay(),
+  {
+    welcome: () => '',
+    fullyReplicated: () => '',
+  },
+);
+let isStopping = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.on(signal, () => void end(interruptedExitCode, 'Not finished: the same command goes on with it.'));
 }
 stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
 
-async function openFolder(): Promise<DataDirectory> {
+async function openDataDirectory(): Promise<DataDirectory> {
   const { from, sourceCluster: store, backup, at, workers, replicationFactor } = values;
   const target = parseTarget(from) ?? { folder: from };
-  const place = 'folder' in target ? { folder: path.resolve(target.folder) } : target;
+  const location = 'folder' in target ? { folder: path.resolve(target.folder) } : target;
   const instant = at === '' ? {} : { at: Date.parse(at) };
-  const wanted = formatRestoreSpec({ target: place, store, backup, ...instant });
+  const spec = formatRestoreSpec({ target: location, store, backup, ...instant });
   try {
-    checkRestore(folder, wanted);
+    checkRestore(directory, spec);
     // A resumed restore keeps the backup that it selected originally.
-    if (!isRestoreInProgress(folder)) await lookFor(wanted);
-    mkdirSync(folder, { recursive: true });
-    recordRestoreSource(folder, wanted);
-    const shape = { workers, partitions: null, replicationFactor };
+    if (!isRestoreInProgress(directory)) await checkBackupExists(spec);
+    mkdirSync(directory, { recursive: true });
+    recordRestoreSource(directory, spec);
+    const topology = { workers, partitions: null, replicationFactor };
     const partitions = launcherSettings.partitions.defaultValue;
-    return DataDirectory.open(folder, shape, { partitions, workers });
+    return DataDirectory.open(directory, topology, { partitions, workers });
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
     process.stderr.write(`kvorum-restore: ${error.message}\n`);
@@ -63,10 +68,10 @@ async function openFolder(): Promise<DataDirectory> {
 }
 
 /** Checks that the options select a backup unambiguously. If not, exits before anything has been created. */
-async function lookFor(wanted: string): Promise<void> {
+async function checkBackupExists(spec: string): Promise<void> {
   const report = (text: string) => process.stderr.write(`kvorum-restore: ${text}\n`);
   try {
-    const description = await preflightRestore(wanted, (warning) => report(`warning: ${warning}`));
+    const description = await preflightRestore(spec, (warning) => report(`warning: ${warning}`));
     process.stdout.write(`restoring ${description}\n`);
   } catch (error) {
     report((error as Error).message);
@@ -77,47 +82,52 @@ async function lookFor(wanted: string): Promise<void> {
 
 /** Plans the processes on spare ports, because the damaged cluster may still be using the default ones. */
 async function planFreePorts(): Promise<PlannedProcess[]> {
-  const usual = { ...defaultValues(launcherSettings), workers: data.workers };
-  const planned = (port: number) => planProcesses({ ...usual, port }, given, data);
-  return planned(await findFreeBasePort(usual.host, (port) => planned(port).flatMap(({ ports }) => ports)));
+  const defaults = { ...defaultValues(launcherSettings), workers: data.workers };
+  const planned = (port: number) => planProcesses({ ...defaults, port }, given, data);
+  return planned(
+    await findFreeBasePort(defaults.host, (port) => planned(port).flatMap(({ ports }) => ports)),
+  );
 }
 
-function doneText(): string {
+function formatSuccess(): string {
   const options = ['--data-dir', values.dataDir, ...sharedArguments(given)].join(' ');
-  return `\n${folder} holds the store. Start it:\n\n  npm start -- ${options}`;
+  return `\n${directory} holds the store. Start it:\n\n  npm start -- ${options}`;
 }
 
 /**
  * Returns a display that prints each new state, and stops the cluster when the restore completes or fails.
  */
-function progress(): Display {
-  const told = new Set<string>();
+function createProgressDisplay(): Display {
+  const printedStates = new Set<string>();
   let failingSince = Infinity;
   return {
-    say: () => undefined,
+    print: () => undefined,
     end: () => undefined,
     show: (_processes, view) => {
-      if (view === null || isEnding) return;
-      if (view.isUsable) return void end(0, doneText());
+      if (view === null || isStopping) return;
+      if (view.isAvailable) return void end(0, formatSuccess());
       const { waitingFor, restoreFailure: failure } = view;
       if (waitingFor === null) return;
       // Each retry clears the failure and repeats earlier states, so only a new state counts as progress.
-      const isNew = !told.has(waitingFor);
+      const isNew = !printedStates.has(waitingFor);
       if (isNew) process.stdout.write(`waiting for ${waitingFor}\n`);
-      told.add(waitingFor);
+      printedStates.add(waitingFor);
       if (failure !== undefined) failingSince = Math.min(failingSince, performance.now());
       else if (isNew) failingSince = Infinity;
-      if (failure !== undefined && (failure.permanent || performance.now() - failingSince >= patienceMs))
+      if (
+        failure !== undefined &&
+        (failure.permanent || performance.now() - failingSince >= failureTimeoutMs)
+      )
         void end(failureExitCode, `Nothing was restored: ${failure.message}`);
     },
   };
 }
 
 async function end(code: number, text: string): Promise<void> {
-  if (isEnding) return;
-  isEnding = true;
+  if (isStopping) return;
+  isStopping = true;
   await cluster.stop();
-  if (code === 0) data.restored();
+  if (code === 0) data.markRestored();
   data.close();
   (code === 0 ? process.stdout : process.stderr).write(`${text}\n`);
   process.exit(code);

@@ -12,13 +12,13 @@ export interface ClusterStatus {
   message: string;
   waitingFor: string | null;
   /** Whether every partition can be read and written. */
-  isUsable: boolean;
+  isAvailable: boolean;
   /** Whether every partition has at least three replicas, all in sync, so that any worker may fail. */
-  isSafe: boolean;
+  isFullyReplicated: boolean;
   /**
    * Whether there are fewer than three replicas because of the replication factor or the number of workers.
    */
-  keepsFewCopies: boolean;
+  hasLowReplicationFactor: boolean;
   workers: WorkerStatus[];
   /** The kinds of configuration that at least one worker rejects. */
   rejected?: string[];
@@ -32,13 +32,13 @@ export async function fetchClusterStatus(controllerUrl: string): Promise<Cluster
   try {
     const response = await fetch(`${controllerUrl}/v1/status`, { signal: AbortSignal.timeout(timeoutMs) });
     if (!response.ok) return null;
-    return viewOf(await response.json());
+    return parseStatus(await response.json());
   } catch {
     return null;
   }
 }
 
-function viewOf(status: unknown): ClusterStatus | null {
+function parseStatus(status: unknown): ClusterStatus | null {
   if (typeof status !== 'object' || status === null) return null;
   const {
     message,
@@ -57,9 +57,9 @@ function viewOf(status: unknown): ClusterStatus | null {
   return {
     message: String(message),
     waitingFor: typeof waitingFor === 'string' ? waitingFor : null,
-    isUsable: exists && withoutQuorum === 0,
-    isSafe: exists && fullyReplicated === total && lowReplicationFactor === 0,
-    keepsFewCopies: exists && lowReplicationFactor !== 0,
+    isAvailable: exists && withoutQuorum === 0,
+    isFullyReplicated: exists && fullyReplicated === total && lowReplicationFactor === 0,
+    hasLowReplicationFactor: exists && lowReplicationFactor !== 0,
     workers: workers as WorkerStatus[],
     rejected: (rejectedConfiguration as { kind: string }[]).map(({ kind }) => kind),
     restoreFailure: restoreFailure as RestoreFailure | undefined,

@@ -38,8 +38,8 @@ import { findFreeBasePort } from './free-ports.js';
 const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
 
 /** The backup is invalid, or this release cannot restore it. */
-class NotRestored extends Error {
-  override readonly name = 'NotRestored';
+class RestoreTestError extends Error {
+  override readonly name = 'RestoreTestError';
 }
 
 const settings = {
@@ -72,72 +72,74 @@ const environment = Object.fromEntries(
 );
 const host = '127.0.0.1';
 const pollMs = 250;
-const askMs = 60_000;
-const linesKept = 2_000;
+const requestTimeoutMs = 60_000;
+const maxOutputLength = 2_000;
 
 const { values } = readSettings(program, settings, ({ from }) =>
   from === '' ? ['--from must say where the backups are'] : [],
 );
-const folder = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
-const dataDir = path.join(folder, 'store');
+const scratchDirectory = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
+const dataDir = path.join(scratchDirectory, 'store');
 let child: ChildProcess | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
 stopOnHangUp(() => void end(exitCodes.untried));
 
 let { backup } = values;
 try {
-  const begunAt = performance.now();
-  const wanted = {
+  const startedAt = performance.now();
+  const selection = {
     store: values.sourceCluster,
     backup: values.backup,
     atMs: values.at === '' ? null : Date.parse(values.at),
   };
   const isCopied = values.from.startsWith('{');
-  const place = isCopied ? await copied(wanted) : values.from;
+  const location = isCopied ? await copyToScratch(selection) : values.from;
   const task = {
     // A copy contains only the selected point. Its latest point is therefore the right one.
-    ...(isCopied ? { ...wanted, backup: wanted.atMs === null ? wanted.backup : '', atMs: null } : wanted),
+    ...(isCopied
+      ? { ...selection, backup: selection.atMs === null ? selection.backup : '', atMs: null }
+      : selection),
     ...{
-      target: place,
+      target: location,
       isFullRestore: true,
       prefix: '',
       skipPartitions: 0,
-      workDirectory: path.join(folder, 'keys'),
+      workDirectory: path.join(scratchDirectory, 'keys'),
     },
   };
   const source = await KeySource.open(task, () => Date.now());
   const { found } = source;
   backup = found.id;
-  const keys = await tryRestore(place, source);
-  const seconds = Math.round((performance.now() - begunAt) / 1_000);
+  const keys = await tryRestore(location, source);
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
   const instant = found.instantMs === null ? null : new Date(found.instantMs).toISOString();
-  tell({ backup: found.id, instant, keys, seconds, reason: '' });
+  printResult({ backup: found.id, instant, keys, seconds, reason: '' });
   await end(exitCodes.good);
 } catch (error) {
-  tell({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
+  printResult({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
   await end(isBackupAtFault(error) ? exitCodes.bad : exitCodes.untried);
 }
 
 /** Returns whether an error shows that the backup cannot be restored, as opposed to a failure of the test. */
 function isBackupAtFault(error: unknown): boolean {
   if (error instanceof KeyReaderError) return !error.isTransient;
-  return [NotRestored, CorruptBackupError, BackupSelectionError].some((kind) => error instanceof kind);
+  return [RestoreTestError, CorruptBackupError, BackupSelectionError].some((kind) => error instanceof kind);
 }
 
 /**
  * Copies the recovery point out of a Kubernetes volume, which the restore cannot read. Returns the
  * directory.
  */
-async function copied({
+async function copyToScratch({
   store,
   backup,
   atMs,
 }: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
-  const place = path.join(folder, 'copied');
+  const location = path.join(scratchDirectory, 'copied');
   const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));
-  const wanted = { store, backup, ...(atMs === null ? {} : { at: atMs }) };
-  await copyRecoveryPoint(catalog, wanted, await openTarget({ folder: place }));
-  return place;
+  const selection = { store, backup, ...(atMs === null ? {} : { at: atMs }) };
+  await copyRecoveryPoint(catalog, selection, await openTarget({ folder: location }));
+  return location;
 }
 
 /** Restores the point that `source` has opened, and returns the number of keys that were compared. */
@@ -147,22 +149,22 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
   const chosen = ['--from', from, '--backup', backup, ...at];
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
-  const { code, said } = await restoring.ended;
-  if (code !== 0) throw new NotRestored(restoreError(said) ?? `the restore exited with code ${code}`);
+  const { code, output } = await restoring.ended;
+  if (code !== 0) throw new RestoreTestError(restoreError(output) ?? `the restore exited with code ${code}`);
   const port = await findFreeBasePort(host, (first) =>
-    [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, use: 'the test' })),
+    [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, purpose: 'the test' })),
   );
   const shape = ['--data-dir', dataDir, '--workers', '1', '--port', String(port)];
   // The comparison sends every value, and a backup does not record the limits of its cluster.
   const started = run('main.js', [...shape, ...largestValueOptions]);
-  while ((await fetchClusterStatus(`http://${host}:${port}`))?.isUsable !== true) {
-    if (started.isOver()) throw new NotRestored('The store that was restored does not start.');
+  while ((await fetchClusterStatus(`http://${host}:${port}`))?.isAvailable !== true) {
+    if (started.hasExited()) throw new RestoreTestError('The store that was restored does not start.');
     await pause(pollMs);
   }
   const url = `http://${host}:${port + 1}`;
   let keys = 0;
-  for await (const part of source.batches()) keys += await compare(url, part);
-  await writeAndRead(url);
+  for await (const chunk of source.batches()) keys += await compare(url, chunk);
+  await checkWriteAndRead(url);
   return keys;
 }
 
@@ -178,36 +180,41 @@ function restoreError(output: string): string | undefined {
  * which may have expired.
  */
 async function compare(url: string, { rows }: KeyBatch): Promise<number> {
-  const lasting = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
-  if (lasting.length === 0) return 0;
-  const body = lasting.map((row) => `${JSON.stringify(row)}\n`).join('');
-  const reply = await ask(`${url}/v1/import?partial=true&onConflict=skip&dryRun=true`, 'POST', body);
-  const { unchanged, sampleKeys } = JSON.parse(reply) as {
+  const permanent = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
+  if (permanent.length === 0) return 0;
+  const body = permanent.map((row) => `${JSON.stringify(row)}\n`).join('');
+  const response = await sendRequest(
+    `${url}/v1/import?partial=true&onConflict=skip&dryRun=true`,
+    'POST',
+    body,
+  );
+  const { unchanged, sampleKeys } = JSON.parse(response) as {
     unchanged: number;
     sampleKeys: Record<string, string[]>;
   };
-  if (unchanged === lasting.length) return unchanged;
+  if (unchanged === permanent.length) return unchanged;
   const wrong = [...(sampleKeys.created ?? []), ...(sampleKeys.skipped ?? [])].map((key) =>
     JSON.stringify(key),
   );
-  throw new NotRestored(`After the restore keys are missing or different, such as ${wrong.join(', ')}.`);
+  throw new RestoreTestError(`After the restore keys are missing or different, such as ${wrong.join(', ')}.`);
 }
 
-async function writeAndRead(url: string): Promise<void> {
+async function checkWriteAndRead(url: string): Promise<void> {
   const key = `${url}/v1/kv/kvorum-test-${process.pid}`;
-  await ask(key, 'PUT', 'written');
-  const found = await ask(key, 'GET');
+  await sendRequest(key, 'PUT', 'written');
+  const found = await sendRequest(key, 'GET');
   if (found !== 'written')
-    throw new NotRestored('The store that was restored does not keep what is written.');
-  await ask(key, 'DELETE');
+    throw new RestoreTestError('The store that was restored does not keep what is written.');
+  await sendRequest(key, 'DELETE');
 }
 
-async function ask(url: string, method: string, body?: string): Promise<string> {
-  const signal = AbortSignal.timeout(askMs);
-  const reply = await fetch(url, { method, signal, ...(body === undefined ? {} : { body }) });
-  const answer = await reply.text();
-  if (!reply.ok) throw new NotRestored(`The store that was restored answers ${method} with ${reply.status}.`);
-  return answer;
+async function sendRequest(url: string, method: string, body?: string): Promise<string> {
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  const response = await fetch(url, { method, signal, ...(body === undefined ? {} : { body }) });
+  const text = await response.text();
+  if (!response.ok)
+    throw new RestoreTestError(`The store that was restored answers ${method} with ${response.status}.`);
+  return text;
 }
 
 /** Spawns a script, resolved relative to this module, and captures the end of its output. */
@@ -217,16 +224,16 @@ function run(name: string, options: readonly string[]) {
     env: environment,
   });
   child = started;
-  let said = '';
+  let captured = '';
   for (const output of [started.stdout, started.stderr])
-    output.on('data', (part: Buffer) => (said = (said + part.toString()).slice(-linesKept)));
-  const ended = new Promise<{ code: number; said: string }>((resolve) => {
-    started.once('close', (code) => resolve({ code: code ?? exitCodes.untried, said }));
+    output.on('data', (chunk: Buffer) => (captured = (captured + chunk.toString()).slice(-maxOutputLength)));
+  const ended = new Promise<{ code: number; output: string }>((resolve) => {
+    started.once('close', (code) => resolve({ code: code ?? exitCodes.untried, output: captured }));
   });
-  return { ended, isOver: () => started.exitCode !== null || started.signalCode !== null };
+  return { ended, hasExited: () => started.exitCode !== null || started.signalCode !== null };
 }
 
-interface Told {
+interface TestResult {
   backup: string;
   instant: string | null;
   keys: number;
@@ -234,10 +241,10 @@ interface Told {
   reason: string;
 }
 
-function tell(told: Told): void {
-  const { backup, instant, keys, seconds, reason } = told;
-  if (values.report !== '') writeFileSync(values.report, JSON.stringify(told));
-  if (values.json) process.stdout.write(formatReadableJson(told));
+function printResult(result: TestResult): void {
+  const { backup, instant, keys, seconds, reason } = result;
+  if (values.report !== '') writeFileSync(values.report, JSON.stringify(result));
+  if (values.json) process.stdout.write(formatReadableJson(result));
   else if (reason !== '') process.stderr.write(`kvorum: not restored: ${reason}\n`);
   else
     process.stdout.write(

@@ -12,7 +12,7 @@ export type WelcomeInput = Pick<ManagedProcess, 'pid'> & {
 
 export interface ClientRequirements {
   /** Whether requests require a token. */
-  hasRules?: boolean;
+  requiresToken?: boolean;
   /** Path of the certificate of a private CA that clients must trust. */
   ca?: string | undefined;
   /** Name of the container in which the launcher runs; '' if it does not run in one. */
@@ -21,39 +21,39 @@ export interface ClientRequirements {
 
 export function formatWelcome(
   processes: readonly WelcomeInput[],
-  view: Pick<ClusterStatus, 'message' | 'waitingFor' | 'isSafe'>,
-  folder: string,
-  { hasRules = false, ca, container = '' }: ClientRequirements = {},
+  status: Pick<ClusterStatus, 'message' | 'waitingFor' | 'isFullyReplicated'>,
+  directory: string,
+  { requiresToken = false, ca, container = '' }: ClientRequirements = {},
 ): string {
   const workers = workersOf(processes);
   const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
-  const trust = ca === undefined ? '' : ` --cacert ${quoted(ca)}`;
-  const token = trust + (hasRules ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
+  const trust = ca === undefined ? '' : ` --cacert ${quotePath(ca)}`;
+  const token = trust + (requiresToken ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
   // Quote IPv6 URLs, because a shell treats their brackets as a glob pattern.
-  const pasted = (url: string) => (url.includes('[') ? `'${url}'` : url);
+  const quoteUrl = (url: string) => (url.includes('[') ? `'${url}'` : url);
   const controller = processes.find(({ plan }) => plan.role === 'controller');
   const inContainer =
-    container === '' ? '' : `, and end with the container unless that is a volume (-v kvorum:${folder})`;
+    container === '' ? '' : `, and end with the container unless that is a volume (-v kvorum:${directory})`;
   return `
 The cluster is ready: every worker takes every request. See it live: ${controller?.plan.url ?? urlOf(0)}/
 Try:
 
-  curl -i${token} -X PUT --data-binary 'hello' ${pasted(`${urlOf(0)}/v1/kv/greeting`)}
-  curl -i${token} ${pasted(`${urlOf(1)}/v1/kv/greeting`)}
-  curl${token} ${pasted(`${urlOf(2)}/v1/explain/greeting`)}
-  curl ${pasted(`${controller?.plan.url ?? urlOf(0)}/v1/status`)}
+  curl -i${token} -X PUT --data-binary 'hello' ${quoteUrl(`${urlOf(0)}/v1/kv/greeting`)}
+  curl -i${token} ${quoteUrl(`${urlOf(1)}/v1/kv/greeting`)}
+  curl${token} ${quoteUrl(`${urlOf(2)}/v1/explain/greeting`)}
+  curl ${quoteUrl(`${controller?.plan.url ?? urlOf(0)}/v1/status`)}
 
-${view.isSafe ? killText(workers, container) : riskText(workers.length, view)}
+${status.isFullyReplicated ? formatKillHint(workers, container) : formatReplicationWarning(workers.length, status)}
 
-Data and logs are in ${folder}${inContainer}. Ctrl-C stops everything.
+Data and logs are in ${directory}${inContainer}. Ctrl-C stops everything.
 `;
 }
 
-function quoted(file: string): string {
+function quotePath(file: string): string {
   return /^[\w./-]+$/.test(file) ? file : `'${file.replaceAll("'", `'\\''`)}'`;
 }
 
-function riskText(
+function formatReplicationWarning(
   workers: number,
   { message, waitingFor }: Pick<ClusterStatus, 'message' | 'waitingFor'>,
 ): string {
@@ -66,7 +66,7 @@ function riskText(
 /** Returns the message printed when the cluster reaches three replicas after the welcome message. */
 export function formatFullyReplicatedNotice(processes: readonly WelcomeInput[], container = ''): string {
   return `
-Every key has at least three copies now. ${killText(workersOf(processes), container)}
+Every key has at least three copies now. ${formatKillHint(workersOf(processes), container)}
 `;
 }
 
@@ -74,7 +74,7 @@ function workersOf(processes: readonly WelcomeInput[]): WelcomeInput[] {
   return processes.filter(({ plan }) => plan.role === 'worker');
 }
 
-function killText([worker]: readonly WelcomeInput[], container: string): string {
+function formatKillHint([worker]: readonly WelcomeInput[], container: string): string {
   const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
   // PIDs inside a container differ from those on the host.
   const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;

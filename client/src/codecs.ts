@@ -38,10 +38,11 @@ export interface Codec<Value> {
 export const text: Codec<string> = {
   contentType: 'text/plain; charset=utf-8',
   encode(value) {
-    if (/\p{Surrogate}/u.test(value)) throw invalid('Half a surrogate pair cannot be stored as text');
+    if (/\p{Surrogate}/u.test(value))
+      throw invalidValueError('Half a surrogate pair cannot be stored as text');
     return value;
   },
-  decode: textOf,
+  decode: decodeUtf8,
 };
 
 /** Codec for raw bytes, stored as `application/octet-stream`. */
@@ -66,30 +67,30 @@ export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): 
     const value = JSON.parse(source) as Value;
     if (schema === undefined) return value;
     const result = await schema['~standard'].validate(value);
-    if (result.issues !== undefined) throw invalid(result.issues.map(issueText).join('; '));
+    if (result.issues !== undefined) throw invalidValueError(result.issues.map(formatIssue).join('; '));
     return result.value;
   };
   return {
     contentType: 'application/json',
     async encode(value) {
       const source = JSON.stringify(value) as string | undefined;
-      if (source === undefined) throw invalid('JSON has no such value');
+      if (source === undefined) throw invalidValueError('JSON has no such value');
       if (schema !== undefined) await parse(source);
       return source;
     },
-    decode: (value) => parse(textOf(value)),
+    decode: (value) => parse(decodeUtf8(value)),
   };
 }
 
-function textOf(value: Uint8Array): string {
+function decodeUtf8(value: Uint8Array): string {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
 }
 
-function issueText({ message, path = [] }: SchemaIssue): string {
+function formatIssue({ message, path = [] }: SchemaIssue): string {
   const steps = path.map((step) => String(typeof step === 'object' ? step.key : step));
   return steps.length === 0 ? message : `${steps.join('.')}: ${message}`;
 }
 
-function invalid(message: string): InvalidValueError {
+function invalidValueError(message: string): InvalidValueError {
   return new InvalidValueError(message, { code: 'invalid-value', applied: 'nothing' });
 }

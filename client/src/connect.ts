@@ -22,10 +22,10 @@ export interface ConnectOptions {
 }
 
 /** Long enough to retry successfully after a worker has spent its five-second deadline and returned 503. */
-const timeoutMsUsual = 15_000;
+const defaultTimeoutMs = 15_000;
 
 /** Default endpoints: all workers of `npm start`, because any one may be down. */
-const onThisMachine =
+const localEndpoints =
   'http://localhost:7401,http://localhost:7402,http://localhost:7403,http://localhost:7404';
 
 /**
@@ -42,15 +42,19 @@ const onThisMachine =
  * await kv.put('greeting', 'hello');
  */
 export function connect(
-  addresses: string | readonly string[] = setting('KVORUM_URL') ?? onThisMachine,
-  { token = setting('KVORUM_TOKEN'), timeoutMs = timeoutMsUsual, fetch = runtimeFetch }: ConnectOptions = {},
+  addresses: string | readonly string[] = readEnvironment('KVORUM_URL') ?? localEndpoints,
+  {
+    token = readEnvironment('KVORUM_TOKEN'),
+    timeoutMs = defaultTimeoutMs,
+    fetch = runtimeFetch,
+  }: ConnectOptions = {},
 ): Collection<string> {
-  const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(endpointOf);
-  if (endpoints.length === 0) throw invalid('No address of a store');
+  const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
+  if (endpoints.length === 0) throw invalidAddressError('No address of a store');
   return new HttpCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
 }
 
-function endpointOf(address: string): string {
+function parseEndpoint(address: string): string {
   const trimmed = address.trim();
   try {
     // The URL parser also rejects out-of-range ports.
@@ -59,11 +63,11 @@ function endpointOf(address: string): string {
   } catch {
     // An invalid URL is reported below.
   }
-  throw invalid(`'${trimmed}' is no address such as http://localhost:7401`);
+  throw invalidAddressError(`'${trimmed}' is no address such as http://localhost:7401`);
 }
 
 /** Reads an environment variable. Returns undefined if it is empty, in browsers, or if Deno denies access. */
-function setting(name: string): string | undefined {
+function readEnvironment(name: string): string | undefined {
   const { process } = globalThis as { process?: { env?: Record<string, string | undefined> } };
   try {
     const value = process?.env?.[name];
@@ -73,6 +77,6 @@ function setting(name: string): string | undefined {
   }
 }
 
-function invalid(message: string): InvalidRequestError {
+function invalidAddressError(message: string): InvalidRequestError {
   return new InvalidRequestError(message, { code: 'malformed-address', applied: 'nothing' });
 }

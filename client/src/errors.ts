@@ -46,9 +46,9 @@ export class ConflictError extends KvorumError {
   override name = 'ConflictError';
   readonly version: string | undefined;
 
-  constructor(message: string, facts: KvorumErrorOptions & { version: string | undefined }) {
-    super(message, facts);
-    this.version = facts.version;
+  constructor(message: string, errorOptions: KvorumErrorOptions & { version: string | undefined }) {
+    super(message, errorOptions);
+    this.version = errorOptions.version;
   }
 }
 
@@ -68,9 +68,9 @@ export class InvalidValueError extends KvorumError {
   /** The key, relative to its collection, if a stored value could not be decoded. */
   readonly key: string | undefined;
 
-  constructor(message: string, facts: KvorumErrorOptions & { key?: string | undefined }) {
-    super(message, facts);
-    this.key = facts.key;
+  constructor(message: string, errorOptions: KvorumErrorOptions & { key?: string | undefined }) {
+    super(message, errorOptions);
+    this.key = errorOptions.key;
   }
 }
 

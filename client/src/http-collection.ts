@@ -22,33 +22,33 @@ export class HttpCollection<Value> implements Collection<Value> {
     readonly transport: Transport,
     readonly prefix: string,
     readonly codec: Codec<Value>,
-    readonly memory?: SessionVersions,
+    readonly sessionVersions?: SessionVersions,
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
-    const named = this.targetOf(key);
-    const { version: past, consistency, minVersion, ...limits } = options;
-    const isPast = past !== undefined;
-    const which = isPast
-      ? `&version=${encodeURIComponent(past)}`
-      : this.freshnessOf(named, { consistency, minVersion });
-    const call = { ...limits, method: 'GET', target: named + which } as const;
+    const keyTarget = this.keyTarget(key);
+    const { version: pastVersion, consistency, minVersion, ...callOptions } = options;
+    const isPast = pastVersion !== undefined;
+    const query = isPast
+      ? `&version=${encodeURIComponent(pastVersion)}`
+      : this.consistencyQuery(keyTarget, { consistency, minVersion });
+    const call = { ...callOptions, method: 'GET', target: keyTarget + query } as const;
     // Reading an earlier version must not update the session.
     const { status, version = '', body } = await (isPast ? this.transport : this).send(call);
     if (status === 404) return undefined;
-    return { key, value: await this.decoded(body, key), version };
+    return { key, value: await this.decodeValue(body, key), version };
   }
 
   async put(key: string, value: Value, options: PutOptions = {}): Promise<WriteResult> {
-    const call = this.writeCall('PUT', key, options);
-    call.body = await this.encoded(value);
+    const call = this.buildWriteCall('PUT', key, options);
+    call.body = await this.encodeValue(value);
     call.headers = { ...call.headers, 'Content-Type': this.codec.contentType };
     const { version = '' } = await this.send(call);
     return { key, version };
   }
 
   async delete(key: string, options: DeleteOptions = {}): Promise<WriteResult | undefined> {
-    const call = this.writeCall('DELETE', key, options);
+    const call = this.buildWriteCall('DELETE', key, options);
     const { status, version = '' } = await this.send(call);
     if (status === 404) return undefined;
     return { key, version };
@@ -61,22 +61,22 @@ export class HttpCollection<Value> implements Collection<Value> {
   ): Promise<Entry<Value> | undefined> {
     const remainingMs = createCountdown(timeoutMs, false);
     for (;;) {
-      const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
-      const found = await this.get(key, { ...limits(), consistency: 'linearizable' });
+      const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
+      const found = await this.get(key, { ...callOptions(), consistency: 'linearizable' });
       const value = await change(found?.value);
       if (value === undefined) return found;
       const condition = found === undefined ? { ifAbsent: true } : { ifMatch: found.version };
-      const isKept = found !== undefined && ttl === undefined && owner === undefined;
-      const expiry = isKept ? ({ ttl: 'keep' } as const) : { ttl, owner };
+      const keepsExpiry = found !== undefined && ttl === undefined && owner === undefined;
+      const expiry = keepsExpiry ? ({ ttl: 'keep' } as const) : { ttl, owner };
       try {
-        const { version } = await this.put(key, value, { ...limits(), ...condition, ...expiry });
+        const { version } = await this.put(key, value, { ...callOptions(), ...condition, ...expiry });
         return { key, value, version };
       } catch (error) {
         const pauseMs = Math.random() * conflictPauseMs;
         if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
         // A retry does not help if the owner is missing.
         const isOwnerMissing =
-          owner !== undefined && (await this.collection('', bytes).get(owner, limits())) === undefined;
+          owner !== undefined && (await this.collection('', bytes).get(owner, callOptions())) === undefined;
         if (isOwnerMissing) throw error;
         await sleep(pauseMs, signal);
       }
@@ -86,7 +86,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   collection(prefix: string): Collection<Value>;
   collection<Other>(prefix: string, codec: Codec<Other>): Collection<Other>;
   collection(prefix: string, codec: Codec<unknown> = this.codec): Collection<unknown> {
-    return new HttpCollection(this.transport, this.prefix + prefix, codec, this.memory);
+    return new HttpCollection(this.transport, this.prefix + prefix, codec, this.sessionVersions);
   }
 
   session(): Collection<Value> {
@@ -100,24 +100,25 @@ export class HttpCollection<Value> implements Collection<Value> {
   async send(call: Call): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
     const key = call.target.replace(/&.*/, '');
-    const begunAt = this.memory?.notes ?? 0;
+    const startedAt = this.sessionVersions?.clock ?? 0;
     try {
-      const reply = await this.transport.send(call);
-      this.memory?.note(key, reply.version ?? '', begunAt);
-      return reply;
+      const response = await this.transport.send(call);
+      this.sessionVersions?.record(key, response.version ?? '', startedAt);
+      return response;
     } catch (error) {
-      if (call.method !== 'GET') this.memory?.note(key, '', begunAt);
+      if (call.method !== 'GET') this.sessionVersions?.record(key, '', startedAt);
       throw error;
     }
   }
 
   /** Returns the query parameters that determine which replicas may serve a read. */
-  private freshnessOf(key: string, { consistency, minVersion }: GetOptions): string {
-    const known = this.memory?.versionOf(key);
+  private consistencyQuery(key: string, { consistency, minVersion }: GetOptions): string {
+    const known = this.sessionVersions?.versionOf(key);
     if (consistency === 'linearizable' || known === '') return '';
     const isAhead = known === undefined || (minVersion !== undefined && isNewerVersion(minVersion, known));
     const version = isAhead ? minVersion : known;
-    const isEventual = consistency === 'eventual' || (this.memory !== undefined && version === undefined);
+    const isEventual =
+      consistency === 'eventual' || (this.sessionVersions !== undefined && version === undefined);
     return (
       (version === undefined ? '' : `&minVersion=${encodeURIComponent(version)}`) +
       (isEventual ? '&consistency=eventual' : '')
@@ -125,8 +126,8 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /** Returns the request for a put or delete, without its body. */
-  writeCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
-    const { ifAbsent, ifMatch, ttl, owner, ...limits } = options;
+  buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
+    const { ifAbsent, ifMatch, ttl, owner, ...callOptions } = options;
     // `ifMatch: found?.version` for an absent key must not become an unconditional write.
     if ('ifMatch' in options && typeof ifMatch !== 'string') {
       throw new InvalidRequestError('ifMatch is no version', notSent('malformed-header'));
@@ -134,17 +135,17 @@ export class HttpCollection<Value> implements Collection<Value> {
     const headers: Record<string, string> = {};
     if (ifMatch !== undefined) headers['If-Match'] = `"${ifMatch}"`;
     if (ifAbsent === true) headers['If-None-Match'] = '*';
-    const end = ttl === undefined ? '' : `&ttl=${ttl}`;
-    const tie = owner === undefined ? '' : `&owner=${encodeURIComponent(this.prefix + owner)}`;
-    const target = this.targetOf(key) + end + tie;
-    return { ...limits, method, target, headers, namesVersion: ifMatch !== undefined };
+    const ttlQuery = ttl === undefined ? '' : `&ttl=${ttl}`;
+    const ownerQuery = owner === undefined ? '' : `&owner=${encodeURIComponent(this.prefix + owner)}`;
+    const target = this.keyTarget(key) + ttlQuery + ownerQuery;
+    return { ...callOptions, method, target, headers, hasVersionCondition: ifMatch !== undefined };
   }
 
   /**
    * Returns the request target of a key. Uses the query form, because a path such as `a/../b` would be
    * normalized.
    */
-  targetOf(key: string): string {
+  keyTarget(key: string): string {
     // JavaScript callers can pass other types, which would be coerced to keys such as `undefined`.
     if (typeof key === 'string') {
       try {
@@ -157,9 +158,9 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
-  async decoded(encoded: Uint8Array, key?: string): Promise<Value> {
+  async decodeValue(stored: Uint8Array, key?: string): Promise<Value> {
     try {
-      return await this.codec.decode(encoded);
+      return await this.codec.decode(stored);
     } catch (cause) {
       const name = key === undefined ? '' : ` of key ${JSON.stringify(this.prefix + key)}`;
       const message = `Cannot decode the value${name}: ${cause instanceof Error ? cause.message : String(cause)}`;
@@ -167,10 +168,10 @@ export class HttpCollection<Value> implements Collection<Value> {
     }
   }
 
-  encoded(value: Value): Promise<string | Uint8Array> {
+  encodeValue(value: Value): Promise<string | Uint8Array> {
     return coded(async () => {
-      const encoded = await this.codec.encode(value);
-      if (typeof encoded === 'string' || ArrayBuffer.isView(encoded)) return encoded;
+      const encodeValue = await this.codec.encode(value);
+      if (typeof encodeValue === 'string' || ArrayBuffer.isView(encodeValue)) return encodeValue;
       throw new Error('The codec made neither text nor bytes of the value');
     });
   }

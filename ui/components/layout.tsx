@@ -10,24 +10,24 @@ export function mountPage(Page: ComponentType): void {
 }
 
 export interface NavigationBarProps {
-  here: 'cluster' | 'data';
+  currentPage: 'cluster' | 'data';
   /** URL of the status page, or null if it is unknown. */
   cluster: string | null;
   data: string;
   children?: ComponentChildren;
 }
 
-export function NavigationBar({ here, cluster, data, children }: NavigationBarProps) {
+export function NavigationBar({ currentPage, cluster, data, children }: NavigationBarProps) {
   return (
     <header class="top">
       <h1 class="name">Kvorum</h1>
       <nav class="pages" aria-label="Pages">
         {cluster === null ? null : (
-          <a href={cluster} aria-current={here === 'cluster' ? 'page' : undefined}>
+          <a href={cluster} aria-current={currentPage === 'cluster' ? 'page' : undefined}>
             Cluster
           </a>
         )}
-        <a href={data} aria-current={here === 'data' ? 'page' : undefined}>
+        <a href={data} aria-current={currentPage === 'data' ? 'page' : undefined}>
           Data
         </a>
       </nav>

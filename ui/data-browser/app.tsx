@@ -4,7 +4,7 @@
  */
 import { LiveIndicator, NavigationBar } from '../components/layout.js';
 import { isCreating, liveState, selectedKey } from './app-state.js';
-import { FolderView } from './folder-view.js';
+import { KeyListView } from './folder-view.js';
 import { KeyView } from './key-view.js';
 import type { LiveState } from './live-changes.js';
 import { NewKey } from './new-key.js';
@@ -12,7 +12,7 @@ import { signIn, retrySignIn, failure, hasToken, identity, statusPageUrl, signIn
 import { TokenForm } from './token-form.js';
 import { hasUnsavedChanges, confirmDiscard } from './unsaved-changes.js';
 
-const liveWords: Record<LiveState, string> = {
+const liveLabels: Record<LiveState, string> = {
   connecting: 'connecting',
   live: 'live',
   busy: 'every 2 s',
@@ -28,7 +28,7 @@ export function App() {
         </a>
       ) : null}
       <Header />
-      {failure.value === '' ? null : <Unanswered />}
+      {failure.value === '' ? null : <FailureBanner />}
       <main>
         {signInReason.value === null ? null : <TokenForm />}
         <Panes />
@@ -45,27 +45,27 @@ function skipToKeys(event: Event): void {
 
 function Header() {
   return (
-    <NavigationBar here="data" cluster={statusPageUrl.value} data="#">
+    <NavigationBar currentPage="data" cluster={statusPageUrl.value} data="#">
       {hasToken.value && identity.value !== null ? (
         <p class="note who">
           <span>{identity.value.subject}</span>{' '}
-          <button type="button" class="plain-button" onClick={forgetToken}>
+          <button type="button" class="plain-button" onClick={signOut}>
             Sign out
           </button>
         </p>
       ) : null}
       {identity.value === null ? null : (
-        <LiveIndicator state={liveState.value}>{liveWords[liveState.value]}</LiveIndicator>
+        <LiveIndicator state={liveState.value}>{liveLabels[liveState.value]}</LiveIndicator>
       )}
     </NavigationBar>
   );
 }
 
-function forgetToken(): void {
+function signOut(): void {
   if (confirmDiscard()) void signIn('');
 }
 
-function Unanswered() {
+function FailureBanner() {
   return (
     <div class="banner" role="alert">
       {failure.value}{' '}
@@ -77,20 +77,26 @@ function Unanswered() {
 }
 
 function Panes() {
-  const isKnown = identity.value !== null;
+  const isSignedIn = identity.value !== null;
   // If the token expires during an edit, keep the panes mounted so that the draft survives signing in again.
-  if (!isKnown && !hasUnsavedChanges.value) return null;
-  const open = selectedKey.value;
-  const hasKey = isCreating.value || open !== null;
+  if (!isSignedIn && !hasUnsavedChanges.value) return null;
+  const selected = selectedKey.value;
+  const hasKey = isCreating.value || selected !== null;
   return (
-    <div class="panes" data-open={hasKey ? 'key' : 'list'} hidden={!isKnown}>
-      <FolderView />
-      {isCreating.value ? <NewKey /> : open === null ? <Nothing /> : <KeyView key={open.key} open={open} />}
+    <div class="panes" data-open={hasKey ? 'key' : 'list'} hidden={!isSignedIn}>
+      <KeyListView />
+      {isCreating.value ? (
+        <NewKey />
+      ) : selected === null ? (
+        <EmptyPane />
+      ) : (
+        <KeyView key={selected.key} selected={selected} />
+      )}
     </div>
   );
 }
 
-function Nothing() {
+function EmptyPane() {
   return (
     <section class="card value nothing">
       <p class="quiet">Choose a key to see its value.</p>

@@ -6,10 +6,10 @@ import type { Conflict, SelectedKey } from './selected-key.js';
 import { formatHexDump, decodeUtf8 } from './format-value.js';
 import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
 
-const textLengthMax = 20_000;
-const hexBytesMax = 1_024;
+const maxTextLength = 20_000;
+const maxHexBytes = 1_024;
 
-export function ConflictView({ open, conflict }: { open: SelectedKey; conflict: Conflict }) {
+export function ConflictView({ selected, conflict }: { selected: SelectedKey; conflict: Conflict }) {
   const title = useRef<HTMLHeadingElement>(null);
   const { draft, current } = conflict;
   useEffect(() => {
@@ -18,16 +18,16 @@ export function ConflictView({ open, conflict }: { open: SelectedKey; conflict: 
     return clearUnsaved;
   }, []);
   const keepTheirs = () => {
-    open.acceptCurrent();
-    open.isEditing.value = false;
+    selected.acceptCurrent();
+    selected.isEditing.value = false;
   };
   const keepMine = async () => {
     if (draft === null && current === null) {
       keepTheirs();
       return;
     }
-    const isDone = await (draft === null ? open.delete() : open.put(draft));
-    if (isDone) open.isEditing.value = false;
+    const isDone = await (draft === null ? selected.delete() : selected.put(draft));
+    if (isDone) selected.isEditing.value = false;
   };
   return (
     <div class="conflict">
@@ -47,7 +47,7 @@ export function ConflictView({ open, conflict }: { open: SelectedKey; conflict: 
           </button>
         </Side>
         <Side title="Yours" value={draft?.bytes ?? null}>
-          <button type="button" onClick={() => void keepMine()} disabled={open.isWriting.value}>
+          <button type="button" onClick={() => void keepMine()} disabled={selected.isWriting.value}>
             {draft === null ? 'Delete anyway' : 'Overwrite'}
           </button>
         </Side>
@@ -71,7 +71,7 @@ function Side({ title, value, children }: SideProps) {
         <p class="quiet">No key.</p>
       ) : (
         <pre class="shown" tabindex={0} role="region" aria-label={`${title}, value`}>
-          {beginningOf(value)}
+          {formatPreview(value)}
         </pre>
       )}
       <p class="actions">{children}</p>
@@ -79,11 +79,11 @@ function Side({ title, value, children }: SideProps) {
   );
 }
 
-function beginningOf(value: Uint8Array): string {
+function formatPreview(value: Uint8Array): string {
   const text = decodeUtf8(value);
-  const [shown, isWhole] =
+  const [shown, isComplete] =
     text === null
-      ? [formatHexDump(value, hexBytesMax), value.length <= hexBytesMax]
-      : [text.slice(0, textLengthMax), text.length <= textLengthMax];
-  return isWhole ? shown : `${shown}\n… ${sizeText(value.length)} in all`;
+      ? [formatHexDump(value, maxHexBytes), value.length <= maxHexBytes]
+      : [text.slice(0, maxTextLength), text.length <= maxTextLength];
+  return isComplete ? shown : `${shown}\n… ${sizeText(value.length)} in all`;
 }

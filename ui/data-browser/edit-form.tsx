@@ -8,24 +8,24 @@ import { detectLineEnding, decodeUtf8 } from './format-value.js';
 import { ValueFields, type FieldValues } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
 
-export function EditForm({ open }: { open: SelectedKey }) {
+export function EditForm({ selected }: { selected: SelectedKey }) {
   const given = useSignal<FieldValues | null>(null);
-  const stored = open.stored.value;
+  const stored = selected.stored.value;
   const text = editableText(stored);
   const close = () => {
     clearUnsaved();
-    open.isEditing.value = false;
-    open.isOutdated.value = false;
+    selected.isEditing.value = false;
+    selected.isOutdated.value = false;
     // Reload, because updates were not displayed during the edit.
-    void open.read();
+    void selected.read();
   };
   const submit = async () => {
     if (given.value === null) return;
-    if (await open.put(given.value)) close();
+    if (await selected.put(given.value)) close();
   };
   return (
     <DraftForm submit={submit} close={close}>
-      {open.isOutdated.value ? (
+      {selected.isOutdated.value ? (
         <p class="warning" role="status">
           Somebody has changed this value meanwhile. Saving will show you both before anything is lost.
         </p>
@@ -37,8 +37,8 @@ export function EditForm({ open }: { open: SelectedKey }) {
         changed={(values) => (given.value = values)}
       />
       <p class="actions">
-        <button type="submit" class="main-button" disabled={open.isWriting.value || given.value === null}>
-          {open.isWriting.value ? 'Saving …' : 'Save'}
+        <button type="submit" class="main-button" disabled={selected.isWriting.value || given.value === null}>
+          {selected.isWriting.value ? 'Saving …' : 'Save'}
         </button>
         <button type="button" onClick={close}>
           Cancel

@@ -12,7 +12,7 @@ export interface Row {
   version?: string;
 }
 
-export interface Folder {
+export interface KeyPage {
   prefix: string;
   after: string;
   rows: readonly Row[];
@@ -24,43 +24,43 @@ export interface Folder {
   changed: ReadonlySet<string>;
 }
 
-export const rowsMax = 100;
-const pauseMs = 250;
+export const pageSize = 100;
+const minRefreshDelayMs = 250;
 /** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
-const pauseShare = 10;
+const refreshDelayFactor = 10;
 
-export class FolderList {
+export class KeyList {
   /** The loaded page, or null if none is available. */
-  readonly folder = signal<Folder | null>(null);
+  readonly current = signal<KeyPage | null>(null);
   readonly failure = signal('');
   private abort = new AbortController();
   private timer = 0;
-  private tookMs = 0;
-  private shown: { place: Route; rules: readonly Rule[] } | null = null;
+  private loadMs = 0;
+  private shown: { route: Route; rules: readonly Rule[] } | null = null;
 
-  async show(place: Route, rules: readonly Rule[]): Promise<void> {
-    this.shown = { place, rules };
+  async show(route: Route, rules: readonly Rule[]): Promise<void> {
+    this.shown = { route, rules };
     clearTimeout(this.timer);
     this.timer = 0;
     this.abort.abort();
     this.abort = new AbortController();
-    const { signal: ended } = this.abort;
-    const { prefix, after } = place;
-    const before = this.folder.peek();
+    const { signal: abortSignal } = this.abort;
+    const { prefix, after } = route;
+    const before = this.current.peek();
     const isSame = before?.prefix === prefix && before.after === after;
     const startedAt = performance.now();
     try {
-      const page = await this.read(place, rules, ended);
-      const changed = isSame ? changesOf(before, page.rows) : new Set<string>();
-      this.folder.value = { prefix, after, changed, ...page };
+      const page = await this.read(route, rules, abortSignal);
+      const changed = isSame ? findChangedKeys(before, page.rows) : new Set<string>();
+      this.current.value = { prefix, after, changed, ...page };
       this.failure.value = '';
     } catch (error) {
-      if (ended.aborted) return;
+      if (abortSignal.aborted) return;
       this.failure.value = handleError(error);
       // Do not keep showing the rows of a different page.
-      if (!isSame) this.folder.value = null;
+      if (!isSame) this.current.value = null;
     }
-    this.tookMs = performance.now() - startedAt;
+    this.loadMs = performance.now() - startedAt;
   }
 
   /** Schedules a throttled reload. */
@@ -69,17 +69,17 @@ export class FolderList {
     this.timer = window.setTimeout(
       () => {
         this.timer = 0;
-        if (this.shown !== null) void this.show(this.shown.place, this.shown.rules);
+        if (this.shown !== null) void this.show(this.shown.route, this.shown.rules);
       },
-      Math.max(pauseMs, this.tookMs * pauseShare),
+      Math.max(minRefreshDelayMs, this.loadMs * refreshDelayFactor),
     );
   }
 
   private async read(
     { prefix, after }: Route,
     rules: readonly Rule[],
-    ended: AbortSignal,
-  ): Promise<Pick<Folder, 'rows' | 'next' | 'isPartial'>> {
+    abortSignal: AbortSignal,
+  ): Promise<Pick<KeyPage, 'rows' | 'next' | 'isPartial'>> {
     if (!canList(rules, prefix)) {
       const rows = readablePatternsUnder(rules, prefix).map((one) =>
         one.endsWith('*') ? { prefix: one.slice(0, -1) } : { key: one },
@@ -88,10 +88,15 @@ export class FolderList {
     }
     const rows: Row[] = [];
     // One extra row shows whether another page follows.
-    const page = { after: after === '' ? undefined : after, pageSize: rowsMax + 1 };
+    const page = { after: after === '' ? undefined : after, pageSize: pageSize + 1 };
     let last: string | undefined;
-    for await (const { key, version } of listKeys(client(), { prefix, delimiter, ...page, signal: ended })) {
-      if (rows.length === rowsMax) return { rows, next: last, isPartial: false };
+    for await (const { key, version } of listKeys(client(), {
+      prefix,
+      delimiter,
+      ...page,
+      signal: abortSignal,
+    })) {
+      if (rows.length === pageSize) return { rows, next: last, isPartial: false };
       rows.push(version === undefined ? { prefix: key } : { key, version });
       last = key;
     }
@@ -100,7 +105,7 @@ export class FolderList {
 }
 
 /** Returns the keys in `rows` that are new, have a new version, or were already marked as changed. */
-function changesOf({ rows: before, changed }: Folder, rows: readonly Row[]): Set<string> {
+function findChangedKeys({ rows: before, changed }: KeyPage, rows: readonly Row[]): Set<string> {
   const known = new Map(before.map(({ key, prefix, version }) => [key ?? prefix, version]));
   const isNew = ({ key = '', version }: Row) => known.get(key) !== version;
   const fresh = rows.filter((row) => row.key !== undefined && (changed.has(row.key) || isNew(row)));

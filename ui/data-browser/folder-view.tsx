@@ -2,21 +2,21 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { Icon } from '../components/layout.js';
 import { currentRoute } from './router.js';
-import { startNewKey, folders, filterByPrefix } from './app-state.js';
-import { rowsMax, type Folder, type Row } from './folder-list.js';
+import { startNewKey, keyList, filterByPrefix } from './app-state.js';
+import { pageSize, type KeyPage, type Row } from './folder-list.js';
 import { KeyText } from './key-text.js';
-import { formatRoute, buildBreadcrumbs, folderOf } from './route.js';
+import { formatRoute, buildBreadcrumbs, parentPrefix } from './route.js';
 import { identity, rules } from './session.js';
 import { elideMiddle } from './format-value.js';
 
-const typingMs = 200;
+const debounceMs = 200;
 /** Maximum displayed name length, about three lines in the list. */
-const nameLengthMax = 96;
+const maxNameLength = 96;
 
-export function FolderView() {
+export function KeyListView() {
   const { prefix } = currentRoute.value;
-  const folder = folders.folder.value;
-  const isStale = folder !== null && folder.prefix !== prefix;
+  const page = keyList.current.value;
+  const isStale = page !== null && page.prefix !== prefix;
   return (
     <section class="card keys" aria-labelledby="keys-title">
       <div class="head">
@@ -27,17 +27,17 @@ export function FolderView() {
           </button>
         ) : null}
       </div>
-      <Crumbs prefix={prefix} />
+      <Breadcrumbs prefix={prefix} />
       <PrefixField prefix={prefix} />
-      {folders.failure.value === '' ? null : (
+      {keyList.failure.value === '' ? null : (
         <p class="failure" role="alert">
-          {folders.failure.value}
+          {keyList.failure.value}
         </p>
       )}
-      {folder === null ? null : (
+      {page === null ? null : (
         <div class={isStale ? 'stale' : ''} aria-busy={isStale}>
-          <Rows folder={folder} />
-          <Pages folder={folder} />
+          <Rows page={page} />
+          <Pagination page={page} />
         </div>
       )}
     </section>
@@ -50,7 +50,7 @@ function mayCreate(): boolean {
   return identity.value !== null && all.includes('write') && all.includes('read');
 }
 
-function Crumbs({ prefix }: { prefix: string }) {
+function Breadcrumbs({ prefix }: { prefix: string }) {
   const crumbs = buildBreadcrumbs(prefix);
   return (
     <nav class="crumbs" aria-label="Folders">
@@ -79,13 +79,14 @@ function PrefixField({ prefix }: { prefix: string }) {
     clearTimeout(timer.current);
     timer.current = window.setTimeout(() => {
       filterByPrefix(field.current?.value ?? '');
-    }, typingMs);
+    }, debounceMs);
   };
   const submit = (event: Event) => {
     event.preventDefault();
     clearTimeout(timer.current);
     const key = field.current?.value ?? '';
-    location.hash = key === '' ? formatRoute({ prefix: '' }) : formatRoute({ prefix: folderOf(key), key });
+    location.hash =
+      key === '' ? formatRoute({ prefix: '' }) : formatRoute({ prefix: parentPrefix(key), key });
   };
   return (
     <form class="prefix" role="search" onSubmit={submit}>
@@ -112,8 +113,8 @@ function PrefixField({ prefix }: { prefix: string }) {
   );
 }
 
-function Rows({ folder }: { folder: Folder }) {
-  const { rows, prefix, after, isPartial } = folder;
+function Rows({ page }: { page: KeyPage }) {
+  const { rows, prefix, after, isPartial } = page;
   if (rows.length === 0) {
     return (
       <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys match this prefix.'}</p>
@@ -127,8 +128,8 @@ function Rows({ folder }: { folder: Folder }) {
         <li key={row.key ?? `${row.prefix} folder`}>
           <RowLink
             {...{ row, prefix, after }}
-            isChanged={folder.changed.has(row.key ?? '')}
-            isStop={index === stop}
+            isChanged={page.changed.has(row.key ?? '')}
+            isTabStop={index === stop}
           />
         </li>
       ))}
@@ -145,19 +146,19 @@ interface RowLinkProps {
   prefix: string;
   after: string;
   isChanged: boolean;
-  isStop: boolean;
+  isTabStop: boolean;
 }
 
-function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
-  const inside = folderOf(prefix).length;
-  const tabindex = isStop ? 0 : -1;
+function RowLink({ row, prefix, after, isChanged, isTabStop }: RowLinkProps) {
+  const inside = parentPrefix(prefix).length;
+  const tabindex = isTabStop ? 0 : -1;
   if (row.key === undefined) {
-    const { prefix: folder = '' } = row;
+    const { prefix: child = '' } = row;
     return (
-      <a class="row folder" href={formatRoute({ prefix: folder })} tabindex={tabindex}>
+      <a class="row folder" href={formatRoute({ prefix: child })} tabindex={tabindex}>
         <Icon path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
         <span class="key">
-          <KeyText text={elideMiddle(folder.slice(inside), nameLengthMax)} />
+          <KeyText text={elideMiddle(child.slice(inside), maxNameLength)} />
         </span>
       </a>
     );
@@ -172,7 +173,7 @@ function RowLink({ row, prefix, after, isChanged, isStop }: RowLinkProps) {
     >
       <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
       <span class="key">
-        <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, nameLengthMax)} />
+        <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, maxNameLength)} />
       </span>
       {isChanged ? <span key={version} class="changed" title="changed while you look" /> : null}
     </a>
@@ -191,7 +192,7 @@ function moveFocus(event: KeyboardEvent): void {
   else links[at + step]?.focus();
 }
 
-function Pages({ folder: { rows, prefix, after, next, isPartial } }: { folder: Folder }) {
+function Pagination({ page: { rows, prefix, after, next, isPartial } }: { page: KeyPage }) {
   const note = isPartial ? 'These are the places that you may read.' : countText(rows.length, next);
   return (
     <div class="more">
@@ -205,7 +206,7 @@ function Pages({ folder: { rows, prefix, after, next, isPartial } }: { folder: F
       )}
       {next === undefined ? null : (
         <a href={formatRoute({ prefix, after: next })} onClick={toTop}>
-          Next {rowsMax}
+          Next {pageSize}
         </a>
       )}
     </div>

@@ -7,20 +7,20 @@ import { canWrite } from './permissions.js';
 import { rules } from './session.js';
 import { ValueView } from './value-view.js';
 
-export function HistoryView({ open }: { open: SelectedKey }) {
-  const versions = open.versions.value;
+export function HistoryView({ selected }: { selected: SelectedKey }) {
+  const versions = selected.versions.value;
   const past = useSignal<StoredValue | null>(null);
   if (versions === null) {
     return (
       <p class="history">
-        <button type="button" class="plain-button" onClick={() => void open.readVersions()}>
+        <button type="button" class="plain-button" onClick={() => void selected.readVersions()}>
           History
         </button>
       </p>
     );
   }
   const show = async ({ version }: HistoryEntry) => {
-    past.value = await open.past(version);
+    past.value = await selected.readPastVersion(version);
   };
   return (
     <section class="history" aria-labelledby="history-title">
@@ -29,32 +29,38 @@ export function HistoryView({ open }: { open: SelectedKey }) {
         <p class="quiet">The store remembers no change of this key: the last one is too long ago.</p>
       ) : (
         <ol class="versions">
-          {versions.map((one) => (
-            <li key={one.version}>
-              <Version one={one} now={open.stored.value?.version} show={() => void show(one)} />
+          {versions.map((entry) => (
+            <li key={entry.version}>
+              <Version
+                entry={entry}
+                currentVersion={selected.stored.value?.version}
+                show={() => void show(entry)}
+              />
             </li>
           ))}
         </ol>
       )}
-      {past.value === null ? null : <Past open={open} stored={past.value} over={() => (past.value = null)} />}
+      {past.value === null ? null : (
+        <PastVersion selected={selected} stored={past.value} onClose={() => (past.value = null)} />
+      )}
     </section>
   );
 }
 
 interface VersionProps {
-  one: HistoryEntry;
-  now: string | undefined;
+  entry: HistoryEntry;
+  currentVersion: string | undefined;
   show: () => void;
 }
 
-function Version({ one: { version, deleted, created, bytes: size }, now, show }: VersionProps) {
+function Version({ entry: { version, deleted, created, bytes: size }, currentVersion, show }: VersionProps) {
   const what = deleted ? 'deleted' : `${formatBytes(size)}${created === true ? ', created' : ''}`;
   return (
     <>
       <code>{version}</code>
       <span class="quiet">{what}</span>
-      {version === now ? <span class="quiet">is there now</span> : null}
-      {deleted || version === now ? null : (
+      {version === currentVersion ? <span class="quiet">is there now</span> : null}
+      {deleted || version === currentVersion ? null : (
         <button type="button" class="plain-button" onClick={show} aria-label={`Show version ${version}`}>
           Show
         </button>
@@ -63,25 +69,33 @@ function Version({ one: { version, deleted, created, bytes: size }, now, show }:
   );
 }
 
-function Past({ open, stored, over }: { open: SelectedKey; stored: StoredValue; over: () => void }) {
-  const putBack = async () => {
-    const isDone = await open.put(stored);
-    if (isDone || open.conflict.value !== null) over();
+function PastVersion({
+  selected,
+  stored,
+  onClose,
+}: {
+  selected: SelectedKey;
+  stored: StoredValue;
+  onClose: () => void;
+}) {
+  const restore = async () => {
+    const isDone = await selected.put(stored);
+    if (isDone || selected.conflict.value !== null) onClose();
   };
   return (
     <div class="past">
       <h3>Version {stored.version}</h3>
       <p class="actions">
-        {canWrite(rules.value, 'write', open.key) ? (
-          <button type="button" onClick={() => void putBack()} disabled={open.isWriting.value}>
+        {canWrite(rules.value, 'write', selected.key) ? (
+          <button type="button" onClick={() => void restore()} disabled={selected.isWriting.value}>
             Restore this version
           </button>
         ) : null}
-        <button type="button" onClick={over}>
+        <button type="button" onClick={onClose}>
           Close
         </button>
       </p>
-      <ValueView stored={stored} name={open.key} />
+      <ValueView stored={stored} name={selected.key} />
     </div>
   );
 }

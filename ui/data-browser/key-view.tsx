@@ -13,7 +13,7 @@ import { canWrite } from './permissions.js';
 import { statusPageUrl, rules } from './session.js';
 import { ValueView } from './value-view.js';
 
-export function KeyView({ open }: { open: SelectedKey }) {
+export function KeyView({ selected }: { selected: SelectedKey }) {
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     // In the single-pane layout the list is hidden and has lost focus, so move focus here.
@@ -26,67 +26,67 @@ export function KeyView({ open }: { open: SelectedKey }) {
         All keys here
       </a>
       <h2 id="key-title" class="key-title" ref={title} tabindex={-1}>
-        <KeyText text={open.key} />
+        <KeyText text={selected.key} />
       </h2>
-      {open.failure.value === '' ? null : (
+      {selected.failure.value === '' ? null : (
         <p class="failure" role="alert">
-          {open.failure.value}
+          {selected.failure.value}
         </p>
       )}
-      <Content open={open} />
+      <Content selected={selected} />
     </section>
   );
 }
 
-function Content({ open }: { open: SelectedKey }) {
-  const conflict = open.conflict.value;
-  if (conflict !== null) return <ConflictView open={open} conflict={conflict} />;
-  if (open.isEditing.value) return <EditForm open={open} />;
-  const stored = open.stored.value;
+function Content({ selected }: { selected: SelectedKey }) {
+  const conflict = selected.conflict.value;
+  if (conflict !== null) return <ConflictView selected={selected} conflict={conflict} />;
+  if (selected.isEditing.value) return <EditForm selected={selected} />;
+  const stored = selected.stored.value;
   return (
     <>
-      {open.state.value === 'absent' ? <Absent open={open} /> : null}
+      {selected.state.value === 'absent' ? <MissingKey selected={selected} /> : null}
       {stored === null ? null : (
         <>
-          <Facts open={open} />
-          <Actions open={open} />
-          <Taken open={open} />
-          <ValueView stored={stored} name={open.key} />
+          <KeyDetails selected={selected} />
+          <Actions selected={selected} />
+          <UndoNotice selected={selected} />
+          <ValueView stored={stored} name={selected.key} />
         </>
       )}
-      {open.state.value === 'loading' ? null : <HistoryView open={open} />}
+      {selected.state.value === 'loading' ? null : <HistoryView selected={selected} />}
     </>
   );
 }
 
 /** Offers to undo the last write by restoring the value that it replaced. */
-function Taken({ open }: { open: SelectedKey }) {
-  const taken = open.taken.value;
-  if (taken === null) return null;
+function UndoNotice({ selected }: { selected: SelectedKey }) {
+  const previous = selected.previous.value;
+  if (previous === null) return null;
   return (
     <p class="taken" role="status">
       Stored.{' '}
-      <button type="button" class="plain-button" onClick={() => void open.put(taken)}>
+      <button type="button" class="plain-button" onClick={() => void selected.put(previous)}>
         Undo
       </button>
     </p>
   );
 }
 
-function Absent({ open }: { open: SelectedKey }) {
-  const taken = open.taken.value;
-  const mayPut = canWrite(rules.value, 'write', open.key);
+function MissingKey({ selected }: { selected: SelectedKey }) {
+  const previous = selected.previous.value;
+  const mayPut = canWrite(rules.value, 'write', selected.key);
   return (
     <div class="absent">
-      <p role="status">{taken === null ? 'There is no such key.' : 'The key is deleted.'}</p>
+      <p role="status">{previous === null ? 'There is no such key.' : 'The key is deleted.'}</p>
       <p class="actions">
-        {taken !== null && mayPut ? (
-          <button type="button" onClick={() => void open.put(asNew(taken))}>
+        {previous !== null && mayPut ? (
+          <button type="button" onClick={() => void selected.put(toDraft(previous))}>
             Put it back
           </button>
         ) : null}
         {mayPut ? (
-          <button type="button" onClick={() => (open.isEditing.value = true)}>
+          <button type="button" onClick={() => (selected.isEditing.value = true)}>
             Create it
           </button>
         ) : null}
@@ -96,31 +96,33 @@ function Absent({ open }: { open: SelectedKey }) {
 }
 
 /** Converts a deleted value to a draft that recreates it with the TTL remaining when it was last read. */
-function asNew(stored: StoredValue): Draft {
-  const { bytes: value, type, endsIn } = stored;
-  return { bytes: value, type, ttl: endsIn === null ? undefined : Math.ceil(endsIn) };
+function toDraft(stored: StoredValue): Draft {
+  const { bytes: value, type, expiresIn } = stored;
+  return { bytes: value, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };
 }
 
-function Facts({ open }: { open: SelectedKey }) {
-  const stored = open.stored.value;
-  const home = open.home.value;
+function KeyDetails({ selected }: { selected: SelectedKey }) {
+  const stored = selected.stored.value;
+  const placement = selected.placement.value;
   if (stored === null) return null;
-  const { type, version, endsIn } = stored;
-  const others = home?.voters.filter(({ id }) => id !== home.primary).map(({ id }) => id) ?? [];
+  const { type, version, expiresIn } = stored;
+  const others = placement?.voters.filter(({ id }) => id !== placement.primary).map(({ id }) => id) ?? [];
   return (
     <dl class="facts">
       <DetailItem name="type">{type}</DetailItem>
       <DetailItem name="size">{formatBytes(stored.bytes.length)}</DetailItem>
       <DetailItem name="version">{version}</DetailItem>
-      {endsIn === null ? null : <DetailItem name="expires in">{formatDuration(1_000 * endsIn)}</DetailItem>}
-      {home === null ? null : (
+      {expiresIn === null ? null : (
+        <DetailItem name="expires in">{formatDuration(1_000 * expiresIn)}</DetailItem>
+      )}
+      {placement === null ? null : (
         <DetailItem name="lives">
-          partition {home.partition}, {home.primary}
+          partition {placement.partition}, {placement.primary}
           {others.length === 0 ? '' : `, copies on ${formatList(others)}`}
           {statusPageUrl.value === null ? null : (
             <>
               {' '}
-              <a href={`${statusPageUrl.value}#${new URLSearchParams({ key: open.key }).toString()}`}>
+              <a href={`${statusPageUrl.value}#${new URLSearchParams({ key: selected.key }).toString()}`}>
                 on the ring
               </a>
             </>
@@ -131,19 +133,19 @@ function Facts({ open }: { open: SelectedKey }) {
   );
 }
 
-function Actions({ open }: { open: SelectedKey }) {
-  const mayPut = canWrite(rules.value, 'write', open.key);
-  const mayDelete = canWrite(rules.value, 'delete', open.key);
-  if (open.isAsking.value) return <Question open={open} />;
+function Actions({ selected }: { selected: SelectedKey }) {
+  const mayPut = canWrite(rules.value, 'write', selected.key);
+  const mayDelete = canWrite(rules.value, 'delete', selected.key);
+  if (selected.isConfirmingDelete.value) return <DeleteConfirmation selected={selected} />;
   return (
     <p class="actions">
       {mayPut ? (
-        <button type="button" onClick={() => (open.isEditing.value = true)}>
+        <button type="button" onClick={() => (selected.isEditing.value = true)}>
           Edit
         </button>
       ) : null}
       {mayDelete ? (
-        <button type="button" onClick={() => (open.isAsking.value = true)}>
+        <button type="button" onClick={() => (selected.isConfirmingDelete.value = true)}>
           Delete
         </button>
       ) : null}
@@ -151,24 +153,24 @@ function Actions({ open }: { open: SelectedKey }) {
   );
 }
 
-function Question({ open }: { open: SelectedKey }) {
-  const answer = useRef<HTMLButtonElement>(null);
-  useEffect(() => answer.current?.focus(), []);
+function DeleteConfirmation({ selected }: { selected: SelectedKey }) {
+  const confirmButton = useRef<HTMLButtonElement>(null);
+  useEffect(() => confirmButton.current?.focus(), []);
   const remove = async () => {
-    await open.delete();
-    open.isAsking.value = false;
+    await selected.delete();
+    selected.isConfirmingDelete.value = false;
   };
-  const keep = () => {
-    open.isAsking.value = false;
-    void open.read();
+  const cancel = () => {
+    selected.isConfirmingDelete.value = false;
+    void selected.read();
   };
   return (
     <p class="actions" role="group" aria-label="Delete this key?">
       <span>Delete this key?</span>
-      <button type="button" class="grave" onClick={() => void remove()} ref={answer}>
+      <button type="button" class="grave" onClick={() => void remove()} ref={confirmButton}>
         Delete
       </button>
-      <button type="button" onClick={keep}>
+      <button type="button" onClick={cancel}>
         Keep it
       </button>
     </p>

@@ -18,7 +18,7 @@ export interface Watched {
 }
 
 export interface LiveOptions {
-  became: (state: LiveState) => void;
+  onStateChange: (state: LiveState) => void;
   /** Receives the key, or null if any key may have changed. */
   changed: (key: string | null) => void;
 }
@@ -53,11 +53,11 @@ export class LiveChanges {
   }
 
   private async run(watched: Watched, signal: AbortSignal): Promise<void> {
-    const { became, changed } = this.options;
-    became('connecting');
+    const { onStateChange, changed } = this.options;
+    onStateChange('connecting');
     const end = await this.read(watched, signal);
     if (signal.aborted) return;
-    became(end === 'busy' ? 'busy' : 'lost');
+    onStateChange(end === 'busy' ? 'busy' : 'lost');
     if (end === 'forbidden') return;
     let refreshes = end === 'busy' ? refreshesWhileBusy : 0;
     const timer = setInterval(() => {
@@ -69,11 +69,11 @@ export class LiveChanges {
   }
 
   private async read(watched: Watched, signal: AbortSignal): Promise<End> {
-    const { became, changed } = this.options;
+    const { onStateChange, changed } = this.options;
     try {
       const changes = watchKeys(client(), { ...watched, signal, timeoutMs: outageMs });
       await changes.ready;
-      became('live');
+      onStateChange('live');
       // The displayed data may predate the start of the watch.
       changed(null);
       let [count, since] = [0, performance.now()];

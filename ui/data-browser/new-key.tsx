@@ -5,7 +5,7 @@ import { currentRoute } from './router.js';
 import { isCreating } from './app-state.js';
 import { DraftForm } from './draft-form.js';
 import { SelectedKey } from './selected-key.js';
-import { formatRoute, folderOf } from './route.js';
+import { formatRoute, parentPrefix } from './route.js';
 import { canWrite } from './permissions.js';
 import { rules } from './session.js';
 import { ValueFields, type FieldValues } from './value-fields.js';
@@ -29,15 +29,15 @@ export function NewKey() {
       return;
     }
     isWriting.value = true;
-    const open = new SelectedKey(key);
+    const selected = new SelectedKey(key);
     const seconds = ttl.current?.value ?? '';
-    const isDone = await open.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
+    const isDone = await selected.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
     isWriting.value = false;
     if (isDone) {
       close();
-      location.hash = formatRoute({ prefix: folderOf(key), key });
+      location.hash = formatRoute({ prefix: parentPrefix(key), key });
     } else {
-      problem.value = open.conflict.value === null ? open.failure.value : 'This key exists already.';
+      problem.value = selected.conflict.value === null ? selected.failure.value : 'This key exists already.';
     }
   };
   return (

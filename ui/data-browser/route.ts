@@ -21,20 +21,24 @@ export function parseRoute(hash: string): Route {
   const fields = new URLSearchParams(hash.replace(/^#/, ''));
   const key = fields.get('key');
   const known = key === null || key === '' ? null : key;
-  return { prefix: fields.get('in') ?? folderOf(known ?? ''), after: fields.get('after') ?? '', key: known };
+  return {
+    prefix: fields.get('in') ?? parentPrefix(known ?? ''),
+    after: fields.get('after') ?? '',
+    key: known,
+  };
 }
 
 /** Formats a route as a URL fragment. */
 export function formatRoute({ prefix, after = '', key = null }: Partial<Route> & { prefix: string }): string {
   const fields = new URLSearchParams();
   if (key !== null) fields.set('key', key);
-  if (key === null || prefix !== folderOf(key)) fields.set('in', prefix);
+  if (key === null || prefix !== parentPrefix(key)) fields.set('in', prefix);
   if (after !== '') fields.set('after', after);
   return `#${fields.toString()}`;
 }
 
 /** Returns `text` up to and including its last delimiter. */
-export function folderOf(text: string): string {
+export function parentPrefix(text: string): string {
   return text.slice(0, text.lastIndexOf(delimiter) + 1);
 }
 
@@ -42,8 +46,8 @@ export function folderOf(text: string): string {
 export function buildBreadcrumbs(prefix: string): Breadcrumb[] {
   const crumbs: Breadcrumb[] = [{ name: 'All keys', prefix: '' }];
   for (let end = prefix.indexOf(delimiter); end >= 0; end = prefix.indexOf(delimiter, end + 1)) {
-    const folder = prefix.slice(0, end + 1);
-    crumbs.push({ name: folder.slice(crumbs.at(-1)?.prefix.length ?? 0), prefix: folder });
+    const parent = prefix.slice(0, end + 1);
+    crumbs.push({ name: parent.slice(crumbs.at(-1)?.prefix.length ?? 0), prefix: parent });
   }
   return crumbs;
 }

@@ -16,15 +16,15 @@ function numberOfEntry(): number | null {
   return state?.entry ?? null;
 }
 
-/** Starts tracking URL changes. `mayShow` returns false to cancel a navigation. */
-export function trackUrlChanges(mayShow: (next: Route) => boolean): void {
+/** Starts tracking URL changes. `canNavigate` returns false to cancel a navigation. */
+export function trackUrlChanges(canNavigate: (next: Route) => boolean): void {
   history.replaceState({ entry: shownEntry }, '');
   window.addEventListener('hashchange', () => {
     const next = parseRoute(location.hash);
     const entry = numberOfEntry();
     // This event results from reverting a canceled navigation.
     if (entry === shownEntry) return;
-    if (!mayShow(next)) {
+    if (!canNavigate(next)) {
       history.go(entry === null ? -1 : shownEntry - entry);
       return;
     }

@@ -22,7 +22,7 @@ export interface StoredValue {
   type: string;
   bytes: Uint8Array<ArrayBuffer>;
   /** Remaining TTL in seconds, or null if the key does not expire. */
-  endsIn: number | null;
+  expiresIn: number | null;
 }
 
 /** A value that the user wants to write. */
@@ -42,10 +42,10 @@ export interface Conflict {
 
 export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
 
-const versionsMax = 20;
-const pauseMs = 250;
+const maxVersions = 20;
+const minRefreshDelayMs = 250;
 /** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
-const pauseShare = 10;
+const refreshDelayFactor = 10;
 
 export class SelectedKey {
   readonly state = signal<KeyState>('loading');
@@ -53,19 +53,19 @@ export class SelectedKey {
   readonly failure = signal('');
   readonly conflict = signal<Conflict | null>(null);
   /** The value that the user's last write or delete replaced, kept for undo. */
-  readonly taken = signal<StoredValue | null>(null);
+  readonly previous = signal<StoredValue | null>(null);
   /** Version history, or null until the user requests it. */
   readonly versions = signal<readonly HistoryEntry[] | null>(null);
-  readonly home = signal<Placement | null>(null);
+  readonly placement = signal<Placement | null>(null);
   readonly isWriting = signal(false);
   readonly isEditing = signal(false);
   /** Whether the delete confirmation is shown. */
-  readonly isAsking = signal(false);
+  readonly isConfirmingDelete = signal(false);
   /** Whether the key has changed since the displayed value was loaded. */
   readonly isOutdated = signal(false);
   private readonly abort = new AbortController();
   private timer = 0;
-  private tookMs = 0;
+  private loadMs = 0;
 
   constructor(readonly key: string) {}
 
@@ -74,17 +74,17 @@ export class SelectedKey {
     this.abort.abort();
   }
 
-  /** Loads and displays the current value. While `isDeciding`, a newer version only sets `isOutdated`. */
+  /** Loads and displays the current value. While `hasPendingChange`, a newer version only sets `isOutdated`. */
   async read(): Promise<void> {
     const startedAt = performance.now();
-    await this.tryTo(async () => {
+    await this.withErrorHandling(async () => {
       const current = await this.current();
-      this.tookMs = performance.now() - startedAt;
-      if (this.isDeciding && current?.version !== this.stored.peek()?.version) {
+      this.loadMs = performance.now() - startedAt;
+      if (this.hasPendingChange && current?.version !== this.stored.peek()?.version) {
         this.isOutdated.value = true;
         return;
       }
-      this.adopt(current);
+      this.display(current);
       if (this.versions.peek() !== null) await this.readVersions();
     });
   }
@@ -97,37 +97,37 @@ export class SelectedKey {
         this.timer = 0;
         void this.read();
       },
-      Math.max(pauseMs, this.tookMs * pauseShare),
+      Math.max(minRefreshDelayMs, this.loadMs * refreshDelayFactor),
     );
   }
 
   /** Whether a change is pending. It must apply to the version that the user saw, so that version is kept. */
-  private get isDeciding(): boolean {
-    const isHeld = this.isEditing.peek() || this.isAsking.peek() || this.isWriting.peek();
+  private get hasPendingChange(): boolean {
+    const isHeld = this.isEditing.peek() || this.isConfirmingDelete.peek() || this.isWriting.peek();
     return isHeld || this.conflict.peek() !== null;
   }
 
   /** Loads the key's partition and replica placement. Client errors are ignored. */
-  async readHome(): Promise<void> {
+  async readPlacement(): Promise<void> {
     try {
-      this.home.value = await explain(client(), this.key, { signal: this.abort.signal });
+      this.placement.value = await explain(client(), this.key, { signal: this.abort.signal });
     } catch (error) {
       if (!(error instanceof KvorumError) && !this.abort.signal.aborted) throw error;
     }
   }
 
   async readVersions(): Promise<void> {
-    await this.tryTo(async () => {
+    await this.withErrorHandling(async () => {
       const versions: HistoryEntry[] = [];
       for await (const version of history(client(), this.key, { signal: this.abort.signal }))
-        if (versions.push(version) === versionsMax) break;
+        if (versions.push(version) === maxVersions) break;
       this.versions.value = versions;
     });
   }
 
   /** Returns the value of an earlier version, or null if it is no longer available. */
-  async past(version: string): Promise<StoredValue | null> {
-    const found = await this.tryTo(async () => this.valueOf(version));
+  async readPastVersion(version: string): Promise<StoredValue | null> {
+    const found = await this.withErrorHandling(async () => this.valueOf(version));
     return found ?? null;
   }
 
@@ -138,7 +138,7 @@ export class SelectedKey {
    */
   put(draft: Draft): Promise<boolean> {
     return this.change(draft, async () => {
-      const stored = this.seen();
+      const stored = this.lastSeen();
       const options =
         stored === null
           ? { ifAbsent: true, ttl: draft.ttl }
@@ -150,7 +150,7 @@ export class SelectedKey {
 
   delete(): Promise<boolean> {
     return this.change(null, async () => {
-      const stored = this.seen();
+      const stored = this.lastSeen();
       if (stored !== null) await client().delete(this.key, { ifMatch: stored.version });
     });
   }
@@ -158,19 +158,19 @@ export class SelectedKey {
   /** Resolves a conflict by keeping the current value. */
   acceptCurrent(): void {
     const found = this.conflict.peek();
-    if (found !== null) this.adopt(found.current);
+    if (found !== null) this.display(found.current);
   }
 
   /** Returns the stored value that the user saw last. During a conflict, that is `conflict.current`. */
-  private seen(): StoredValue | null {
+  private lastSeen(): StoredValue | null {
     const conflict = this.conflict.peek();
     return conflict === null ? this.stored.peek() : conflict.current;
   }
 
   private async change(draft: Draft | null, write: () => Promise<void>): Promise<boolean> {
-    const before = this.seen();
+    const before = this.lastSeen();
     this.isWriting.value = true;
-    const isDone = await this.tryTo(async () => {
+    const isDone = await this.withErrorHandling(async () => {
       try {
         await write();
       } catch (error) {
@@ -178,8 +178,8 @@ export class SelectedKey {
         this.conflict.value = { draft, current: await this.current() };
         return false;
       }
-      this.adopt(await this.current());
-      this.taken.value = before;
+      this.display(await this.current());
+      this.previous.value = before;
       if (this.versions.peek() !== null) await this.readVersions();
       return true;
     });
@@ -187,8 +187,8 @@ export class SelectedKey {
     return isDone === true;
   }
 
-  private adopt(current: StoredValue | null): void {
-    if (current?.version !== this.stored.peek()?.version) this.taken.value = null;
+  private display(current: StoredValue | null): void {
+    if (current?.version !== this.stored.peek()?.version) this.previous.value = null;
     this.conflict.value = null;
     this.isOutdated.value = false;
     this.stored.value = current;
@@ -202,12 +202,12 @@ export class SelectedKey {
   private async valueOf(version: string | undefined): Promise<StoredValue | null> {
     const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
     if (entry === undefined) return null;
-    const { value, contentType: type, expiresIn: endsIn = null } = entry;
-    return { version: entry.version, type, bytes: new Uint8Array(value), endsIn };
+    const { value, contentType: type, expiresIn = null } = entry;
+    return { version: entry.version, type, bytes: new Uint8Array(value), expiresIn };
   }
 
   /** Runs `act`. On error, sets `failure` and returns undefined. */
-  private async tryTo<Result>(act: () => Promise<Result>): Promise<Result | undefined> {
+  private async withErrorHandling<Result>(act: () => Promise<Result>): Promise<Result | undefined> {
     try {
       const result = await act();
       this.failure.value = '';

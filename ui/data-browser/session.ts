@@ -69,8 +69,8 @@ export function retrySignIn(): Promise<void> {
 
 export async function discoverStatusPageUrl(): Promise<void> {
   try {
-    const reply = await fetch('links.json');
-    if (reply.ok) statusPageUrl.value = ((await reply.json()) as { livePage: string | null }).livePage;
+    const response = await fetch('links.json');
+    if (response.ok) statusPageUrl.value = ((await response.json()) as { livePage: string | null }).livePage;
   } catch {
     setTimeout(() => void discoverStatusPageUrl(), linksRetryMs);
   }

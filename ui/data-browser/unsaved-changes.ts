@@ -10,13 +10,13 @@ export const hasUnsavedChanges = signal(false);
 export function markUnsaved(): void {
   if (hasUnsavedChanges.peek()) return;
   hasUnsavedChanges.value = true;
-  window.addEventListener('beforeunload', askBrowser);
+  window.addEventListener('beforeunload', promptBeforeUnload);
 }
 
 /** Clears the flag after the changes are saved or discarded. */
 export function clearUnsaved(): void {
   hasUnsavedChanges.value = false;
-  window.removeEventListener('beforeunload', askBrowser);
+  window.removeEventListener('beforeunload', promptBeforeUnload);
 }
 
 /** Returns whether unsaved changes may be discarded, prompting if there are any. Consent clears the flag. */
@@ -27,6 +27,6 @@ export function confirmDiscard(): boolean {
 }
 
 /** Triggers the browser's built-in confirmation dialog on `beforeunload`. */
-function askBrowser(event: Event): void {
+function promptBeforeUnload(event: Event): void {
   event.preventDefault();
 }

@@ -27,7 +27,7 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
   const text = useSignal(before?.replaceAll('\r\n', '\n') ?? null);
   const file = useSignal<{ name: string; bytes: Uint8Array<ArrayBuffer> } | null>(null);
   const type = useSignal(typeBefore);
-  const written = file.value?.bytes ?? encoded(text.value, lineEnd);
+  const written = file.value?.bytes ?? encodeText(text.value, lineEnd);
   useEffect(() => {
     changed(written === null ? null : { bytes: written, type: type.value });
   }, [text.value, file.value, type.value]);
@@ -37,8 +37,9 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
     file.value = { name: picked.name, bytes: new Uint8Array(await picked.arrayBuffer()) };
     if (picked.type !== '') type.value = picked.type;
   };
-  const isWrong = file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
-  const broken = prettyPrintJson(text.value ?? '');
+  const isInvalidJson =
+    file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
+  const formatted = prettyPrintJson(text.value ?? '');
   const lines = (text.value ?? '').split('\n').length;
   return (
     <>
@@ -59,14 +60,14 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
             : `${file.value.name}, ${sizeText(file.value.bytes.length)}`}
         </p>
       )}
-      {lines > 1 || broken === null || broken === text.value ? null : (
+      {lines > 1 || formatted === null || formatted === text.value ? null : (
         <p>
-          <button type="button" class="plain-button" onClick={() => (text.value = broken)}>
+          <button type="button" class="plain-button" onClick={() => (text.value = formatted)}>
             A line for each member
           </button>
         </p>
       )}
-      {isWrong ? <p class="warning">This is no valid JSON, as the type says.</p> : null}
+      {isInvalidJson ? <p class="warning">This is no valid JSON, as the type says.</p> : null}
       <div class="fields">
         <label class="field">
           <span>Type</span>
@@ -92,7 +93,7 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
   );
 }
 
-function encoded(text: string | null, lineEnd: string): Uint8Array<ArrayBuffer> | null {
+function encodeText(text: string | null, lineEnd: string): Uint8Array<ArrayBuffer> | null {
   return text === null ? null : new TextEncoder().encode(text.replaceAll('\n', lineEnd));
 }
 

@@ -13,9 +13,9 @@ import {
   type DisplayFormat,
 } from './format-value.js';
 
-const formWords: Record<DisplayFormat, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
-const textLengthMax = 50_000;
-const hexBytesMax = 4_096;
+const formatLabels: Record<DisplayFormat, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
+const maxTextLength = 50_000;
+const maxHexBytes = 4_096;
 
 interface ValueViewProps {
   stored: StoredValue;
@@ -25,28 +25,29 @@ interface ValueViewProps {
 
 export function ValueView({ stored, name }: ValueViewProps) {
   const text = useMemo(() => decodeUtf8(stored.bytes), [stored]);
-  const forms = useMemo(() => availableFormats(text), [text]);
+  const formats = useMemo(() => availableFormats(text), [text]);
   const chosen = useSignal<DisplayFormat | null>(null);
-  const isWhole = useSignal(false);
-  const form = chosen.value !== null && forms.includes(chosen.value) ? chosen.value : (forms[0] ?? 'hex');
+  const isComplete = useSignal(false);
+  const format =
+    chosen.value !== null && formats.includes(chosen.value) ? chosen.value : (formats[0] ?? 'hex');
   const shown = useMemo(
-    () => shownText(stored.bytes, text, form, isWhole.value),
-    [stored, text, form, isWhole.value],
+    () => shownText(stored.bytes, text, format, isComplete.value),
+    [stored, text, format, isComplete.value],
   );
   return (
     <div class="value-view">
       <div class="forms">
         <div role="group" aria-label="Show as" class="choice">
-          {forms.map((one) => (
+          {formats.map((one) => (
             <button
               type="button"
               key={one}
-              aria-pressed={one === form}
+              aria-pressed={one === format}
               onClick={() => {
                 chosen.value = one;
               }}
             >
-              {formWords[one]}
+              {formatLabels[one]}
             </button>
           ))}
         </div>
@@ -57,14 +58,14 @@ export function ValueView({ stored, name }: ValueViewProps) {
       {stored.bytes.length === 0 ? (
         <p class="quiet">The value is empty.</p>
       ) : (
-        <pre class={`shown ${form}`} tabindex={0} role="region" aria-label="Value">
+        <pre class={`shown ${format}`} tabindex={0} role="region" aria-label="Value">
           {shown.text}
         </pre>
       )}
-      {shown.isWhole ? null : (
+      {shown.isComplete ? null : (
         <p class="note">
           This is the beginning.{' '}
-          <button type="button" onClick={() => (isWhole.value = true)}>
+          <button type="button" onClick={() => (isComplete.value = true)}>
             Show all {formatBytes(stored.bytes.length)}
           </button>
         </p>
@@ -73,14 +74,14 @@ export function ValueView({ stored, name }: ValueViewProps) {
   );
 }
 
-function shownText(value: Uint8Array, text: string | null, form: DisplayFormat, all: boolean) {
-  if (form === 'hex' || text === null) {
-    const limit = all ? value.length : hexBytesMax;
-    return { text: formatHexDump(value, limit), isWhole: value.length <= limit };
+function shownText(value: Uint8Array, text: string | null, format: DisplayFormat, all: boolean) {
+  if (format === 'hex' || text === null) {
+    const limit = all ? value.length : maxHexBytes;
+    return { text: formatHexDump(value, limit), isComplete: value.length <= limit };
   }
-  const whole = form === 'json' ? (prettyPrintJson(text) ?? text) : text;
-  const limit = all ? whole.length : textLengthMax;
-  return { text: whole.slice(0, limit), isWhole: whole.length <= limit };
+  const fullText = format === 'json' ? (prettyPrintJson(text) ?? text) : text;
+  const limit = all ? fullText.length : maxTextLength;
+  return { text: fullText.slice(0, limit), isComplete: fullText.length <= limit };
 }
 
 /** Downloads the value through a blob URL, because a direct link could not carry the bearer token. */

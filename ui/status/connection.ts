@@ -17,7 +17,7 @@ const retryLastMs = 10_000;
 /**
  * Idle timeout. The controller sends an event every few seconds, so a longer gap means a broken connection.
  */
-const silenceMs = 12_000;
+const idleTimeoutMs = 12_000;
 const clockMs = 1_000;
 
 export class Connection {
@@ -25,10 +25,10 @@ export class Connection {
   /** Latest snapshot, or null until the first arrives. */
   readonly snapshot = signal<ClusterSnapshot | null>(null);
   /** Time since the last event. Null unless the connection is lost and an event was ever received. */
-  readonly silentMs = signal<number | null>(null);
+  readonly disconnectedMs = signal<number | null>(null);
   private source: EventSource | null = null;
   private lastId = '';
-  private heardAt = 0;
+  private lastEventAt = 0;
   private retryMs = retryFirstMs;
   private timer = 0;
 
@@ -38,8 +38,8 @@ export class Connection {
       else if (this.state.value === 'paused') this.connect();
     });
     window.setInterval(() => {
-      const isSilent = this.state.value === 'lost' && this.heardAt > 0;
-      this.silentMs.value = isSilent ? performance.now() - this.heardAt : null;
+      const isDisconnected = this.state.value === 'lost' && this.lastEventAt > 0;
+      this.disconnectedMs.value = isDisconnected ? performance.now() - this.lastEventAt : null;
     }, clockMs);
     this.connect();
   }
@@ -49,23 +49,23 @@ export class Connection {
     const source = new EventSource(`${streamUrl}?after=${encodeURIComponent(this.lastId)}`);
     this.source = source;
     if (this.state.value === 'paused') this.state.value = 'connecting';
-    this.watchSilence();
+    this.resetIdleTimer();
     source.addEventListener('state', (event) => {
-      this.take(event, JSON.parse(String(event.data)) as ClusterSnapshot);
+      this.applyEvent(event, JSON.parse(String(event.data)) as ClusterSnapshot);
     });
     source.addEventListener('change', (event) => {
       const { value: before } = this.snapshot;
       if (before !== null)
-        this.take(event, applySnapshotDelta(before, JSON.parse(String(event.data)) as SnapshotDelta));
+        this.applyEvent(event, applySnapshotDelta(before, JSON.parse(String(event.data)) as SnapshotDelta));
     });
     source.addEventListener('error', () => this.retry());
   }
 
-  private take(event: MessageEvent, snapshot: ClusterSnapshot): void {
+  private applyEvent(event: MessageEvent, snapshot: ClusterSnapshot): void {
     this.lastId = event.lastEventId;
-    this.heardAt = performance.now();
+    this.lastEventAt = performance.now();
     this.retryMs = retryFirstMs;
-    this.watchSilence();
+    this.resetIdleTimer();
     this.snapshot.value = snapshot;
     this.state.value = 'live';
   }
@@ -76,9 +76,9 @@ export class Connection {
     this.retryMs = Math.min(retryLastMs, this.retryMs * 2);
   }
 
-  private watchSilence(): void {
+  private resetIdleTimer(): void {
     window.clearTimeout(this.timer);
-    this.timer = window.setTimeout(() => this.retry(), silenceMs);
+    this.timer = window.setTimeout(() => this.retry(), idleTimeoutMs);
   }
 
   private close(state: ConnectionState): void {

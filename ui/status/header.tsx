@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals';
 import type { ClusterSummary, ClusterHealth } from '../../core/status-snapshot/cluster-snapshot.js';
 import { DetailItem, Icon, LiveIndicator, NavigationBar } from '../components/layout.js';
-import { formatCount, formatDuration, minus } from '../components/format.js';
+import { formatCount, formatDuration, dash } from '../components/format.js';
 import { connection, clusterSummary, hasSnapshot } from './cluster-state.js';
 import { healthLabels } from './state-labels.js';
 
@@ -21,8 +21,8 @@ const isLost = computed(() => connection.state.value === 'lost');
 /** Label of the cluster condition. In the past tense while disconnected, because it may be stale. */
 const conditionText = computed(() => {
   if (!hasSnapshot.value) return 'Connecting';
-  const words = healthLabels[clusterSummary.value.condition];
-  return isLost.value ? `Was ${words.toLowerCase()}` : words;
+  const label = healthLabels[clusterSummary.value.condition];
+  return isLost.value ? `Was ${label.toLowerCase()}` : label;
 });
 export const documentTitle = computed(() => (isLost.value ? 'No connection' : conditionText.value));
 
@@ -35,7 +35,7 @@ const announcement = computed(() =>
 export function Header() {
   return (
     <>
-      <NavigationBar here="cluster" cluster="./" data="ui/">
+      <NavigationBar currentPage="cluster" cluster="./" data="ui/">
         <p class="condition">
           {hasSnapshot.value ? <Icon path={glyphs[clusterSummary.value.condition]} /> : null}
           <strong>{conditionText.value}</strong>
@@ -43,8 +43,8 @@ export function Header() {
             {hasSnapshot.value ? phaseText(clusterSummary.value) : 'to the controller'}
           </span>
         </p>
-        {hasSnapshot.value ? <Facts /> : null}
-        <Link />
+        {hasSnapshot.value ? <ClusterDetails /> : null}
+        <ConnectionIndicator />
       </NavigationBar>
       <p class="unseen" role="status">
         {announcement.value}
@@ -61,13 +61,13 @@ function phaseText({ condition: name, message, waitingFor }: ClusterSummary): st
   return `${message}, waiting for ${waitingFor}`;
 }
 
-function Facts() {
+function ClusterDetails() {
   const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
   return (
     <dl class="facts">
-      <DetailItem name="ring">{ringVersion === 0 ? minus : formatCount(ringVersion)}</DetailItem>
-      <DetailItem name="epoch">{epochCounter === 0 ? minus : formatCount(epochCounter)}</DetailItem>
-      <DetailItem name="copies">{replicationFactor === 0 ? minus : replicationFactor}</DetailItem>
+      <DetailItem name="ring">{ringVersion === 0 ? dash : formatCount(ringVersion)}</DetailItem>
+      <DetailItem name="epoch">{epochCounter === 0 ? dash : formatCount(epochCounter)}</DetailItem>
+      <DetailItem name="copies">{replicationFactor === 0 ? dash : replicationFactor}</DetailItem>
       <DetailItem name="controller">
         <span class="ending" title={controller}>
           <bdi>{controller}</bdi>
@@ -77,11 +77,11 @@ function Facts() {
   );
 }
 
-function Link() {
-  const { state, silentMs } = connection;
-  const since = silentMs.value === null ? '' : `, ${formatDuration(silentMs.value)}`;
-  const words = isLost.value ? `connection lost${since}` : state.value;
-  return <LiveIndicator state={state.value}>{words}</LiveIndicator>;
+function ConnectionIndicator() {
+  const { state, disconnectedMs } = connection;
+  const since = disconnectedMs.value === null ? '' : `, ${formatDuration(disconnectedMs.value)}`;
+  const label = isLost.value ? `connection lost${since}` : state.value;
+  return <LiveIndicator state={state.value}>{label}</LiveIndicator>;
 }
 
 function Banner() {

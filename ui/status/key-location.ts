@@ -5,17 +5,17 @@ export const keyBytesMax = 1_024;
 
 export type KeyLocation =
   | { type: 'none' }
-  | { type: 'refused'; why: string }
+  | { type: 'refused'; reason: string }
   /** `tag` is the hash tag that determines the partition, or null if the entire key is hashed. */
   | { type: 'found'; partition: number; tag: string | null };
 
 export function locateKey(key: string, partitionCount: number): KeyLocation {
   if (key === '') return { type: 'none' };
-  if (partitionCount === 0) return { type: 'refused', why: 'There is no ring yet.' };
-  if (key.includes('\0')) return { type: 'refused', why: 'A key has no zero byte in it.' };
+  if (partitionCount === 0) return { type: 'refused', reason: 'There is no ring yet.' };
+  if (key.includes('\0')) return { type: 'refused', reason: 'A key has no zero byte in it.' };
   const bytes = new TextEncoder().encode(key);
   if (bytes.length > keyBytesMax) {
-    return { type: 'refused', why: `A key has at most ${keyBytesMax} bytes, this one ${bytes.length}.` };
+    return { type: 'refused', reason: `A key has at most ${keyBytesMax} bytes, this one ${bytes.length}.` };
   }
   return { type: 'found', partition: partitionOf(bytes, partitionCount), tag: tagOf(key) };
 }

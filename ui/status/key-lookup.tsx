@@ -30,19 +30,19 @@ export function KeyLookup() {
         onInput={(event) => selectKey(event.currentTarget.value)}
       />
       <output id="key-answer" for="key">
-        {answer()}
+        {describeSelection()}
       </output>
       {keyLocation.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>Show its value</a> : null}
     </form>
   );
 }
 
-function answer(): string {
-  const place = keyLocation.value;
+function describeSelection(): string {
+  const lookup = keyLocation.value;
   const picked = selectedPartition.value;
-  if (place.type === 'refused') return place.why;
+  if (lookup.type === 'refused') return lookup.reason;
   if (picked === null) return hint;
-  const tag = place.type === 'found' && place.tag !== null ? ` Only its tag “${place.tag}” counts.` : '';
+  const tag = lookup.type === 'found' && lookup.tag !== null ? ` Only its tag “${lookup.tag}” counts.` : '';
   return `${describePartition(picked, partitions.value[picked], workers.value)}${tag}`;
 }
 

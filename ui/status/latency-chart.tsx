@@ -15,7 +15,7 @@ const top = 16;
 const bottom = 132;
 const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
-const marked = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
+const markedReasons = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
 /** Number of most recent completed slots from which the summary figures are computed. */
 const figureSlots = 3;
 
@@ -26,7 +26,7 @@ const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.
 const scale = computed(() => latencyScale(latency.value.slots));
 
 export function LatencyChart() {
-  const figures = figuresOf();
+  const figures = summarizeLatency();
   const words = figures.map(({ name, value }) => `${name} ${value}`).join(', ');
   return (
     <Card name="latency" title="Quorum latency" note={<Figures figures={figures} />}>
@@ -36,27 +36,27 @@ export function LatencyChart() {
         height={height}
         aria-label={`Writes of the last ${minutes.value} minutes: ${words}`}
       >
-        <Levels />
-        <Minutes />
-        <Marks />
+        <LatencyAxis />
+        <TimeAxis />
+        <EventMarkers />
         <Curves />
       </svg>
     </Card>
   );
 }
 
-function levelOf(ms: number): number {
+function toY(ms: number): number {
   return Number((bottom - latencyToY(ms, scale.value) * (bottom - top)).toFixed(1));
 }
 
-function Levels() {
+function LatencyAxis() {
   const { low, high } = scale.value;
   return (
     <>
       {Array.from({ length: high - low + 1 }, (_, index) => low + index).map((power) => (
         <g key={power}>
-          <line class="grid" x2="100%" y1={levelOf(10 ** power)} y2={levelOf(10 ** power)} />
-          <text class="end" x={-6} y={levelOf(10 ** power) + 3.5}>
+          <line class="grid" x2="100%" y1={toY(10 ** power)} y2={toY(10 ** power)} />
+          <text class="end" x={-6} y={toY(10 ** power) + 3.5}>
             {tickLabel(power)}
           </text>
         </g>
@@ -65,7 +65,7 @@ function Levels() {
   );
 }
 
-function Minutes() {
+function TimeAxis() {
   const steps = Array.from({ length: Math.floor(minutes.value / minuteStep) + 1 }, (_, step) => step);
   return (
     <>
@@ -85,12 +85,12 @@ function Minutes() {
 }
 
 /** Draws markers for failovers, unreachable workers and quorum loss. */
-function Marks() {
+function EventMarkers() {
   const { slotMs, slotsMax } = latency.value;
   return (
     <>
       {events.value
-        .filter(({ reason, at: when }) => marked.has(reason) && when >= first.value * slotMs)
+        .filter(({ reason, at: when }) => markedReasons.has(reason) && when >= first.value * slotMs)
         .map(({ id, at: when, text }) => (
           <svg key={id} class="mark" x={`${(100 * (when / slotMs - first.value)) / slotsMax}%`}>
             <path d={`M0 ${top}V${strip.bottom}`} />
@@ -113,7 +113,7 @@ const all: ValueOf = ({ writes, failed }) => writes + failed;
 function Curves() {
   const { slots, slotMs, slotsMax } = latency.value;
   const runs = contiguousRanges(slots);
-  const most = Math.max(1, ...slots.map(all));
+  const max = Math.max(1, ...slots.map(all));
   const line = (points: readonly string[]) => `M${points.join('L')}`;
   const spread = runs.map((run) => line([...pointsOf(run, slowest), ...pointsOf(run, median).reverse()]));
   return (
@@ -122,14 +122,14 @@ function Curves() {
         <path class="spread" d={spread.join('')} />
         <path class="p99" d={runs.map((run) => line(pointsOf(run, slowest))).join('')} />
         <path class="p50" d={runs.map((run) => line(pointsOf(run, median))).join('')} />
-        <path class="writes" d={barsOf(slots, most, none, written)} />
-        <path class="failed" d={barsOf(slots, most, written, all)} />
+        <path class="writes" d={barsOf(slots, max, none, written)} />
+        <path class="failed" d={barsOf(slots, max, written, all)} />
       </svg>
       <text class="middle" x="50%" y={(top + bottom) / 2}>
         {runs.length === 0 ? 'No writes in this time' : ''}
       </text>
       <text class="end" x={-6} y={strip.top + 10}>
-        {slots.length === 0 ? '' : `${formatCount(Math.ceil((most * 1_000) / slotMs))}/s`}
+        {slots.length === 0 ? '' : `${formatCount(Math.ceil((max * 1_000) / slotMs))}/s`}
       </text>
     </>
   );
@@ -138,12 +138,12 @@ function Curves() {
 /** Returns the points of a curve. An isolated slot is drawn as a dash, because a point would be invisible. */
 function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
   const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
-  return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${levelOf(valueOf(slot))}`));
+  return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${toY(valueOf(slot))}`));
 }
 
 /** Returns the path of the vertical bars in the lower strip, each spanning two request counts. */
-function barsOf(slots: readonly LatencySlot[], most: number, from: ValueOf, to: ValueOf): string {
-  const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / most;
+function barsOf(slots: readonly LatencySlot[], max: number, from: ValueOf, to: ValueOf): string {
+  const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / max;
   return slots
     .filter((slot) => to(slot) > from(slot))
     .map((slot) => {
@@ -178,7 +178,7 @@ function Figures({ figures }: { figures: readonly Figure[] }) {
   );
 }
 
-function figuresOf(): Figure[] {
+function summarizeLatency(): Figure[] {
   const { slots, slotMs } = latency.value;
   const recent = slots.filter(({ slot }) => slot < current.value && slot >= current.value - figureSlots);
   const writes = recent.reduce((sum, slot) => sum + slot.writes, 0);

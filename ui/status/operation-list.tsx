@@ -12,16 +12,16 @@ import {
 
 export function OperationList() {
   return (
-    <Card name="works" title="In progress" note={leftText(clusterSummary.value)}>
+    <Card name="works" title="In progress" note={formatRemaining(clusterSummary.value)}>
       <ul>
         {activeOperations.value.length === 0 ? (
-          <li class="quiet">{restingText(clusterSummary.value)}</li>
+          <li class="quiet">{formatIdle(clusterSummary.value)}</li>
         ) : null}
-        {activeOperations.value.map((work) => (
-          <li key={`${work.kind} ${work.worker}`} class="work" data-kind={work.kind}>
-            <strong>{operationTitle(work)}</strong>
-            <span class="text">{operationDescription(work)}</span>
-            <span class="track" style={{ '--share': `${Math.round(100 * operationProgress(work))}%` }} />
+        {activeOperations.value.map((operation) => (
+          <li key={`${operation.kind} ${operation.worker}`} class="work" data-kind={operation.kind}>
+            <strong>{operationTitle(operation)}</strong>
+            <span class="text">{operationDescription(operation)}</span>
+            <span class="track" style={{ '--share': `${Math.round(100 * operationProgress(operation))}%` }} />
           </li>
         ))}
       </ul>
@@ -29,13 +29,13 @@ export function OperationList() {
   );
 }
 
-function leftText({ counts, remainingMs }: ClusterSummary): string {
+function formatRemaining({ counts, remainingMs }: ClusterSummary): string {
   const left = Math.max(counts.total - counts.fullyReplicated, counts.moving);
   const rest = remainingMs === null ? '' : `, about ${formatDuration(remainingMs)}`;
   return left === 0 ? '' : `${formatPartitionCount(left)} to go${rest}`;
 }
 
-function restingText({ condition, waitingFor }: ClusterSummary): string {
+function formatIdle({ condition, waitingFor }: ClusterSummary): string {
   if (condition === 'stopped') return 'Nothing';
   return waitingFor === null ? 'Nothing: every replica is where it should be.' : `Waiting for ${waitingFor}`;
 }

@@ -11,9 +11,9 @@ export const segmentsMax = 512;
 
 /** Groups consecutive partitions into at most `segmentsMax` segments. */
 export function groupIntoSegments<Partition>(partitions: readonly Partition[]): Partition[][] {
-  const each = Math.max(1, Math.ceil(partitions.length / segmentsMax));
-  return Array.from({ length: Math.ceil(partitions.length / each) }, (_, index) =>
-    partitions.slice(index * each, (index + 1) * each),
+  const partitionsPerSegment = Math.max(1, Math.ceil(partitions.length / segmentsMax));
+  return Array.from({ length: Math.ceil(partitions.length / partitionsPerSegment) }, (_, index) =>
+    partitions.slice(index * partitionsPerSegment, (index + 1) * partitionsPerSegment),
   );
 }
 

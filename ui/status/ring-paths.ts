@@ -57,20 +57,20 @@ export function movingPath(segments: Segments): string {
 /** Returns arcs over the segments that contain a matching partition, inset by `space` at both ends. */
 export function segmentArcs(
   segments: Segments,
-  isSuch: (partition: PartitionSnapshot) => boolean,
+  predicate: (partition: PartitionSnapshot) => boolean,
   radius: number,
   space = 0.08,
 ): string {
   const { length } = segments;
-  return consecutiveRuns(length, (index) => segments[index]?.some(isSuch) === true)
+  return consecutiveRuns(length, (index) => segments[index]?.some(predicate) === true)
     .map(({ from, to }) =>
       arc(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius),
     )
     .join('');
 }
 
-/** Returns the radius and spacing of lane `place` out of `lanes`. Lane 0 is the outermost. */
-export function laneAt(place: number, lanes: number): { radius: number; pitch: number } {
+/** Returns the radius and spacing of lane `position` out of `lanes`. Lane 0 is the outermost. */
+export function laneAt(position: number, lanes: number): { radius: number; pitch: number } {
   const pitch = Math.min(laneMax, (lanesOuter - lanesInner) / lanes);
-  return { radius: lanesOuter - pitch * (place + 0.5), pitch };
+  return { radius: lanesOuter - pitch * (position + 0.5), pitch };
 }

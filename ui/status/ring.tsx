@@ -35,7 +35,7 @@ const lanesMax = 12;
 const segments = computed(() => groupIntoSegments(partitions.value));
 const states = computed(() => segments.value.map(mostSevereState));
 /** Number of partitions per segment. */
-const each = computed(() => segments.value[0]?.length ?? 1);
+const partitionsPerSegment = computed(() => segments.value[0]?.length ?? 1);
 
 export function Ring() {
   return (
@@ -53,7 +53,9 @@ function noteText(): string {
     workers.value.length <= lanesMax
       ? 'a lane for each worker, thick where it is primary'
       : 'choose a worker to see what it holds';
-  return each.value === 1 ? lanes : `${lanes}; a segment is ${each.value} partitions`;
+  return partitionsPerSegment.value === 1
+    ? lanes
+    : `${lanes}; a segment is ${partitionsPerSegment.value} partitions`;
 }
 
 function Dial() {
@@ -83,7 +85,7 @@ function Dial() {
       <Lanes />
       <Band />
       {picked === null ? null : <path class="needle" d={needlePath(picked)} />}
-      <Middle />
+      <CenterLabel />
     </svg>
   );
 }
@@ -104,8 +106,8 @@ function Lanes() {
   const shown = all.length <= lanesMax ? all : all.filter(({ id }) => id === selectedWorker.value);
   return (
     <g>
-      {shown.map((lane, place) => (
-        <Lane key={lane.id} {...lane} place={place} lanes={shown.length} />
+      {shown.map((lane, position) => (
+        <Lane key={lane.id} {...lane} position={position} lanes={shown.length} />
       ))}
     </g>
   );
@@ -116,16 +118,16 @@ interface LaneProps {
   state: WorkerState;
   /** Index by which partition snapshots refer to this worker. */
   worker: number;
-  place: number;
+  position: number;
   lanes: number;
 }
 
-function Lane({ id, state, worker, place, lanes }: LaneProps) {
-  const { radius, pitch } = laneAt(place, lanes);
+function Lane({ id, state, worker, position, lanes }: LaneProps) {
+  const { radius, pitch } = laneAt(position, lanes);
   const [x, y] = pointAt(0, radius);
   const isDim = selectedWorker.value !== null && selectedWorker.value !== id;
-  const where = (isSuch: (partition: PartitionSnapshot) => boolean) =>
-    segmentArcs(segments.value, isSuch, radius);
+  const where = (predicate: (partition: PartitionSnapshot) => boolean) =>
+    segmentArcs(segments.value, predicate, radius);
   return (
     <g class={`lane ${state} ${isDim ? 'dim' : ''}`}>
       <path class="rail" d={arc(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
@@ -148,7 +150,7 @@ function Lane({ id, state, worker, place, lanes }: LaneProps) {
 }
 
 /** Center label: the number of partitions in the most severe current state. */
-function Middle() {
+function CenterLabel() {
   const all = partitions.value;
   const worst = partitionStates.findLast((name) => all.some(({ state }) => state === name));
   if (worst === undefined) {
@@ -178,18 +180,18 @@ function Legend() {
   const items = [
     ...partitionStates.map((name) => ({
       ...{ name, words: partitionLabels[name] },
-      many: all.filter(({ state }) => state === name).length,
+      count: all.filter(({ state }) => state === name).length,
     })),
-    { name: 'moving', words: 'moving', many: all.filter(({ moving }) => moving).length },
+    { name: 'moving', words: 'moving', count: all.filter(({ moving }) => moving).length },
   ];
   return (
     <ul class="legend" aria-label="Partitions by state">
       {items
-        .filter(({ many }) => many > 0)
-        .map(({ name, words, many }) => (
+        .filter(({ count }) => count > 0)
+        .map(({ name, words, count }) => (
           <li key={name}>
             <span class={`swatch ${name}`} aria-hidden="true" />
-            <b>{formatCount(many)}</b> {words}
+            <b>{formatCount(count)}</b> {words}
           </li>
         ))}
     </ul>
@@ -197,7 +199,10 @@ function Legend() {
 }
 
 function needlePath(partition: number): string {
-  const turn = segmentStartAngle(Math.floor(partition / each.value) + 0.5, segments.value.length);
+  const turn = segmentStartAngle(
+    Math.floor(partition / partitionsPerSegment.value) + 0.5,
+    segments.value.length,
+  );
   return `M${pointAt(turn, lanesInner - 6).join(' ')}L${pointAt(turn, bandOuter + 8).join(' ')}`;
 }
 
@@ -218,6 +223,6 @@ function clicked(event: MouseEvent): void {
   const isMiddle = Math.hypot(x - center, y - center) < lanesInner - 10;
   if (segment === null || isMiddle) return selectPartition(null);
   // Among the segment's partitions, select the one that determines its color.
-  const gravest = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
-  selectPartition(segment * each.value + gravest);
+  const offset = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
+  selectPartition(segment * partitionsPerSegment.value + offset);
 }

@@ -71,28 +71,28 @@ export function describePartition(
 ): string {
   if (found === undefined) return `Partition ${partition} is not known`;
   const nameOf = (index: number) => workers[index]?.id ?? 'a worker that is gone';
-  const backups = found.voters.filter((index) => index !== found.primary).map(nameOf);
+  const followers = found.voters.filter((index) => index !== found.primary).map(nameOf);
   const state = `${partitionLabels[found.state]}${found.moving ? ', moving' : ''}`;
   if (found.epoch === 0) return `Partition ${partition}: ${state}`;
   const learners =
     found.learners.length === 0 ? '' : `; being filled: ${formatList(found.learners.map(nameOf))}`;
-  const others = backups.length === 0 ? 'no backup' : `backups ${formatList(backups)}`;
+  const others = followers.length === 0 ? 'no backup' : `backups ${formatList(followers)}`;
   const primary = nameOf(found.primary);
   return `Partition ${partition}: ${state}. Primary ${primary}, ${others}${learners}. Epoch ${found.epoch}.`;
 }
 
-export function operationTitle({ kind, worker, partitions: many }: OperationSnapshot): string {
+export function operationTitle({ kind, worker, partitions: count }: OperationSnapshot): string {
   switch (kind) {
     case 'first':
-      return `First configuration of ${formatPartitionCount(many)}`;
+      return `First configuration of ${formatPartitionCount(count)}`;
     case 'failover':
-      return `Failover of ${formatPartitionCount(many)}`;
+      return `Failover of ${formatPartitionCount(count)}`;
     case 'move':
-      return `Handing over ${formatPartitionCount(many)}`;
+      return `Handing over ${formatPartitionCount(count)}`;
     case 'replace':
-      return `Replacing a voter of ${formatPartitionCount(many)}`;
+      return `Replacing a voter of ${formatPartitionCount(count)}`;
     case 'copy':
-      return `Copying ${formatPartitionCount(many)} to ${worker}`;
+      return `Copying ${formatPartitionCount(count)} to ${worker}`;
     case 'absence':
       return `${worker} is away`;
   }
@@ -100,7 +100,7 @@ export function operationTitle({ kind, worker, partitions: many }: OperationSnap
 
 export function operationDescription({
   kind,
-  partitions: many,
+  partitions: count,
   done,
   elapsedMs,
   remainingMs,
@@ -108,27 +108,27 @@ export function operationDescription({
 }: OperationSnapshot): string {
   if (kind === 'absence') {
     const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
-    if (remainingMs === null) return `${away}; no other worker could take its ${formatCount(many)} replicas`;
-    if (remainingMs === 0) return `${away}; its ${formatCount(many)} replicas are rebuilt elsewhere`;
-    return `${away}; ${formatCount(many)} replicas are rebuilt elsewhere in ${formatDuration(remainingMs)}`;
+    if (remainingMs === null) return `${away}; no other worker could take its ${formatCount(count)} replicas`;
+    if (remainingMs === 0) return `${away}; its ${formatCount(count)} replicas are rebuilt elsewhere`;
+    return `${away}; ${formatCount(count)} replicas are rebuilt elsewhere in ${formatDuration(remainingMs)}`;
   }
   if (kind === 'copy') {
     const lag = lagEntries === 0 ? '' : `, up to ${formatCount(lagEntries)} entries to go`;
-    return `${formatCount(done)} of ${formatCount(many)} level${lag}`;
+    return `${formatCount(done)} of ${formatCount(count)} level${lag}`;
   }
   const since = elapsedMs === null ? '' : `, ${formatDuration(elapsedMs)}`;
-  return `${formatCount(done)} of ${formatCount(many)} done${since}`;
+  return `${formatCount(done)} of ${formatCount(count)} done${since}`;
 }
 
 /** Returns the progress of an operation, from 0 to 1. */
 export function operationProgress({
   kind,
-  partitions: many,
+  partitions: count,
   done,
   elapsedMs,
   remainingMs,
 }: OperationSnapshot): number {
-  if (kind !== 'absence') return many === 0 ? 0 : done / many;
+  if (kind !== 'absence') return count === 0 ? 0 : done / count;
   if (elapsedMs === null || remainingMs === null) return 0;
   return elapsedMs / Math.max(1, elapsedMs + remainingMs);
 }

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { WorkerSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatRestartSafety } from '../../core/status-snapshot/restart-safety-message.js';
 import { DetailItem, Icon } from '../components/layout.js';
-import { formatBytes, formatCount, formatDuration, formatList, minus } from '../components/format.js';
+import { formatBytes, formatCount, formatDuration, formatList, dash } from '../components/format.js';
 import { Card } from './card.js';
 import {
   heartbeatAges,
@@ -25,7 +25,7 @@ const glyphs: Record<WorkerState, string> = {
   leaving: 'M2 7h7V3.4L14.4 8L9 12.6V9H2Z',
   draining: 'M7 2h2v7h3.6L8 14.4L3.4 9H7Z',
 };
-const seenMax = 12;
+const maxVisibleRows = 12;
 const titles = {
   worker: 'Worker',
   state: 'State',
@@ -41,7 +41,7 @@ const titles = {
 export function WorkerTable() {
   const all = workers.value;
   return (
-    <Card name="workers" title="Workers" note={summaryOf(all)}>
+    <Card name="workers" title="Workers" note={formatSummary(all)}>
       <div class="many">
         {/* Explicit ARIA roles preserve table semantics when narrow screens use a non-table layout. */}
         <table role="table">
@@ -56,26 +56,26 @@ export function WorkerTable() {
             </tr>
           </thead>
           <tbody role="rowgroup">
-            {inOrder(all).map((worker) => (
+            {sortForDisplay(all).map((worker) => (
               <Row key={worker.id} worker={worker} index={all.indexOf(worker)} />
             ))}
           </tbody>
         </table>
       </div>
-      <Answers />
+      <MaintenanceSummary />
     </Card>
   );
 }
 
 /** Lists workers that are not ready first if there are too many to see without scrolling. */
-function inOrder(all: readonly WorkerSnapshot[]): WorkerSnapshot[] {
-  const isWell = ({ state }: WorkerSnapshot) => state === 'ready';
-  if (all.length <= seenMax) return [...all];
-  return [...all.filter((worker) => !isWell(worker)), ...all.filter(isWell)];
+function sortForDisplay(all: readonly WorkerSnapshot[]): WorkerSnapshot[] {
+  const isReady = ({ state }: WorkerSnapshot) => state === 'ready';
+  if (all.length <= maxVisibleRows) return [...all];
+  return [...all.filter((worker) => !isReady(worker)), ...all.filter(isReady)];
 }
 
 /** Summarizes restart safety and backup status, which administrators check before maintenance. */
-function Answers() {
+function MaintenanceSummary() {
   const { backup } = clusterSummary.value;
   const restart = formatRestartSafety(workers.value.map(({ id, restart: found }) => ({ id, ...found })));
   return (
@@ -94,7 +94,7 @@ function Answers() {
 
 function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
   const { id, url, zone, state, diskFull, disk, writesPerSecond, restart } = worker;
-  const most = (name: 'primaries' | 'replicas') => Math.max(1, ...workers.value.map((one) => one[name]));
+  const max = (name: 'primaries' | 'replicas') => Math.max(1, ...workers.value.map((one) => one[name]));
   return (
     <tr role="row" data-state={state}>
       <Cell name="worker">
@@ -113,26 +113,26 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
         {diskFull ? 'disk full' : workerLabels[state]}
       </Cell>
       <Cell name="primaries">
-        <Bar value={worker.primaries} most={most('primaries')} />
+        <Bar value={worker.primaries} max={max('primaries')} />
       </Cell>
       <Cell name="replicas">
-        <Bar value={worker.replicas} most={most('replicas')} />
+        <Bar value={worker.replicas} max={max('replicas')} />
       </Cell>
-      <Cell name="lag" mark={worker.behind > 0 && state !== 'unreachable' ? 'kept' : ''}>
-        {lagOf(worker)}
+      <Cell name="lag" modifier={worker.behind > 0 && state !== 'unreachable' ? 'kept' : ''}>
+        {formatLag(worker)}
       </Cell>
-      <Cell name="writes">{writesPerSecond === null ? minus : formatCount(writesPerSecond)}</Cell>
-      <Cell name="disk" mark={diskFull ? 'late' : ''}>
+      <Cell name="writes">{writesPerSecond === null ? dash : formatCount(writesPerSecond)}</Cell>
+      <Cell name="disk" modifier={diskFull ? 'late' : ''}>
         {disk === null ? (
-          minus
+          dash
         ) : (
           <span title={`${formatBytes(disk.used)} used`}>{formatBytes(disk.free)} free</span>
         )}
       </Cell>
-      <Heard index={index} />
-      <Cell name="restart" mark={restart.safe ? '' : 'kept'}>
+      <HeartbeatCell index={index} />
+      <Cell name="restart" modifier={restart.safe ? '' : 'kept'}>
         {/* A worker that is not serving can be restarted at any time. */}
-        {['unreachable', 'starting', 'leaving'].includes(state) ? minus : restart.safe ? 'safe' : 'not now'}
+        {['unreachable', 'starting', 'leaving'].includes(state) ? dash : restart.safe ? 'safe' : 'not now'}
       </Cell>
     </tr>
   );
@@ -140,44 +140,44 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
 
 interface CellProps {
   name: keyof typeof titles;
-  mark?: string;
+  modifier?: string;
   children: ComponentChildren;
 }
 
-function Cell({ name, mark = '', children }: CellProps) {
+function Cell({ name, modifier = '', children }: CellProps) {
   return (
-    <td role="cell" class={`${name} ${mark}`} data-title={titles[name]}>
+    <td role="cell" class={`${name} ${modifier}`} data-title={titles[name]}>
       {children}
     </td>
   );
 }
 
 /** Heartbeat age cell. A separate component because it updates more often than the rest of the row. */
-function Heard({ index }: { index: number }) {
+function HeartbeatCell({ index }: { index: number }) {
   const age = heartbeatAges.value[index] ?? null;
   return (
-    <Cell name="heard" mark={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}>
-      {age === null ? minus : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
+    <Cell name="heard" modifier={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}>
+      {age === null ? dash : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
     </Cell>
   );
 }
 
 /** Displays a number above a bar scaled to the column's maximum. */
-function Bar({ value, most }: { value: number; most: number }) {
+function Bar({ value, max }: { value: number; max: number }) {
   return (
-    <span class="bar" style={{ '--share': `${Math.round((100 * value) / most)}%` }}>
+    <span class="bar" style={{ '--share': `${Math.round((100 * value) / max)}%` }}>
       {formatCount(value)}
     </span>
   );
 }
 
-function lagOf({ state, behind, lagEntries }: WorkerSnapshot): string {
-  if (state === 'unreachable' || state === 'starting') return minus;
+function formatLag({ state, behind, lagEntries }: WorkerSnapshot): string {
+  if (state === 'unreachable' || state === 'starting') return dash;
   if (behind === 0) return lagEntries === 0 ? 'level' : formatCount(lagEntries);
   return `${formatCount(behind)} behind`;
 }
 
-function summaryOf(all: readonly WorkerSnapshot[]): string {
+function formatSummary(all: readonly WorkerSnapshot[]): string {
   if (all.length === 0) return 'none known yet';
   const ready = all.filter(({ state }) => state === 'ready').length;
   const missing = all.filter(({ state }) => state === 'unreachable').map(({ id }) => id);

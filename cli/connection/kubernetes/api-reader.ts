@@ -4,7 +4,7 @@ import { AccessError, UnavailableError } from '../../../client/src/index.js';
 import { UsageError } from '../../exit-codes.js';
 
 /** Server URL that the Kubernetes client falls back to when it finds no configuration. */
-const libraryGuess = 'http://localhost:8080';
+const fallbackServer = 'http://localhost:8080';
 
 /** Loads the configuration from KUBECONFIG, ~/.kube/config, or the pod's service account, in that order. */
 export function readKubeConfig(context: string | undefined): KubeConfig {
@@ -12,9 +12,9 @@ export function readKubeConfig(context: string | undefined): KubeConfig {
   try {
     config.loadFromDefault();
   } catch (error) {
-    throw new UsageError(`the kubeconfig cannot be read: ${textOf(error)}`, { cause: error });
+    throw new UsageError(`the kubeconfig cannot be read: ${describeError(error)}`, { cause: error });
   }
-  if (config.getCurrentCluster()?.server === libraryGuess) {
+  if (config.getCurrentCluster()?.server === fallbackServer) {
     throw new UsageError('there is no kubeconfig: neither KUBECONFIG nor ~/.kube/config names a cluster');
   }
   if (context !== undefined) config.setCurrentContext(context);
@@ -39,17 +39,23 @@ export async function readList<Item>(config: KubeConfig, path: string, timeoutMs
     status = response.httpStatusCode;
     text = await response.body.text();
   } catch (cause) {
-    const facts = { code: 'no-kubernetes', applied: 'nothing', cause } as const;
-    throw new UnavailableError(`Kubernetes does not answer at ${server}: ${textOf(cause)}`, facts);
+    const errorOptions = { code: 'no-kubernetes', applied: 'nothing', cause } as const;
+    throw new UnavailableError(
+      `Kubernetes does not answer at ${server}: ${describeError(cause)}`,
+      errorOptions,
+    );
   }
-  const { items, message = text.slice(0, 200) } = parsed(text);
+  const { items, message = text.slice(0, 200) } = parseList(text);
   if (status === 200 && items !== undefined) return items as Item[];
-  const facts = { code: 'refused-by-kubernetes', applied: 'nothing' } as const;
+  const errorOptions = { code: 'refused-by-kubernetes', applied: 'nothing' } as const;
   const isDenied = status === 401 || status === 403;
-  throw new (isDenied ? AccessError : UnavailableError)(`Kubernetes says: ${message} (${status})`, facts);
+  throw new (isDenied ? AccessError : UnavailableError)(
+    `Kubernetes says: ${message} (${status})`,
+    errorOptions,
+  );
 }
 
-function parsed(text: string): { items?: unknown[]; message?: string } {
+function parseList(text: string): { items?: unknown[]; message?: string } {
   try {
     return (JSON.parse(text) ?? {}) as { items?: unknown[]; message?: string };
   } catch {
@@ -58,8 +64,8 @@ function parsed(text: string): { items?: unknown[]; message?: string } {
 }
 
 /** Formats an error with its causes, because a message such as "fetch failed" is not informative. */
-function textOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const own = error.message === '' ? error.name : error.message;
-  return error.cause === undefined ? own : `${own}: ${textOf(error.cause)}`;
+  return error.cause === undefined ? own : `${own}: ${describeError(error.cause)}`;
 }

@@ -29,7 +29,7 @@ export interface ClusterConnection {
   /** A `fetch` that can connect to these URLs. */
   fetch: AgentFetch;
   /** Adds the options that select this cluster to a suggested command line. */
-  typed: (command: string) => string;
+  addSelectionFlags: (command: string) => string;
 }
 
 interface NamedObject {
@@ -51,18 +51,22 @@ export async function findCluster(
   const config = readKubeConfig(options.context);
   const context = config.getCurrentContext();
   const namespace = options.namespace ?? config.getContextObject(context)?.namespace ?? 'default';
-  const space = encodeURIComponent(namespace);
-  const place = `namespace ${namespace} of context ${context}`;
+  const encodedNamespace = encodeURIComponent(namespace);
+  const location = `namespace ${namespace} of context ${context}`;
   const list = <Item>(path: string) => readList<Item>(config, path, timeoutMs);
-  const cluster = options.cluster ?? theOnly(await list<NamedObject>(clustersPath(space)), place);
-  const podsOf = (selector: string) =>
-    list<WorkerPod>(`/api/v1/namespaces/${space}/pods?labelSelector=${encodeURIComponent(selector)}`);
-  const endpoints = endpointsOf(await podsOf(podSelector(cluster)));
-  const controllers = async () => endpointsOf(await podsOf(podSelector(cluster, 'operator')));
-  if (endpoints.length === 0) throw absent(`The store ${cluster} has no pods in ${place}`);
+  const cluster =
+    options.cluster ??
+    requireSingleCluster(await list<NamedObject>(clustersPath(encodedNamespace)), location);
+  const listPods = (selector: string) =>
+    list<WorkerPod>(
+      `/api/v1/namespaces/${encodedNamespace}/pods?labelSelector=${encodeURIComponent(selector)}`,
+    );
+  const endpoints = podEndpoints(await listPods(podSelector(cluster)));
+  const controllers = async () => podEndpoints(await listPods(podSelector(cluster, 'operator')));
+  if (endpoints.length === 0) throw clusterNotFoundError(`The store ${cluster} has no pods in ${location}`);
   const fetch = podFetch((pod, port) => connectToPod(config, { namespace, pod, port }));
-  const typed = (command: string) => withSelectionFlags(options, command);
-  return { name: `store ${cluster} in ${place}`, endpoints, controllers, fetch, typed };
+  const addSelectionFlags = (command: string) => withSelectionFlags(options, command);
+  return { name: `store ${cluster} in ${location}`, endpoints, controllers, fetch, addSelectionFlags };
 }
 
 /**
@@ -71,19 +75,23 @@ export async function findCluster(
  */
 export function withSelectionFlags(options: ClusterSelectionOptions, command: string): string {
   const [program = '', ...words] = command.split(' ');
-  const isOurs = program === 'kvorum';
-  if (!isOurs && program !== 'kubectl') return command;
-  const names = ['context', 'namespace', ...(isOurs ? ['cluster'] : [])] as (keyof ClusterSelectionOptions)[];
+  const isKvorum = program === 'kvorum';
+  if (!isKvorum && program !== 'kubectl') return command;
+  const names = [
+    'context',
+    'namespace',
+    ...(isKvorum ? ['cluster'] : []),
+  ] as (keyof ClusterSelectionOptions)[];
   const given = names.flatMap((name) => (options[name] === undefined ? [] : [`--${name}`, options[name]]));
-  return [program, ...(isOurs ? ['--kube'] : []), ...given, ...words].join(' ');
+  return [program, ...(isKvorum ? ['--kube'] : []), ...given, ...words].join(' ');
 }
 
-function theOnly(clusters: readonly NamedObject[], place: string): string {
+function requireSingleCluster(clusters: readonly NamedObject[], location: string): string {
   const names = clusters.map(({ metadata }) => metadata.name);
   const [only] = names;
-  if (only === undefined) throw absent(`There is no KvorumCluster in ${place}`);
+  if (only === undefined) throw clusterNotFoundError(`There is no KvorumCluster in ${location}`);
   if (names.length === 1) return only;
-  throw new UsageError(`there are several stores in ${place}: --cluster takes ${names.join(', ')}`);
+  throw new UsageError(`there are several stores in ${location}: --cluster takes ${names.join(', ')}`);
 }
 
 /** Returns the label selector for a cluster's worker pods or operator pods. */
@@ -95,18 +103,18 @@ export function podSelector(cluster: string, component: 'worker' | 'operator' = 
 }
 
 /** Returns the URLs of the ready pods, or of all non-terminating pods if none is ready. */
-export function endpointsOf(pods: readonly WorkerPod[]): string[] {
-  const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  const ready = staying.filter(({ status }) =>
+export function podEndpoints(pods: readonly WorkerPod[]): string[] {
+  const active = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const ready = active.filter(({ status }) =>
     status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True'),
   );
-  return (ready.length > 0 ? ready : staying).flatMap(({ metadata, spec }) => {
+  return (ready.length > 0 ? ready : active).flatMap(({ metadata, spec }) => {
     const ports = spec.containers.flatMap((container) => container.ports ?? []);
     const port = ports.find(({ name }) => name === 'http')?.containerPort;
     return port === undefined ? [] : `http://${metadata.name}:${port}`;
   });
 }
 
-function absent(message: string): UnavailableError {
+function clusterNotFoundError(message: string): UnavailableError {
   return new UnavailableError(message, { code: 'no-store', applied: 'nothing' });
 }

@@ -15,7 +15,7 @@ export function podFetch(connect: ConnectToPod): AgentFetch {
     const target = { agent, hostname, port, path: pathname + search };
     // The connection terminates at the pod's loopback address, where other Host values are rejected.
     return request({ ...target, ...options, headers: { ...headers, Host: 'localhost' } });
-  }, denialIn);
+  }, toDeniedResponse);
 }
 
 class PodAgent extends Agent {
@@ -33,7 +33,7 @@ class PodAgent extends Agent {
 }
 
 /** Converts a denied port-forward to a Kvorum error response, so that the client does not retry it. */
-function denialIn(error: Error): Response | null {
+function toDeniedResponse(error: Error): Response | null {
   if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) return null;
   const { message, status } = error;
   const detail = `${message}. It takes the rights to get and create pods/portforward.`;

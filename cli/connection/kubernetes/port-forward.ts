@@ -45,15 +45,15 @@ const portBytes = 2;
 
 export async function connectToPod(config: KubeConfig, target: PodPort): Promise<Duplex> {
   const { namespace, pod, port } = target;
-  const [space, name] = [namespace, pod].map(encodeURIComponent);
-  const path = `/api/v1/namespaces/${space}/pods/${name}/portforward?ports=${port}`;
+  const [encodedNamespace, name] = [namespace, pod].map(encodeURIComponent);
+  const path = `/api/v1/namespaces/${encodedNamespace}/pods/${name}/portforward?ports=${port}`;
   const stream = new PodStream();
   // Without these streams, the handler would open this process's stdin.
   const streams = { stdin: stream, stdout: stream, stderr: stream };
   const handler = new WebSocketHandler(config, undefined, streams);
-  const accept = (channel: number, data: Buffer) => stream.accept(channel, data);
+  const handleFrame = (channel: number, data: Buffer) => stream.handleFrame(channel, data);
   try {
-    stream.begin((await handler.connect(path, null, accept)) as FrameSocket);
+    stream.attach((await handler.connect(path, null, handleFrame)) as FrameSocket);
     return stream;
   } catch (error) {
     const { message } = error as { message?: string };
@@ -65,7 +65,7 @@ export async function connectToPod(config: KubeConfig, target: PodPort): Promise
 
 class PodStream extends Duplex {
   private socket: FrameSocket | undefined;
-  private readonly begun = new Set<number>();
+  private readonly openedChannels = new Set<number>();
 
   constructor() {
     super({ allowHalfOpen: false });
@@ -73,7 +73,7 @@ class PodStream extends Duplex {
     this.on('error', () => undefined);
   }
 
-  begin(socket: FrameSocket): void {
+  attach(socket: FrameSocket): void {
     this.socket = socket;
     socket.on('close', () => this.close());
     if (this.destroyed) socket.terminate();
@@ -82,9 +82,9 @@ class PodStream extends Duplex {
   /**
    * Handles a frame from the pod. Frames on any channel other than the data channel carry an error message.
    */
-  accept(channel: number, data: Buffer): boolean {
-    const bytes = this.begun.has(channel) ? data : data.subarray(portBytes);
-    this.begun.add(channel);
+  handleFrame(channel: number, data: Buffer): boolean {
+    const bytes = this.openedChannels.has(channel) ? data : data.subarray(portBytes);
+    this.openedChannels.add(channel);
     if (bytes.length === 0 || this.destroyed) return true;
     if (channel !== dataChannel) this.destroy(new Error(bytes.toString().trim()));
     else if (!this.push(bytes)) this.socket?.pause();

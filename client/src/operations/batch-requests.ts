@@ -14,7 +14,7 @@ export interface ResultRow extends Omit<Row, 'key'> {
   status: number;
 }
 
-interface Answer {
+interface ResponseBody {
   results: ResultRow[];
 }
 
@@ -22,30 +22,30 @@ interface Answer {
  * Limits per request. The server allows 1,000 operations and 8 MiB of JSON, where a character can take six
  * bytes.
  */
-const operationsMax = 1_000;
-const lengthMax = 2 ** 20;
+const maxOperations = 1_000;
+const maxLength = 2 ** 20;
 
 /** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
 export async function* executeBatchRows(
   store: HttpCollection<unknown>,
   rows: readonly OperationRow[],
-  limits: CallOptions,
+  callOptions: CallOptions,
 ): AsyncGenerator<ResultRow, void, undefined> {
   for (let from = 0; from < rows.length;) {
-    const content = firstOf(rows.slice(from, from + operationsMax));
+    const content = takeRequestRows(rows.slice(from, from + maxOperations));
     const keys = content.map(({ key }) => key.slice(store.prefix.length));
     const isRead = content.every(({ op }) => op === 'get');
     const request = { method: 'POST', isRead, target: '/v1/batch', field: 'results', content } as const;
-    const call = { ...limits, ...request };
-    const versionsIn = ({ results }: Answer) => results.map(({ version }) => version);
+    const call = { ...callOptions, ...request };
+    const extractVersions = ({ results }: ResponseBody) => results.map(({ version }) => version);
     try {
-      yield* (await requestJsonWrite<Answer>(store, keys, call, versionsIn)).results;
+      yield* (await requestJsonWrite<ResponseBody>(store, keys, call, extractVersions)).results;
     } catch (error) {
       if (from === 0 || !(error instanceof KvorumError)) throw error;
       // Earlier requests succeeded, so the batch has been partly applied.
       const { message, code, requestId, attempts } = error;
-      const facts = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
-      throw new UnknownOutcomeError(`After ${from} of ${rows.length} operations: ${message}`, facts);
+      const errorOptions = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
+      throw new UnknownOutcomeError(`After ${from} of ${rows.length} operations: ${message}`, errorOptions);
     }
     from += content.length;
   }
@@ -55,13 +55,13 @@ export async function* executeBatchRows(
  * Returns the leading rows that fit in one request. Stops before a write to a key that the request reads,
  * because that read may have to be repeated.
  */
-function firstOf(rows: readonly OperationRow[]): readonly OperationRow[] {
+function takeRequestRows(rows: readonly OperationRow[]): readonly OperationRow[] {
   const read = new Set<string>();
   let length = 0;
   const end = rows.findIndex(({ op, key, value = '', valueBase64 = '' }, at) => {
     if (op === 'get') read.add(key);
     length += value.length + valueBase64.length + key.length;
-    return at > 0 && (length > lengthMax || (op !== 'get' && read.has(key)));
+    return at > 0 && (length > maxLength || (op !== 'get' && read.has(key)));
   });
   return rows.slice(0, end < 0 ? rows.length : end);
 }

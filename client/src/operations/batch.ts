@@ -28,9 +28,9 @@ export type BatchResult<Value> =
   /** The condition was not met. `version` is the current version, or undefined if the key does not exist. */
   | { type: 'conflict'; key: string; version: string | undefined };
 
-const done = 300;
-const absent = 404;
-const tooLarge = 413;
+const firstErrorStatus = 300;
+const notFoundStatus = 404;
+const tooLargeStatus = 413;
 
 /**
  * Executes multiple operations independently, not atomically. Operations on the same key run in order. Large
@@ -38,7 +38,7 @@ const tooLarge = 413;
  *
  * @param collection - The collection that contains the keys.
  * @param operations - The operations to execute.
- * @param limits - Abort signal and timeout. `timeoutMs` applies to each request.
+ * @param callOptions - Abort signal and timeout. `timeoutMs` applies to each request.
  * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
  * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
  * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
@@ -52,51 +52,51 @@ const tooLarge = 413;
 export async function batch<Value>(
   collection: Collection<Value>,
   operations: readonly BatchOperation<Value>[],
-  limits: CallOptions = {},
+  callOptions: CallOptions = {},
 ): Promise<BatchResult<Value>[]> {
   const store = unwrapCollection(collection);
   const rows: OperationRow[] = [];
-  for (const operation of operations) rows.push(await rowFor(store, operation));
+  for (const operation of operations) rows.push(await toOperationRow(store, operation));
   try {
-    return await resultsOf(store, operations, rows, limits);
+    return await collectResults(store, operations, rows, callOptions);
   } catch (error) {
     if (!(error instanceof InvalidValueError) || operations.every(({ op }) => op === 'get')) throw error;
     const { message, code, key, cause } = error;
-    const facts = { code, key, cause, applied: 'unknown' } as const;
-    throw new InvalidValueError(`${message}. Writes of this batch may have been applied.`, facts);
+    const errorOptions = { code, key, cause, applied: 'unknown' } as const;
+    throw new InvalidValueError(`${message}. Writes of this batch may have been applied.`, errorOptions);
   }
 }
 
-async function resultsOf<Value>(
+async function collectResults<Value>(
   store: HttpCollection<Value>,
   operations: readonly BatchOperation<Value>[],
   rows: readonly OperationRow[],
-  limits: CallOptions,
+  callOptions: CallOptions,
 ): Promise<BatchResult<Value>[]> {
   const results: BatchResult<Value>[] = [];
-  for await (const { status, version, ...row } of executeBatchRows(store, rows, limits)) {
+  for await (const { status, version, ...row } of executeBatchRows(store, rows, callOptions)) {
     const { op, key } = operations[results.length] ?? { op: 'get', key: '' };
-    if (status < done) {
+    if (status < firstErrorStatus) {
       const value =
         op === 'get' ? { value: await decodeRowValue(store, { ...row, key: store.prefix + key }) } : {};
       results.push({ type: 'done', key, ...value, version: version ?? '' });
-    } else if (status === tooLarge) {
+    } else if (status === tooLargeStatus) {
       // Earlier values filled the response, so read this key separately.
-      const entry = await store.get(key, limits);
+      const entry = await store.get(key, callOptions);
       results.push(entry === undefined ? { type: 'absent', key } : { type: 'done', ...entry });
     } else {
-      results.push(status === absent ? { type: 'absent', key } : { type: 'conflict', key, version });
+      results.push(status === notFoundStatus ? { type: 'absent', key } : { type: 'conflict', key, version });
     }
   }
   return results;
 }
 
-async function rowFor<Value>(
+async function toOperationRow<Value>(
   store: HttpCollection<Value>,
   operation: BatchOperation<Value>,
 ): Promise<OperationRow> {
   // Throws if the key is invalid.
-  store.targetOf(operation.key);
+  store.keyTarget(operation.key);
   const key = store.prefix + operation.key;
   if (operation.op === 'get') return { ...operation, key };
   const options = writeOptionFields(store, operation);

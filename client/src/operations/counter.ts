@@ -38,15 +38,15 @@ export async function increment(
   collection: Collection<unknown>,
   key: string,
   by = 1,
-  { min, max, ttl, ...limits }: IncrementOptions = {},
+  { min, max, ttl, ...callOptions }: IncrementOptions = {},
 ): Promise<number> {
   const store = unwrapCollection(collection);
   const parameters = Object.entries({ increment: by, min, max, ttl })
     .filter(([, number]) => number !== undefined)
     .map((pair) => `&${pair.join('=')}`);
-  const target = store.targetOf(key) + parameters.join('');
+  const target = store.keyTarget(key) + parameters.join('');
   try {
-    const { body } = await store.send({ ...limits, method: 'POST', target });
+    const { body } = await store.send({ ...callOptions, method: 'POST', target });
     return (JSON.parse(new TextDecoder().decode(body)) as { value: number }).value;
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== 'out-of-bounds') throw error;

@@ -71,7 +71,7 @@ export async function* deadLetters(
 export async function redrive(
   collection: Collection<unknown>,
   queue: string,
-  { key: onlyKey, ...limits }: RedriveOptions = {},
+  { key: onlyKey, ...callOptions }: RedriveOptions = {},
 ): Promise<Redriven> {
   const store = unwrapCollection(collection);
   if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
@@ -83,7 +83,7 @@ export async function redrive(
   const move = async (key: string) => {
     try {
       const target = buildRequestTarget('/v1/redrive', { key: store.prefix + key });
-      const { status } = await store.transport.send({ ...limits, method: 'POST', target });
+      const { status } = await store.transport.send({ ...callOptions, method: 'POST', target });
       if (status !== 404) redriven += 1;
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error;
@@ -94,7 +94,7 @@ export async function redrive(
     await move(onlyKey);
     return { redriven, skipped };
   }
-  const jobs = deadLetters(collection, queue, limits);
+  const jobs = deadLetters(collection, queue, callOptions);
   const moveAll = async () => {
     for await (const { key } of jobs) await move(key);
   };

@@ -35,15 +35,15 @@ export async function deleteKeys(
   { prefix = '', all = false, signal, timeoutMs }: DeleteKeysOptions = {},
 ): Promise<number> {
   const store = unwrapCollection(collection);
-  const whole = store.prefix + prefix;
+  const fullPrefix = store.prefix + prefix;
   const target = buildRequestTarget('/v1/keys', {
-    prefix: whole,
-    all: all && whole === '' ? 'true' : undefined,
+    prefix: fullPrefix,
+    all: all && fullPrefix === '' ? 'true' : undefined,
   });
   for (let deleted = 0; ;) {
     const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
-    const answer = await requestJson<{ deleted: number; complete: boolean }>(store, call);
-    deleted += answer.deleted;
-    if (answer.complete) return deleted;
+    const result = await requestJson<{ deleted: number; complete: boolean }>(store, call);
+    deleted += result.deleted;
+    if (result.complete) return deleted;
   }
 }

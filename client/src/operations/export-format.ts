@@ -58,8 +58,8 @@ const deletionFields = ['key', 'deleted', 'version', 'ifMatch', 'ifNoneMatch'];
 const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
 const trailerFields = ['end', 'rows', 'omitted'];
 /** The largest value that a cluster can be configured to accept, with every byte escaped. */
-const lineBytesMax = 6 * 16 * 2 ** 20 + 64 * 1024;
-const ttlSecondsMax = 315_360_000;
+const maxLineBytes = 6 * 16 * 2 ** 20 + 64 * 1024;
+const maxTtlSeconds = 315_360_000;
 const newline = 0x0a;
 const base64Text = /^[A-Za-z0-9+/]*={0,2}$/;
 const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
@@ -115,7 +115,7 @@ async function* readLines(source: ExportSource): AsyncGenerator<Omit<ExportLine,
   let [number, text, bytes] = [1, '', 0];
   const append = (part: Uint8Array, stream: boolean) => {
     bytes += part.length;
-    if (bytes > lineBytesMax) throw invalidLineError(number, `the line exceeds ${lineBytesMax} bytes`);
+    if (bytes > maxLineBytes) throw invalidLineError(number, `the line exceeds ${maxLineBytes} bytes`);
     try {
       text += decoder.decode(part, { stream });
     } catch {
@@ -187,8 +187,8 @@ function rowProblem(fields: Record<string, unknown>): string | undefined {
 }
 
 function expiryProblem(key: string, { ttl, expiresAt, owner }: Partial<ExportRow>): string | undefined {
-  if (typeof ttl === 'number' && !(ttl > 0 && ttl <= ttlSecondsMax))
-    return `ttl must be above 0 and at most ${ttlSecondsMax}`;
+  if (typeof ttl === 'number' && !(ttl > 0 && ttl <= maxTtlSeconds))
+    return `ttl must be above 0 and at most ${maxTtlSeconds}`;
   if (ttl === 'keep' && expiresAt !== undefined) return 'expiresAt and "ttl":"keep" exclude each other';
   if (expiresAt !== undefined && !isTimestamp(expiresAt)) return 'expiresAt must be an RFC 3339 timestamp';
   if (owner === undefined) return undefined;

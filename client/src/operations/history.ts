@@ -33,7 +33,7 @@ export interface UndoResult extends WriteResult {
 
 const details = { values: 'true', includeTtl: 'true' };
 
-interface PastRow extends Row {
+interface HistoryRow extends Row {
   version: string;
   deleted?: true;
   created?: true;
@@ -48,7 +48,7 @@ interface PastRow extends Row {
  *
  * @param collection - The collection that contains the key.
  * @param key - The key, which does not have to exist now.
- * @param limits - Abort signal and timeout. `timeoutMs` applies to each page.
+ * @param callOptions - Abort signal and timeout. `timeoutMs` applies to each page.
  * @returns An async iterator over the versions. It is empty if all changes have been compacted.
  * @throws {@link KvorumError} during iteration if a page cannot be read.
  * @example
@@ -57,9 +57,9 @@ interface PastRow extends Row {
 export async function* history(
   collection: Collection<unknown>,
   key: string,
-  limits: CallOptions = {},
+  callOptions: CallOptions = {},
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  for await (const row of rowsOf(unwrapCollection(collection), key, {}, limits)) {
+  for await (const row of historyRows(unwrapCollection(collection), key, {}, callOptions)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -86,66 +86,73 @@ export async function* history(
 export async function undo(
   collection: Collection<unknown>,
   key: string,
-  { to, ifMatch, ttl, owner, ...limits }: UndoOptions = {},
+  { to, ifMatch, ttl, owner, ...callOptions }: UndoOptions = {},
 ): Promise<UndoResult> {
   const store = unwrapCollection(collection);
-  const [newest, before] = await firstOf(store, key, { limit: '2', ...details }, limits);
-  if (newest === undefined) throw gone(key);
-  if (ifMatch !== undefined && ifMatch !== newest.version) {
-    const facts = { code: 'precondition-failed', applied: 'nothing', version: newest.version } as const;
-    throw new ConflictError(`The latest version of ${JSON.stringify(key)} is ${newest.version}`, facts);
+  const [latest, before] = await readLatestRows(store, key, { limit: '2', ...details }, callOptions);
+  if (latest === undefined) throw historyCompactedError(key);
+  if (ifMatch !== undefined && ifMatch !== latest.version) {
+    const errorOptions = {
+      code: 'precondition-failed',
+      applied: 'nothing',
+      version: latest.version,
+    } as const;
+    throw new ConflictError(
+      `The latest version of ${JSON.stringify(key)} is ${latest.version}`,
+      errorOptions,
+    );
   }
-  const wanted = to === undefined ? before : await versionOf(store, key, to, limits);
-  const isAbsent = to === undefined && newest.created === true;
-  if (wanted === undefined && !isAbsent) throw gone(key);
+  const wanted = to === undefined ? before : await readVersionRow(store, key, to, callOptions);
+  const isAbsent = to === undefined && latest.created === true;
+  if (wanted === undefined && !isAbsent) throw historyCompactedError(key);
   if (wanted === undefined || isAbsent || wanted.deleted === true) {
-    const receipt = await store.delete(key, { ...limits, ifMatch: newest.version });
-    return { key, version: receipt?.version ?? newest.version, restored: undefined };
+    const result = await store.delete(key, { ...callOptions, ifMatch: latest.version });
+    return { key, version: result?.version ?? latest.version, restored: undefined };
   }
-  const version = await putBack(store, key, newest, wanted, { ...limits, ttl, owner });
+  const version = await restoreValue(store, key, latest, wanted, { ...callOptions, ttl, owner });
   return { key, version, restored: wanted.version };
 }
 
-/** Writes an earlier value, provided that `newest` is still the state of the key. */
-async function putBack(
+/** Writes an earlier value, provided that `latest` is still the state of the key. */
+async function restoreValue(
   store: HttpCollection<unknown>,
   key: string,
-  newest: PastRow,
-  { value, valueBase64 = '', contentType, expiring }: PastRow,
+  latest: HistoryRow,
+  { value, valueBase64 = '', contentType, expiring }: HistoryRow,
   options: CallOptions & ExpiryOptions,
 ): Promise<string> {
   const hasExpiry = options.ttl !== undefined || options.owner !== undefined;
-  if (!hasExpiry && expiring === true && newest.expiring !== true) {
+  if (!hasExpiry && expiring === true && latest.expiring !== true) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or with to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
-  const condition = newest.deleted === true ? { ifAbsent: true } : { ifMatch: newest.version };
-  const kept = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
-  const call = store.writeCall('PUT', key, { ...options, ...condition, ...kept });
+  const condition = latest.deleted === true ? { ifAbsent: true } : { ifMatch: latest.version };
+  const expiry = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
+  const call = store.buildWriteCall('PUT', key, { ...options, ...condition, ...expiry });
   if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
   call.body = value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
   return (await store.send(call)).version ?? '';
 }
 
-async function versionOf(
+async function readVersionRow(
   store: HttpCollection<unknown>,
   key: string,
   version: string,
-  limits: CallOptions,
-): Promise<PastRow | undefined> {
+  callOptions: CallOptions,
+): Promise<HistoryRow | undefined> {
   const after = version.slice(version.indexOf('-') + 1);
-  const [row] = await firstOf(store, key, { limit: '1', ...details, after }, limits);
+  const [row] = await readLatestRows(store, key, { limit: '1', ...details, after }, callOptions);
   return row?.version === version ? row : undefined;
 }
 
-async function firstOf(
+async function readLatestRows(
   store: HttpCollection<unknown>,
   key: string,
   parameters: Record<string, string>,
-  limits: CallOptions,
-): Promise<PastRow[]> {
-  const rows: PastRow[] = [];
-  for await (const row of rowsOf(store, key, parameters, limits)) {
+  callOptions: CallOptions,
+): Promise<HistoryRow[]> {
+  const rows: HistoryRow[] = [];
+  for await (const row of historyRows(store, key, parameters, callOptions)) {
     rows.push(row);
     // Versions from before the key was created are not needed.
     if (row.created === true || rows.length === Number(parameters.limit)) break;
@@ -153,22 +160,22 @@ async function firstOf(
   return rows;
 }
 
-async function* rowsOf(
+async function* historyRows(
   store: HttpCollection<unknown>,
   key: string,
   parameters: Record<string, string>,
-  limits: CallOptions,
-): AsyncGenerator<PastRow, void, undefined> {
-  let page: { versions: PastRow[]; nextAfter?: string } = { versions: [] };
+  callOptions: CallOptions,
+): AsyncGenerator<HistoryRow, void, undefined> {
+  let page: { versions: HistoryRow[]; nextAfter?: string } = { versions: [] };
   do {
     const after = page.nextAfter ?? parameters.after;
     const target = buildRequestTarget('/v1/history', { ...parameters, key: store.prefix + key, after });
-    page = await requestJson(store, { ...limits, method: 'GET', target, field: 'versions' });
+    page = await requestJson(store, { ...callOptions, method: 'GET', target, field: 'versions' });
     yield* page.versions;
   } while (page.nextAfter !== undefined);
 }
 
-function gone(key: string): InvalidRequestError {
+function historyCompactedError(key: string): InvalidRequestError {
   const message = `The store does not remember what ${JSON.stringify(key)} had before`;
   return new InvalidRequestError(message, { code: 'history-compacted', applied: 'nothing' });
 }

@@ -42,13 +42,13 @@ export interface ImportResult {
 
 type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
-const requestRowsMax = 1_000;
+const maxRequestRows = 1_000;
 /** In characters. With one more row, a request stays below the size that a worker validates before writing. */
-const requestLengthMax = 2 ** 20;
+const maxRequestLength = 2 ** 20;
 /** Limits the characters of rows that wait for their owner, including an allowance per row. */
-const deferredLengthMax = 32 * 2 ** 20;
+const maxDeferredLength = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
-const samplesMax = 10;
+const maxSamples = 10;
 const strictFields = ['contentType', 'owner', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
 
 /**
@@ -92,8 +92,8 @@ export async function* groupLines(
   let length = 0;
   for await (const line of lines) {
     if (
-      group.length >= requestRowsMax ||
-      (group.length > 0 && length + line.text.length > requestLengthMax)
+      group.length >= maxRequestRows ||
+      (group.length > 0 && length + line.text.length > maxRequestLength)
     ) {
       yield group;
       [group, length] = [[], 0];
@@ -196,14 +196,14 @@ class ImportRun {
       this.result[name] += response[name] ?? 0;
     const { sampleKeys } = this.result;
     for (const name of ['created', 'replaced', 'skipped'] as const)
-      sampleKeys[name] = [...sampleKeys[name], ...(response.sampleKeys?.[name] ?? [])].slice(0, samplesMax);
+      sampleKeys[name] = [...sampleKeys[name], ...(response.sampleKeys?.[name] ?? [])].slice(0, maxSamples);
     for (const line of (response.ownerMissingLines ?? []).flatMap((number) => lines[number - 1] ?? []))
       this.defer(line);
   }
 
   private defer(line: ExportLine): void {
     const length = line.text.length + deferredRowOverhead;
-    if (this.deferredLength + length > deferredLengthMax) {
+    if (this.deferredLength + length > maxDeferredLength) {
       this.hasOverflowed = true;
       return this.markUnresolved(line);
     }

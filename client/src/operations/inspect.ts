@@ -48,16 +48,17 @@ export interface Identity {
 export async function inspect<Value>(
   collection: Collection<Value>,
   key: string,
-  { version: past, ...limits }: InspectOptions = {},
+  { version: pastVersion, ...callOptions }: InspectOptions = {},
 ): Promise<InspectedEntry<Value> | undefined> {
   const store = unwrapCollection(collection);
-  const which = past === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(past)}`;
-  const call = { ...limits, method: 'GET', target: store.targetOf(key) + which } as const;
+  const query =
+    pastVersion === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(pastVersion)}`;
+  const call = { ...callOptions, method: 'GET', target: store.keyTarget(key) + query } as const;
   // An earlier version must not lower the version that a session has seen.
-  const reply = await (past === undefined ? store : store.transport).send(call);
-  if (reply.status === 404) return undefined;
-  const { version = '', contentType = 'application/octet-stream', expiresIn } = reply;
-  return { key, value: await store.decoded(reply.body, key), version, contentType, expiresIn };
+  const response = await (pastVersion === undefined ? store : store.transport).send(call);
+  if (response.status === 404) return undefined;
+  const { version = '', contentType = 'application/octet-stream', expiresIn } = response;
+  return { key, value: await store.decodeValue(response.body, key), version, contentType, expiresIn };
 }
 
 /**
@@ -65,7 +66,7 @@ export async function inspect<Value>(
  *
  * @param collection - The collection that contains the key.
  * @param key - The key, which does not have to exist.
- * @param limits - Abort signal and timeout.
+ * @param callOptions - Abort signal and timeout.
  * @returns The key's partition, its primary, and the reachability of its voters.
  * @throws {@link KvorumError} if the request fails.
  * @example
@@ -74,26 +75,26 @@ export async function inspect<Value>(
 export function explain(
   collection: Collection<unknown>,
   key: string,
-  limits: CallOptions = {},
+  callOptions: CallOptions = {},
 ): Promise<Placement> {
   const store = unwrapCollection(collection);
   const target = buildRequestTarget('/v1/explain', { key: store.prefix + key });
-  return requestJson(store, { ...limits, method: 'GET', target, field: 'partition' });
+  return requestJson(store, { ...callOptions, method: 'GET', target, field: 'partition' });
 }
 
 /**
  * Returns the identity and permissions of the client's token.
  *
  * @param collection - Any collection of the client.
- * @param limits - Abort signal and timeout.
+ * @param callOptions - Abort signal and timeout.
  * @returns The authenticated subject and the access rules that apply to it.
  * @throws {@link AccessError} if the cluster requires a token and does not accept this one.
  * @example
  * const { subject, rules } = await whoami(kv);
  */
-export function whoami(collection: Collection<unknown>, limits: CallOptions = {}): Promise<Identity> {
+export function whoami(collection: Collection<unknown>, callOptions: CallOptions = {}): Promise<Identity> {
   return requestJson(unwrapCollection(collection), {
-    ...limits,
+    ...callOptions,
     method: 'GET',
     target: '/v1/whoami',
     field: 'subject',

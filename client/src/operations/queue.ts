@@ -88,14 +88,14 @@ export async function enqueue<Value>(
   collection: Collection<Value>,
   queue: string,
   value: Value,
-  { delay = 0, ...limits }: EnqueueOptions = {},
+  { delay = 0, ...callOptions }: EnqueueOptions = {},
 ): Promise<WriteResult> {
   const store = unwrapCollection(collection);
-  const target = `${store.targetOf(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
+  const target = `${store.keyTarget(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
-  const body = await store.encoded(value);
-  const reply = await store.transport.send({ ...limits, method: 'POST', target, headers, body });
-  const { key, version } = jobIn(reply);
+  const body = await store.encodeValue(value);
+  const response = await store.transport.send({ ...callOptions, method: 'POST', target, headers, body });
+  const { key, version } = parseJob(response);
   return { key: key.slice(store.prefix.length), version };
 }
 
@@ -148,19 +148,19 @@ export async function claim<Value>(
 export async function release(
   collection: Collection<unknown>,
   job: WriteResult,
-  { delay, cancel = false, minAttempt, ...limits }: ReleaseOptions = {},
+  { delay, cancel = false, minAttempt, ...callOptions }: ReleaseOptions = {},
 ): Promise<Released> {
   if (cancel && delay !== undefined) {
-    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
-    throw new InvalidRequestError('Specify either cancel or delay, not both', facts);
+    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError('Specify either cancel or delay, not both', errorOptions);
   }
   const store = unwrapCollection(collection);
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
   const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
-  const target = `${store.targetOf(job.key)}&release=${mode}${count}`;
+  const target = `${store.keyTarget(job.key)}&release=${mode}${count}`;
   const headers = { 'If-Match': `"${job.version}"` };
-  const call = { ...limits, method: 'POST', target, headers, namesVersion: true } as const;
-  const { key, version, deadLettered = false } = jobIn(await store.transport.send(call));
+  const call = { ...callOptions, method: 'POST', target, headers, hasVersionCondition: true } as const;
+  const { key, version, deadLettered = false } = parseJob(await store.transport.send(call));
   return { key: key.slice(store.prefix.length), version, deadLettered };
 }
 
@@ -180,17 +180,21 @@ export function requestDelivery(
     retryAfter: options.retryAfter?.toString(),
     maxRetryAfter: options.maxRetryAfter?.toString(),
   });
-  const limits = {
+  const callOptions = {
     timeoutMs: (timeoutMs ?? transport.options.timeoutMs) + 1_000 * seconds,
     waitMs: 1_000 * seconds,
   };
   const send = async (signal: AbortSignal | undefined): Promise<Delivery | undefined> => {
-    const { steadyMs, wallMs } = readClocks();
-    const reply = await transport.send({ ...limits, method: 'POST', target, signal, read });
-    if (reply.status === 204) return undefined;
-    const { attempt = 1, ...row } = jobIn(reply);
+    const { monotonicMs, wallMs } = readClocks();
+    const response = await transport.send({ ...callOptions, method: 'POST', target, signal, read });
+    if (response.status === 204) return undefined;
+    const { attempt = 1, ...row } = parseJob(response);
     const job = { key: row.key.slice(prefix.length), version: row.version, attempt };
-    return { job, row, since: { steadyMs: steadyMs + reply.waitedMs, wallMs: wallMs + reply.waitedMs } };
+    return {
+      job,
+      row,
+      since: { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs },
+    };
   };
   return acquire(signal, send, async (unwanted, releaseLimits) => {
     if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });
@@ -198,12 +202,12 @@ export function requestDelivery(
 }
 
 /** A 204 response has no version, and is a success nevertheless. */
-function read(reply: ParsedResponse): ParsedResponse {
-  return reply.status === 204 ? { ...reply, code: 'done' } : reply;
+function read(response: ParsedResponse): ParsedResponse {
+  return response.status === 204 ? { ...response, code: 'done' } : response;
 }
 
 type JobBody = Row & { version: string; attempt?: number; deadLettered?: true };
 
-function jobIn({ body }: ParsedResponse): JobBody {
+function parseJob({ body }: ParsedResponse): JobBody {
   return JSON.parse(new TextDecoder().decode(body)) as JobBody;
 }

@@ -27,15 +27,15 @@ export async function renew(
   collection: Collection<unknown>,
   key: string,
   seconds: number,
-  { ifMatch, ...limits }: RenewOptions = {},
+  { ifMatch, ...callOptions }: RenewOptions = {},
 ): Promise<WriteResult> {
   const store = unwrapCollection(collection);
   const { version = '' } = await store.send({
-    ...limits,
+    ...callOptions,
     method: 'POST',
-    target: `${store.targetOf(key)}&renew=${seconds}`,
+    target: `${store.keyTarget(key)}&renew=${seconds}`,
     headers: { 'If-Match': ifMatch === undefined ? '*' : `"${ifMatch}"` },
-    namesVersion: ifMatch !== undefined,
+    hasVersionCondition: ifMatch !== undefined,
   });
   return { key, version };
 }

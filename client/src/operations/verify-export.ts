@@ -9,7 +9,7 @@ import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /**
- * How a key differs from its row in an export: it is `absent`, has a `different` value or content type, or is
+ * How a key differs from its row in an export: it is `notFoundStatus`, has a `different` value or content type, or is
  * `permanent`, which means that it has the row's value but has lost its TTL or owner.
  */
 export type Difference = 'absent' | 'different' | 'permanent';
@@ -34,9 +34,9 @@ export interface VerifyResult {
   different: number;
 }
 
-const absent = 404;
-const tooLarge = 413;
-const concurrentReadsMax = 16;
+const notFoundStatus = 404;
+const tooLargeStatus = 413;
+const maxConcurrentReads = 16;
 
 /**
  * Checks that an export file is valid and complete. It reads the source once, with bounded memory.
@@ -84,7 +84,7 @@ function isExpired({ expiresAt }: ExportRow): boolean {
 async function* findDifferences(
   store: HttpCollection<unknown>,
   rows: readonly ExportRow[],
-  limits: CallOptions,
+  callOptions: CallOptions,
 ): AsyncGenerator<[ExportRow, Difference], void, undefined> {
   const expiring: ExportRow[] = [];
   // Values that did not fit into a response are requested again.
@@ -92,26 +92,27 @@ async function* findDifferences(
     const again: ExportRow[] = [];
     const reads = left.map(({ key }) => ({ op: 'get', key }));
     let index = 0;
-    for await (const found of executeBatchRows(store, reads, limits)) {
+    for await (const found of executeBatchRows(store, reads, callOptions)) {
       const row = left[index];
       index += 1;
       if (row === undefined) continue;
-      if (found.status === tooLarge && index > 1) again.push(row);
-      else if (!isEqual(row, found)) yield [row, found.status === absent ? 'absent' : 'different'];
+      if (found.status === tooLargeStatus && index > 1) again.push(row);
+      else if (!isEqual(row, found)) yield [row, found.status === notFoundStatus ? 'absent' : 'different'];
       else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'owner' in row) expiring.push(row);
     }
     left = again;
   }
-  for (let from = 0; from < expiring.length; from += concurrentReadsMax) {
-    const part = expiring.slice(from, from + concurrentReadsMax);
-    const permanent = await Promise.all(part.map((row) => isPermanent(store, row, limits)));
+  for (let from = 0; from < expiring.length; from += maxConcurrentReads) {
+    const part = expiring.slice(from, from + maxConcurrentReads);
+    const permanent = await Promise.all(part.map((row) => isPermanent(store, row, callOptions)));
     for (const [index, row] of part.entries()) if (permanent[index] === true) yield [row, 'permanent'];
   }
 }
 
 function isEqual(row: ExportRow, found: ResultRow): boolean {
-  if (row.deleted === true || found.status === absent) return row.deleted === true && found.status === absent;
-  if (found.status === tooLarge || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
+  if (row.deleted === true || found.status === notFoundStatus)
+    return row.deleted === true && found.status === notFoundStatus;
+  if (found.status === tooLargeStatus || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
   if (row.value !== undefined && found.value !== undefined) return row.value === found.value;
   const [expected, actual] = [bytesOf(row), bytesOf(found)];
   return expected.length === actual.length && expected.every((byte, at) => byte === actual[at]);
@@ -124,13 +125,13 @@ function bytesOf({ value, valueBase64 = '' }: Pick<ExportRow, 'value' | 'valueBa
 async function isPermanent(
   store: HttpCollection<unknown>,
   { key, owner }: ExportRow,
-  limits: CallOptions,
+  callOptions: CallOptions,
 ): Promise<boolean> {
   if (owner !== undefined) {
     // Only an export reveals the owner of a key.
     const target = buildRequestTarget('/v1/export', { prefix: key, limit: '1' });
     const { keys } = await requestJson<{ keys: ExportRow[] }>(store, {
-      ...limits,
+      ...callOptions,
       method: 'GET',
       target,
       field: 'keys',
@@ -138,6 +139,6 @@ async function isPermanent(
     return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
   }
   const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });
-  const reply = await store.transport.send({ ...limits, method: 'GET', target });
-  return reply.status !== absent && reply.expiresIn === undefined;
+  const response = await store.transport.send({ ...callOptions, method: 'GET', target });
+  return response.status !== notFoundStatus && response.expiresIn === undefined;
 }

@@ -109,25 +109,25 @@ export function watch<Value>(
 ): Watch<Change<Value>> {
   const store = unwrapCollection(collection);
   const query = { prefix: store.prefix + prefix, values: 'true' };
-  const limits = limitsOf(options);
-  const start = currentCursor(store, query, limits);
+  const callOptions = withDefaultTimeout(options);
+  const start = currentCursor(store, query, callOptions);
   // With `initial`, the listing includes the writes that precede the starting position.
   if (!initial) store.transport.delayWritesUntil(start);
   async function* events(): AsyncGenerator<Change<Value>, never, undefined> {
-    for (let cursor = await start; ; cursor = await currentCursor(store, query, limits)) {
+    for (let cursor = await start; ; cursor = await currentCursor(store, query, callOptions)) {
       // The listing is newer than the cursor, so the changes that it already shows are skipped.
       const listed = new Map<string, string>();
       if (initial) {
-        for await (const row of listRows(collection, { ...limits, prefix, values: 'true' })) {
+        for await (const row of listRows(collection, { ...callOptions, prefix, values: 'true' })) {
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
         yield { type: 'synced' };
       }
       try {
-        for await (const row of changesSince(store, query, cursor, limits)) {
-          const shown = listed.get(row.key);
-          if (shown !== undefined && !isNewerVersion(row.version ?? '', shown)) continue;
+        for await (const row of changesSince(store, query, cursor, callOptions)) {
+          const listedVersion = listed.get(row.key);
+          if (listedVersion !== undefined && !isNewerVersion(row.version ?? '', listedVersion)) continue;
           listed.delete(row.key);
           yield await decodedChange(store, row);
         }
@@ -137,7 +137,7 @@ export function watch<Value>(
       yield { type: 'reset' };
     }
   }
-  return started(events(), start);
+  return withReady(events(), start);
 }
 
 /**
@@ -158,17 +158,17 @@ export function watchKeys(
   const store = unwrapCollection(collection);
   const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
   const query = { key: absolute(key), prefix: absolute(prefix) };
-  const limits = limitsOf(options);
-  const start = currentCursor(store, query, limits);
+  const callOptions = withDefaultTimeout(options);
+  const start = currentCursor(store, query, callOptions);
   store.transport.delayWritesUntil(start);
   async function* events(): AsyncGenerator<KeyChange, never, undefined> {
-    const rows = changesSince(store, query, await start, limits);
+    const rows = changesSince(store, query, await start, callOptions);
     for (;;) yield keyChange(store, (await rows.next()).value);
   }
-  return started(events(), start);
+  return withReady(events(), start);
 }
 
-function started<Event>(
+function withReady<Event>(
   events: AsyncGenerator<Event, never, undefined>,
   start: Promise<string>,
 ): Watch<Event> {
@@ -178,24 +178,28 @@ function started<Event>(
   return Object.assign(events, { ready });
 }
 
-function limitsOf({ signal, timeoutMs = defaultTimeoutMs }: WatchLimits) {
+function withDefaultTimeout({ signal, timeoutMs = defaultTimeoutMs }: WatchLimits) {
   return { signal, timeoutMs };
 }
 
-type Limits = ReturnType<typeof limitsOf>;
+type Limits = ReturnType<typeof withDefaultTimeout>;
 
-async function currentCursor(store: HttpCollection<unknown>, query: Query, limits: Limits): Promise<string> {
-  return (await pollChanges(store, query, limits)).cursor;
+async function currentCursor(
+  store: HttpCollection<unknown>,
+  query: Query,
+  callOptions: Limits,
+): Promise<string> {
+  return (await pollChanges(store, query, callOptions)).cursor;
 }
 
 async function* changesSince(
   store: HttpCollection<unknown>,
   query: Query,
   cursor: string,
-  limits: Limits,
+  callOptions: Limits,
 ): AsyncGenerator<ChangeRow, never, undefined> {
   for (let since = cursor; ;) {
-    const result = await pollChanges(store, { ...query, since }, limits, waitSeconds);
+    const result = await pollChanges(store, { ...query, since }, callOptions, waitSeconds);
     since = result.cursor;
     yield* result.changes;
   }

@@ -15,7 +15,7 @@ const releaseTimeoutMs = 2_000;
 export async function acquire<Result>(
   signal: AbortSignal | undefined,
   request: (signal: AbortSignal | undefined) => Promise<Result>,
-  release: (result: Result, limits: CallOptions) => Promise<unknown>,
+  release: (result: Result, callOptions: CallOptions) => Promise<unknown>,
 ): Promise<Result> {
   if (signal === undefined) return request(signal);
   signal.throwIfAborted();

@@ -77,8 +77,8 @@ export async function consume<Value>(
 ): Promise<void> {
   const { concurrency = 1, signal } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1) {
-    const facts = { code: 'malformed-request', applied: 'nothing' } as const;
-    throw new InvalidRequestError(`concurrency must be a positive integer, not ${concurrency}`, facts);
+    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError(`concurrency must be a positive integer, not ${concurrency}`, errorOptions);
   }
   const consumer = new Consumer(collection, queue, handler, options);
   // Each loop has its own signal, because Node.js warns when a signal has more than ten listeners.
@@ -143,13 +143,13 @@ class Consumer<Value> {
     if (await this.reportMissedFailure(delivery)) return;
     const { key, version } = delivery.job;
     const { ttl = defaultClaimTtl } = this.options;
-    const what = `The claim on job ${JSON.stringify(key)}`;
-    const kept = {
+    const description = `The claim on job ${JSON.stringify(key)}`;
+    const lease = {
       token: version,
       since: delivery.since,
-      locks: this.collection,
+      collection: this.collection,
       key,
-      what,
+      description,
       ttlMs: 1_000 * ttl,
     };
     const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
@@ -175,7 +175,7 @@ class Consumer<Value> {
       return error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0 ? error : undefined;
     };
     try {
-      await runWithKeepalive({ ...kept, signal: undefined }, handle, () => Promise.resolve());
+      await runWithKeepalive({ ...lease, signal: undefined }, handle, () => Promise.resolve());
       await this.collection.delete(key, { ifMatch: version });
     } catch (error) {
       if (attempt.hasReturned !== true || earlyConflict(error) === undefined) {
@@ -186,7 +186,7 @@ class Consumer<Value> {
         const failed = { ...delivery.job, value: attempt.value, deadLettered };
         // A conflict has a version only if the job still exists.
         if (earlyConflict(outcome)?.version === undefined) this.rewritten.delete(key);
-        else this.noteRewritten(failed, error);
+        else this.recordRewritten(failed, error);
         this.onError(error, failed);
         return;
       }
@@ -194,7 +194,7 @@ class Consumer<Value> {
     this.rewritten.delete(key);
   }
 
-  private noteRewritten(job: FailedJob<Value>, error: unknown): void {
+  private recordRewritten(job: FailedJob<Value>, error: unknown): void {
     if (this.rewritten.size >= maxRewrittenJobs) this.rewritten.clear();
     const attempt = Math.max(job.attempt, (this.rewritten.get(job.key)?.job.attempt ?? 0) + 1);
     this.rewritten.set(job.key, { job: { ...job, attempt }, error, isReported: false });

@@ -4,7 +4,7 @@
 
 /** Readings of the monotonic and wall clocks. The former can stop during suspend, and the latter can jump. */
 export interface ClockReading {
-  steadyMs: number;
+  monotonicMs: number;
   wallMs: number;
 }
 
@@ -19,29 +19,29 @@ export interface KeepaliveTiming {
 
 const renewalsPerTtl = 3;
 /** Fraction of the TTL that is relied on. The remainder is a margin for clock drift and late timers. */
-const heldPart = 0.9;
+const trustedTtlFraction = 0.9;
 /** Maximum delay before retrying a failed renewal. */
-const againMs = 250;
-const looksPerTtl = 10;
-const lookMsMax = 1_000;
+const retryDelayMs = 250;
+const checksPerTtl = 10;
+const maxCheckIntervalMs = 1_000;
 
 /** Returns the time between the moment a holder considers its lock lost and the earliest possible expiry. */
 export function safetyMarginMs(ttlMs: number): number {
-  return (1 - heldPart) * ttlMs;
+  return (1 - trustedTtlFraction) * ttlMs;
 }
 
 export function startKeepaliveTiming(since: ClockReading, ttlMs: number): KeepaliveTiming {
-  return { ttlMs, since, renewAtMs: since.steadyMs + ttlMs / renewalsPerTtl };
+  return { ttlMs, since, renewAtMs: since.monotonicMs + ttlMs / renewalsPerTtl };
 }
 
-export function timingAfterFailure(holding: KeepaliveTiming, { steadyMs }: ClockReading): KeepaliveTiming {
-  return { ...holding, renewAtMs: steadyMs + Math.min(againMs, holding.ttlMs / renewalsPerTtl) };
+export function timingAfterFailure(timing: KeepaliveTiming, { monotonicMs }: ClockReading): KeepaliveTiming {
+  return { ...timing, renewAtMs: monotonicMs + Math.min(retryDelayMs, timing.ttlMs / renewalsPerTtl) };
 }
 
 /** Returns how long the lock is still certainly held, by the more pessimistic clock. At 0 it may be lost. */
 export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
-  const passedMs = Math.max(now.steadyMs - since.steadyMs, now.wallMs - since.wallMs);
-  return Math.max(0, heldPart * ttlMs - passedMs);
+  const elapsedMs = Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs);
+  return Math.max(0, trustedTtlFraction * ttlMs - elapsedMs);
 }
 
 /**
@@ -49,10 +49,10 @@ export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockRea
  * suspend.
  */
 export function checkIntervalMs(ttlMs: number): number {
-  return Math.min(lookMsMax, ttlMs / looksPerTtl);
+  return Math.min(maxCheckIntervalMs, ttlMs / checksPerTtl);
 }
 
 /** Returns the delay until the next check, or 0 if the lock may be lost. */
-export function nextCheckDelayMs(holding: KeepaliveTiming, now: ClockReading): number {
-  return Math.min(checkIntervalMs(holding.ttlMs), remainingHoldMs(holding, now));
+export function nextCheckDelayMs(timing: KeepaliveTiming, now: ClockReading): number {
+  return Math.min(checkIntervalMs(timing.ttlMs), remainingHoldMs(timing, now));
 }

@@ -22,53 +22,53 @@ export interface HeldResource {
   since: ClockReading;
 }
 
-interface Kept extends HeldResource {
-  locks: Collection<unknown>;
+interface Lease extends HeldResource {
+  collection: Collection<unknown>;
   key: string;
   /** Description of the lock or claim, for error messages. */
-  what: string;
+  description: string;
   ttlMs: number;
   /** Aborts the work with this signal's reason. */
   signal: AbortSignal | undefined;
 }
 
-interface Keeping extends Kept {
-  ending: AbortController;
+interface KeepaliveState extends Lease {
+  workAbort: AbortController;
   isDone: AbortSignal;
   /** Replaced after each renewal. */
-  holding: KeepaliveTiming;
+  timing: KeepaliveTiming;
 }
 
 export function readClocks(): ClockReading {
-  return { steadyMs: performance.now(), wallMs: Date.now() };
+  return { monotonicMs: performance.now(), wallMs: Date.now() };
 }
 
 /**
- * Runs `work` while renewing the TTL. Afterwards, even on failure, calls `giveBack` with the remaining
+ * Runs `work` while renewing the TTL. Afterwards, even on failure, calls `release` with the remaining
  * milliseconds if the lock is still held.
  */
 export async function runWithKeepalive<Result>(
-  kept: Kept,
+  lease: Lease,
   work: (lock: Lock) => Result | Promise<Result>,
-  giveBack: (leftMs: number) => Promise<unknown>,
+  release: (timeLeftMs: number) => Promise<unknown>,
 ): Promise<Result> {
-  const { signal, token } = kept;
-  const holding = await initialHolding(kept);
-  const ending = new AbortController();
-  const pass = () => ending.abort(signal?.reason);
-  signal?.addEventListener('abort', pass);
-  if (signal?.aborted === true) pass();
+  const { signal, token } = lease;
+  const timing = await initialTiming(lease);
+  const workAbort = new AbortController();
+  const forwardAbort = () => workAbort.abort(signal?.reason);
+  signal?.addEventListener('abort', forwardAbort);
+  if (signal?.aborted === true) forwardAbort();
   const isDone = new AbortController();
-  const state = { ...kept, ending, isDone: isDone.signal, holding };
-  const keeping = keep(state, giveBack);
+  const state = { ...lease, workAbort, isDone: isDone.signal, timing };
+  const renewals = renewUntilDone(state, release);
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.
     get signal() {
-      if (!isDone.signal.aborted && remainingHoldMs(state.holding, readClocks()) === 0) lose(state);
-      return ending.signal;
+      if (!isDone.signal.aborted && remainingHoldMs(state.timing, readClocks()) === 0) markLost(state);
+      return workAbort.signal;
     },
     token,
-    remainingMs: () => remainingHoldMs(state.holding, readClocks()),
+    remainingMs: () => remainingHoldMs(state.timing, readClocks()),
   };
   try {
     lock.signal.throwIfAborted();
@@ -77,8 +77,8 @@ export async function runWithKeepalive<Result>(
     return result;
   } finally {
     isDone.abort();
-    signal?.removeEventListener('abort', pass);
-    await keeping;
+    signal?.removeEventListener('abort', forwardAbort);
+    await renewals;
   }
 }
 
@@ -86,49 +86,68 @@ export async function runWithKeepalive<Result>(
  * Returns the holding with which the work starts. The TTL counts from the first attempt of the acquisition, so
  * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
  */
-async function initialHolding({ locks, key, token, since, ttlMs, signal }: Kept): Promise<KeepaliveTiming> {
-  const [holding, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
-  if (remainingHoldMs(holding, now) > ttlMs / 3) return holding;
-  return renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
+async function initialTiming({
+  collection,
+  key,
+  token,
+  since,
+  ttlMs,
+  signal,
+}: Lease): Promise<KeepaliveTiming> {
+  const [timing, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
+  if (remainingHoldMs(timing, now) > ttlMs / 3) return timing;
+  return renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
     () => startKeepaliveTiming(now, ttlMs),
-    () => holding,
+    () => timing,
   );
 }
 
-function lose({ ending, what }: Keeping, cause?: unknown): void {
-  ending.abort(new LockLostError(`${what} is lost`, { code: 'lock-lost', applied: 'nothing', cause }));
+function markLost({ workAbort, description }: KeepaliveState, cause?: unknown): void {
+  workAbort.abort(
+    new LockLostError(`${description} is lost`, { code: 'lock-lost', applied: 'nothing', cause }),
+  );
 }
 
-/** Renews the TTL until the work is done, then calls `giveBack`. Never throws. */
-async function keep(state: Keeping, giveBack: (leftMs: number) => Promise<unknown>): Promise<void> {
-  const { locks, key, ttlMs, ending, isDone, token } = state;
-  const left = () => remainingHoldMs(state.holding, readClocks());
+/** Renews the TTL until the work is done, then calls `release`. Never throws. */
+async function renewUntilDone(
+  state: KeepaliveState,
+  release: (timeLeftMs: number) => Promise<unknown>,
+): Promise<void> {
+  const { collection, key, ttlMs, workAbort, isDone, token } = state;
+  const remainingMs = () => remainingHoldMs(state.timing, readClocks());
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const look = () => {
-    const waitMs = nextCheckDelayMs(state.holding, readClocks());
-    if (waitMs > 0) timer = setTimeout(look, waitMs);
-    else lose(state);
+  const checkExpiry = () => {
+    const waitMs = nextCheckDelayMs(state.timing, readClocks());
+    if (waitMs > 0) timer = setTimeout(checkExpiry, waitMs);
+    else markLost(state);
   };
-  look();
-  while (!ending.signal.aborted && (await lasts(state.holding.renewAtMs - performance.now(), isDone))) {
+  checkExpiry();
+  while (
+    !workAbort.signal.aborted &&
+    (await sleepUnlessDone(state.timing.renewAtMs - performance.now(), isDone))
+  ) {
     const sentAt = readClocks();
     try {
-      await renew(locks, key, ttlMs / 1_000, { ifMatch: token, signal: isDone, timeoutMs: left() });
-      state.holding = startKeepaliveTiming(sentAt, ttlMs);
+      await renew(collection, key, ttlMs / 1_000, {
+        ifMatch: token,
+        signal: isDone,
+        timeoutMs: remainingMs(),
+      });
+      state.timing = startKeepaliveTiming(sentAt, ttlMs);
     } catch (error) {
-      if (error instanceof ConflictError) lose(state, error);
-      state.holding = timingAfterFailure(state.holding, readClocks());
+      if (error instanceof ConflictError) markLost(state, error);
+      state.timing = timingAfterFailure(state.timing, readClocks());
     }
   }
   // The work may keep running for a while after its signal was aborted.
   if (!isDone.aborted) await new Promise((resolve) => isDone.addEventListener('abort', resolve));
   clearTimeout(timer);
   // If the release fails, the TTL expires the key.
-  if (left() > 0) await giveBack(left()).catch(() => undefined);
+  if (remainingMs() > 0) await release(remainingMs()).catch(() => undefined);
 }
 
 /** Waits for `ms` and returns true, or returns false as soon as the work is done. */
-function lasts(ms: number, isDone: AbortSignal): Promise<boolean> {
+function sleepUnlessDone(ms: number, isDone: AbortSignal): Promise<boolean> {
   return sleep(ms, isDone).then(
     () => true,
     () => false,

@@ -54,11 +54,11 @@ export interface Lock {
   readonly remainingMs: () => number;
 }
 
-const ttlUsual = 15;
+const defaultTtl = 15;
 /** Delay after a failed poll. */
-const againMs = 250;
+const retryDelayMs = 250;
 /** Maximum duration of one long poll. */
-const waitSecondsMax = 20;
+const maxPollSeconds = 20;
 
 /**
  * Acquires a distributed lock, runs `work`, and releases the lock. The TTL is renewed while `work` runs.
@@ -84,19 +84,27 @@ export async function withLock<Result>(
   work: (lock: Lock) => Result | Promise<Result>,
   options: LockOptions = {},
 ): Promise<Result> {
-  const { ttl = ttlUsual, signal } = options;
+  const { ttl = defaultTtl, signal } = options;
   const locks = collection.collection('', text);
-  const held = await take(locks, key, options);
-  const what = `The lock ${JSON.stringify(key)}`;
-  const giveBack = (timeoutMs: number) => locks.delete(key, { ifMatch: held.token, timeoutMs });
-  return runWithKeepalive({ ...held, locks, key, what, ttlMs: ttl * 1_000, signal }, work, giveBack);
+  const held = await acquireLock(locks, key, options);
+  const description = `The lock ${JSON.stringify(key)}`;
+  const release = (timeoutMs: number) => locks.delete(key, { ifMatch: held.token, timeoutMs });
+  return runWithKeepalive(
+    { ...held, collection: locks, key, description, ttlMs: ttl * 1_000, signal },
+    work,
+    release,
+  );
 }
 
-async function take(locks: Collection<string>, key: string, options: LockOptions): Promise<HeldResource> {
-  const { ttl = ttlUsual, signal, holder = '' } = options;
+async function acquireLock(
+  locks: Collection<string>,
+  key: string,
+  options: LockOptions,
+): Promise<HeldResource> {
+  const { ttl = defaultTtl, signal, holder = '' } = options;
   const store = unwrapCollection(locks);
   const { waitMs = store.transport.options.timeoutMs } = options;
-  const giveUpAt = performance.now() + waitMs;
+  const deadline = performance.now() + waitMs;
   let cursor: string | undefined;
   for (;;) {
     const since = readClocks();
@@ -104,23 +112,23 @@ async function take(locks: Collection<string>, key: string, options: LockOptions
       const { version } = await acquire(
         signal,
         (inner) => locks.put(key, holder, { ttl, ifAbsent: true, signal: inner }),
-        (taken, limits) => locks.delete(key, { ...limits, ifMatch: taken.version }),
+        (taken, callOptions) => locks.delete(key, { ...callOptions, ifMatch: taken.version }),
       );
       return { token: version, since };
     } catch (error) {
-      if (!mayPass(error)) throw error;
-      const leftMs = giveUpAt - performance.now();
-      if (leftMs <= 0) {
+      if (!isTransient(error)) throw error;
+      const timeLeftMs = deadline - performance.now();
+      if (timeLeftMs <= 0) {
         if (!(error instanceof ConflictError)) throw error;
         throw new LockTimeoutError(`Another has the lock ${JSON.stringify(key)}`, error);
       }
     }
-    cursor = await gone(locks, key, { cursor, giveUpAt, signal });
+    cursor = await waitForChange(locks, key, { cursor, deadline, signal });
   }
 }
 
 /** Returns whether an acquisition error is transient. */
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return [ConflictError, UnavailableError, UnknownOutcomeError].some((kind) => error instanceof kind);
 }
 
@@ -128,27 +136,27 @@ function mayPass(error: unknown): boolean {
  * Waits until the lock's key changes or a poll times out, and returns the next cursor. Without a cursor, it
  * only fetches one and returns, because the lock may have been released before that position.
  */
-async function gone(
+async function waitForChange(
   locks: Collection<string>,
   key: string,
   {
     cursor,
-    giveUpAt,
+    deadline,
     signal,
-  }: { cursor: string | undefined; giveUpAt: number; signal: AbortSignal | undefined },
+  }: { cursor: string | undefined; deadline: number; signal: AbortSignal | undefined },
 ): Promise<string | undefined> {
   const store = unwrapCollection(locks);
   const watched = { key: store.prefix + key, ...(cursor === undefined ? {} : { since: cursor }) };
-  const leftMs = Math.max(0, giveUpAt - performance.now());
-  const limits = { signal, timeoutMs: Math.min(store.transport.options.timeoutMs, leftMs) };
+  const timeLeftMs = Math.max(0, deadline - performance.now());
+  const callOptions = { signal, timeoutMs: Math.min(store.transport.options.timeoutMs, timeLeftMs) };
   try {
-    const leftSeconds = Math.ceil(leftMs / 1_000);
-    const seconds = cursor === undefined ? 0 : Math.min(waitSecondsMax, leftSeconds);
-    return (await pollChanges(store, watched, limits, seconds)).cursor;
+    const leftSeconds = Math.ceil(timeLeftMs / 1_000);
+    const seconds = cursor === undefined ? 0 : Math.min(maxPollSeconds, leftSeconds);
+    return (await pollChanges(store, watched, callOptions, seconds)).cursor;
   } catch (error) {
     signal?.throwIfAborted();
     if (!(error instanceof KvorumError)) throw error;
-    await sleep(againMs, signal);
+    await sleep(retryDelayMs, signal);
     return undefined;
   }
 }

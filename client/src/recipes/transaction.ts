@@ -96,7 +96,7 @@ interface Write<Value> extends WriteOptions {
   max?: number;
 }
 
-interface Answer {
+interface ResponseBody {
   version?: string;
   rows: (Row & { absent?: true })[];
 }
@@ -132,11 +132,11 @@ export async function transaction<Value, Result>(
 ): Promise<Result> {
   const store = unwrapCollection(collection);
   const remainingMs = createCountdown(timeoutMs ?? store.transport.options.timeoutMs, false);
-  const limits = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
+  const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
   for (;;) {
-    const attempt = new Attempt(store, known, limits);
+    const attempt = new Attempt(store, known, callOptions);
     let outcome: { result: Result } | { error: unknown };
     try {
       outcome = { result: await work(attempt) };
@@ -151,7 +151,7 @@ export async function transaction<Value, Result>(
       if (attempt.reads.size === 0) throw error;
       await sleep(pauseMs, signal);
       // Reread all keys atomically, so that the next run starts from a consistent snapshot.
-      known = await readAll(store, attempt.reads, limits());
+      known = await readAll(store, attempt.reads, callOptions());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
       const isUnexplained = attempt.hasOwnConditions && (await haveSameVersions(attempt.reads, known));
       unexplainedConflicts = isUnexplained ? unexplainedConflicts + 1 : 0;
@@ -171,24 +171,25 @@ class Attempt<Value> implements Transaction<Value> {
   /** Whether a write can cause a conflict although no key that was read has changed. */
   hasOwnConditions = false;
   private readonly writes = new Map<string, Write<Value>>();
-  private readonly appends: Write<Value>[] = [];
+  private readonly enqueues: Write<Value>[] = [];
 
   constructor(
     private readonly store: HttpCollection<Value>,
     private readonly known: Reads,
-    private readonly limits: () => CallOptions,
+    private readonly callOptions: () => CallOptions,
   ) {}
 
   get(key: string): Promise<Entry<Value> | undefined> {
-    if (this.writes.has(key)) throw invalid(`${JSON.stringify(key)} is read after it was written`);
+    if (this.writes.has(key))
+      throw invalidRequestError(`${JSON.stringify(key)} is read after it was written`);
     const { store } = this;
     const read =
       this.reads.get(key) ??
       this.known.get(key) ??
-      store.collection('', bytes).get(key, { ...this.limits(), consistency: 'linearizable' });
+      store.collection('', bytes).get(key, { ...this.callOptions(), consistency: 'linearizable' });
     this.reads.set(key, read);
     const entry = read.then(
-      async (found) => found && { ...found, value: await store.decoded(found.value, key) },
+      async (found) => found && { ...found, value: await store.decodeValue(found.value, key) },
     );
     // `work` may await it later or never. A failed read is reported by `commit` in any case.
     entry.catch(() => undefined);
@@ -211,13 +212,14 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   enqueue(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
-    this.store.targetOf(queue);
-    this.appends.push({ op: 'enqueue', key: queue, value, delay });
+    this.store.keyTarget(queue);
+    this.enqueues.push({ op: 'enqueue', key: queue, value, delay });
   }
 
   private write(write: Write<Value>): void {
-    if (this.writes.has(write.key)) throw invalid(`${JSON.stringify(write.key)} is written twice`);
-    this.store.targetOf(write.key);
+    if (this.writes.has(write.key))
+      throw invalidRequestError(`${JSON.stringify(write.key)} is written twice`);
+    this.store.keyTarget(write.key);
     this.writes.set(write.key, write);
   }
 
@@ -226,7 +228,7 @@ class Attempt<Value> implements Transaction<Value> {
     const results = await Promise.allSettled(this.conditions());
     const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (conditions.length < 2) return;
-    await requestJson(this.store, { ...this.limits(), ...readCall, content: { if: conditions } });
+    await requestJson(this.store, { ...this.callOptions(), ...readCall, content: { if: conditions } });
   }
 
   private conditions(): Promise<{ key: string; version?: string; absent?: boolean }>[] {
@@ -238,11 +240,11 @@ class Attempt<Value> implements Transaction<Value> {
 
   /** Commits the writes. A read-only transaction still validates that its reads were consistent. */
   async commit(): Promise<void> {
-    const { store, writes, appends } = this;
+    const { store, writes, enqueues } = this;
     const conditions = await Promise.all(this.conditions());
-    if (writes.size + appends.length === 0) return this.validateReads();
+    if (writes.size + enqueues.length === 0) return this.validateReads();
     const operations = [];
-    for (const { value, ...write } of [...writes.values(), ...appends]) {
+    for (const { value, ...write } of [...writes.values(), ...enqueues]) {
       const hasValue = write.op === 'put' || write.op === 'enqueue';
       const row = hasValue ? await encodeRowValue(store, value as Value) : {};
       operations.push({ ...write, key: store.prefix + write.key, ...row });
@@ -250,17 +252,29 @@ class Attempt<Value> implements Transaction<Value> {
     const content = { if: conditions, do: operations };
     // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place.
     const hasDelete = operations.some(({ op }) => op === 'delete');
-    const namesVersion = !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
-    const call = { ...this.limits(), method: 'POST', target, content, namesVersion, field: 'rows' } as const;
+    const hasVersionCondition =
+      !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
+    const call = {
+      ...this.callOptions(),
+      method: 'POST',
+      target,
+      content,
+      hasVersionCondition,
+      field: 'rows',
+    } as const;
     const keys = [...writes.keys()];
-    await requestJsonWrite<Answer>(store, keys, call, ({ version }) => keys.map(() => version));
+    await requestJsonWrite<ResponseBody>(store, keys, call, ({ version }) => keys.map(() => version));
   }
 }
 
-async function readAll(store: HttpCollection<unknown>, reads: Reads, limits: CallOptions): Promise<Reads> {
+async function readAll(
+  store: HttpCollection<unknown>,
+  reads: Reads,
+  callOptions: CallOptions,
+): Promise<Reads> {
   const keys = [...reads.keys()];
   const content = { read: keys.map((key) => store.prefix + key) };
-  const { rows } = await requestJson<Answer>(store, { ...limits, ...readCall, content });
+  const { rows } = await requestJson<ResponseBody>(store, { ...callOptions, ...readCall, content });
   const known: Reads = new Map();
   for (const [at, key] of keys.entries()) {
     const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
@@ -276,6 +290,6 @@ async function haveSameVersions(before: Reads, after: Reads): Promise<boolean> {
   return true;
 }
 
-function invalid(message: string): InvalidRequestError {
+function invalidRequestError(message: string): InvalidRequestError {
   return new InvalidRequestError(message, { code: 'malformed-request', applied: 'nothing' });
 }

@@ -16,7 +16,7 @@ import { canOwnDependents } from './in-memory-write.js';
 
 type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
 
-const samplesMax = 10;
+const maxSamples = 10;
 
 /** Responds with all rows of a prefix as one page. */
 export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
@@ -24,9 +24,9 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
     const row = table.get(key);
     if (row === undefined) return [];
     const { owner } = row;
-    const leftMs = (table.get(owner ?? key)?.endsAt ?? 0) - performance.now();
-    const expiresAt = leftMs === Infinity ? undefined : new Date(Date.now() + leftMs).toISOString();
-    const ttl = leftMs === Infinity || owner !== undefined ? undefined : Math.max(1, leftMs) / 1_000;
+    const timeLeftMs = (table.get(owner ?? key)?.expiresAtMs ?? 0) - performance.now();
+    const expiresAt = timeLeftMs === Infinity ? undefined : new Date(Date.now() + timeLeftMs).toISOString();
+    const ttl = timeLeftMs === Infinity || owner !== undefined ? undefined : Math.max(1, timeLeftMs) / 1_000;
     const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
     const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
     return [{ key, ...rowFields(row), ttl, expiresAt, notBefore, owner }];
@@ -53,8 +53,8 @@ export async function importRows(
     if (!(error instanceof KvorumError)) throw error;
     return problemResponse(400, 'invalid-import', error.message);
   }
-  const fault = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
-  if (fault !== undefined) return fault;
+  const problem = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
+  if (problem !== undefined) return problem;
   const outcomes = new Map<ExportLine, Outcome>();
   for (const line of lines) outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
   const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
@@ -69,9 +69,9 @@ export async function importRows(
     ...{ created: created.length, replaced: replaced.length, skipped: skipped.length },
     unchanged: having('unchanged').length,
     sampleKeys: {
-      created: created.slice(0, samplesMax),
-      replaced: replaced.slice(0, samplesMax),
-      skipped: skipped.slice(0, samplesMax),
+      created: created.slice(0, maxSamples),
+      replaced: replaced.slice(0, maxSamples),
+      skipped: skipped.slice(0, maxSamples),
     },
   };
   return okResponse({
@@ -91,27 +91,28 @@ function importRow(
 ): Outcome {
   const { key, value: text, valueBase64 = '', contentType = '', ttl = Infinity, expiresAt } = row;
   const current = table.get(key);
-  const ttlMs = ttl === 'keep' ? (current?.endsAt ?? Infinity) - performance.now() : ttl * 1_000;
-  const leftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
-  if (leftMs <= 0) return 'expired';
+  const ttlMs = ttl === 'keep' ? (current?.expiresAtMs ?? Infinity) - performance.now() : ttl * 1_000;
+  const timeLeftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
+  if (timeLeftMs <= 0) return 'expired';
   if (!isConditionMet(row, current?.version)) return 'conflict';
   const owner = ttl === 'keep' ? current?.owner : row.owner;
   const value = toBytes(text ?? decodeBase64(valueBase64));
   if (onConflict !== null && current !== undefined) {
     const isEqual = current.contentType === contentType && current.value.join() === value.join();
     if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';
-    const hasSameTtl = owner !== undefined || Number.isFinite(current.endsAt) === Number.isFinite(leftMs);
+    const hasSameTtl =
+      owner !== undefined || Number.isFinite(current.expiresAtMs) === Number.isFinite(timeLeftMs);
     if (isEqual && current.owner === owner && hasSameTtl) return 'unchanged';
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
   if (owner !== undefined && !canOwnDependents(table.get(owner))) return 'ownerMissing';
   const version = table.nextVersion();
-  const endsAt = owner === undefined ? performance.now() + leftMs : Infinity;
+  const expiresAtMs = owner === undefined ? performance.now() + timeLeftMs : Infinity;
   const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();
   const heldUntil = delayMs > 0 ? performance.now() + delayMs : undefined;
   if (row.deleted === true) table.delete(key, version);
-  else table.put(key, { value, contentType, version, endsAt, owner, heldUntil });
+  else table.put(key, { value, contentType, version, expiresAtMs, owner, heldUntil });
   return outcome;
 }
 

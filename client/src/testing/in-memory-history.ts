@@ -28,7 +28,7 @@ export function listVersions(table: MemoryTable, parameters: URLSearchParams): M
     return {
       ...rowFields(row),
       bytes: row.value.length,
-      ...(row.endsAt < Infinity || row.owner !== undefined ? { expiring: true } : {}),
+      ...(row.expiresAtMs < Infinity || row.owner !== undefined ? { expiring: true } : {}),
       ...(before?.row === undefined ? { created: true } : {}),
     };
   });

@@ -24,7 +24,7 @@ import {
   type MemoryWrite,
 } from './in-memory-write.js';
 
-type Answering = (
+type RequestHandler = (
   table: MemoryTable,
   parameters: URLSearchParams,
   init: FetchInit,
@@ -49,7 +49,7 @@ interface Transaction {
   read?: string[];
 }
 
-export const multiKeyHandlers: Record<string, Answering | undefined> = {
+export const multiKeyHandlers: Record<string, RequestHandler | undefined> = {
   '/v1/batch': performBatch,
   '/v1/claim': claimJob,
   '/v1/export': exportRows,
@@ -61,7 +61,7 @@ export const multiKeyHandlers: Record<string, Answering | undefined> = {
   '/v1/watch': waitForChanges,
 };
 
-const pageRowsMax = 1_000;
+const maxPageRows = 1_000;
 
 function performBatch(
   table: MemoryTable,
@@ -69,12 +69,12 @@ function performBatch(
   { body = '' }: FetchInit,
 ): MemoryResponse {
   const operations = JSON.parse(String(body)) as Operation[];
-  const fault = problemIn(operations);
-  if (fault !== undefined) return fault;
-  return okResponse({ results: operations.map((operation) => resultOf(table, operation)) });
+  const problem = validateOperations(operations);
+  if (problem !== undefined) return problem;
+  return okResponse({ results: operations.map((operation) => executeOperation(table, operation)) });
 }
 
-function problemIn(operations: readonly Operation[]): MemoryResponse | undefined {
+function validateOperations(operations: readonly Operation[]): MemoryResponse | undefined {
   return operations
     .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
     .find((found) => found !== undefined);
@@ -91,7 +91,7 @@ function isWritable(table: MemoryTable, write: Operation, transaction: readonly 
     : written.op !== 'delete' && canOwnDependents(expiryAfterWrite(written, stored));
 }
 
-function resultOf(table: MemoryTable, operation: Operation): object {
+function executeOperation(table: MemoryTable, operation: Operation): object {
   const { op, key, ttl } = operation;
   const row = table.get(key);
   if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowFields(row) };
@@ -101,7 +101,7 @@ function resultOf(table: MemoryTable, operation: Operation): object {
   if (op === 'delete' && row === undefined) return { status: 404 };
   const version = table.nextVersion();
   if (op === 'delete') table.delete(key, version);
-  else table.put(key, rowOf(operation, version, row));
+  else table.put(key, buildRow(operation, version, row));
   return { status: row === undefined ? 201 : 200, version };
 }
 
@@ -127,7 +127,7 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
   const names = [...new Set(keys.map(levelOf))];
   if (text('reverse') === 'true') names.reverse();
   const left = names.slice(after === '' ? 0 : names.indexOf(after) + 1);
-  const page = left.slice(0, Number(parameters.get('limit') ?? pageRowsMax));
+  const page = left.slice(0, Number(parameters.get('limit') ?? maxPageRows));
   const rows = page.flatMap((key): object[] => {
     const isLevel = delimiter !== '' && key.length > prefix.length && key.endsWith(delimiter);
     if (isLevel) return [{ prefix: key }];
@@ -145,8 +145,9 @@ function transact(
 ): MemoryResponse {
   const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
   const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
-  const fault = keys.map(validateKey).find((found) => found !== undefined) ?? problemIn(operations);
-  if (fault !== undefined) return fault;
+  const problem =
+    keys.map(validateKey).find((found) => found !== undefined) ?? validateOperations(operations);
+  if (problem !== undefined) return problem;
   const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
     return problemResponse(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
@@ -185,9 +186,10 @@ function transact(
   for (const operation of operations) {
     const { op, key } = operation;
     if (op === 'delete') table.delete(key, version);
-    else if (op === 'put') table.put(key, rowOf(operation, version, table.get(key)));
-    else if (op === 'enqueue') storeJob(table, key, rowOf(operation, version), operation.delay ?? 0);
-    else table.put(key, rowOf({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
+    else if (op === 'put') table.put(key, buildRow(operation, version, table.get(key)));
+    else if (op === 'enqueue') storeJob(table, key, buildRow(operation, version), operation.delay ?? 0);
+    else
+      table.put(key, buildRow({ ...operation, value: String(sums.next().value) }, version, table.get(key)));
   }
   return okResponse({ version, incrementResults: numbers, rows });
 }
@@ -206,19 +208,19 @@ async function waitForChanges(
     const changes = table.since(since)?.filter(isWatched);
     if (changes === undefined)
       return problemResponse(410, 'history-compacted', 'The requested changes have been compacted.');
-    const leftMs = giveUpAt - performance.now();
-    if (changes.length > 0 || leftMs <= 0 || signal.aborted) {
-      return okResponse({ changes: changes.map(told), cursor: String(table.position) });
+    const timeLeftMs = giveUpAt - performance.now();
+    if (changes.length > 0 || timeLeftMs <= 0 || signal.aborted) {
+      return okResponse({ changes: changes.map(toChangeRow), cursor: String(table.position) });
     }
-    await table.changed(leftMs, signal);
+    await table.waitForChange(timeLeftMs, signal);
   }
 }
 
-function told({ row, ...change }: MemoryChange): object {
+function toChangeRow({ row, ...change }: MemoryChange): object {
   return row === undefined ? { ...change, deleted: true } : { ...change, ...rowFields(row) };
 }
 
-function rowOf(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
+function buildRow(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
   return {

@@ -12,14 +12,14 @@ import { belongsToQueue, originalJobKey } from '../operations/queue-keys.js';
 
 const numberDigits = 16;
 const jobNumber = /^0\d{15}(?=\.|$)/;
-const claimSecondsMax = 86_400;
-const delaySecondsMax = 365 * 86_400;
+const maxClaimSeconds = 86_400;
+const maxDelaySeconds = 365 * 86_400;
 const tag = /\{[^}]+\}/;
 const none: MemoryResponse = { status: 204 };
 
 /** Returns whether `seconds` is a valid delay for a new job. */
 export function isValidDelay(seconds: number): boolean {
-  return seconds >= 0 && seconds <= delaySecondsMax;
+  return seconds >= 0 && seconds <= maxDelaySeconds;
 }
 
 /** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
@@ -42,9 +42,14 @@ export function enqueueJob(
   if (!tag.test(queue))
     return problemResponse(400, 'malformed-key', 'The name of a queue must contain a {tag}.');
   const delay = Number(parameters.get('delay'));
-  if (!isValidDelay(delay)) return outOfRange('delay', delaySecondsMax);
+  if (!isValidDelay(delay)) return outOfRange('delay', maxDelaySeconds);
   const version = table.nextVersion();
-  const row = { value: toBytes(body), contentType: headers['Content-Type'] ?? '', version, endsAt: Infinity };
+  const row = {
+    value: toBytes(body),
+    contentType: headers['Content-Type'] ?? '',
+    version,
+    expiresAtMs: Infinity,
+  };
   return { ...okResponse({ key: storeJob(table, queue, row, delay), version }, version), status: 201 };
 }
 
@@ -66,13 +71,13 @@ export function releaseJob(table: MemoryTable, key: string, parameters: URLSearc
   const { retryAfter = 1, maxRetryAfter = 900 } = delivery ?? {};
   const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(Math.max(attempts - 1, 0), 32));
   const seconds = { backoff, cancel: 0 }[mode] ?? Number(mode);
-  if (!(seconds >= 0 && seconds <= claimSecondsMax)) return outOfRange('release', claimSecondsMax);
+  if (!(seconds >= 0 && seconds <= maxClaimSeconds)) return outOfRange('release', maxClaimSeconds);
   if (seconds === 0 && row.heldUntil === undefined)
     return okResponse({ key, version: row.version }, row.version);
   const isCanceled = mode === 'cancel' && delivery !== undefined;
   const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : { ...row, attempts };
-  const receipt = table.endClaim(key, ended, seconds);
-  return okResponse(receipt.key === key ? receipt : { ...receipt, deadLettered: true }, receipt.version);
+  const result = table.endClaim(key, ended, seconds);
+  return okResponse(result.key === key ? result : { ...result, deadLettered: true }, result.version);
 }
 
 export function redriveJob(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
@@ -104,13 +109,13 @@ export async function claimJob(
   const maxRetryAfter = number('maxRetryAfter', Math.max(900, retryAfter));
   if (!tag.test(queue))
     return problemResponse(400, 'malformed-query', 'The name of a queue must contain a {tag}.');
-  if (!(ttl > 0 && ttl <= claimSecondsMax)) return outOfRange('ttl', claimSecondsMax);
+  if (!(ttl > 0 && ttl <= maxClaimSeconds)) return outOfRange('ttl', maxClaimSeconds);
   if (!(Number.isInteger(maxAttempts) && maxAttempts >= 0 && maxAttempts <= 1e6))
     return outOfRange('maxAttempts', 1e6);
-  if (![retryAfter, maxRetryAfter].every((seconds) => seconds >= 0 && seconds <= claimSecondsMax))
-    return outOfRange('retryAfter and maxRetryAfter', claimSecondsMax);
+  if (![retryAfter, maxRetryAfter].every((seconds) => seconds >= 0 && seconds <= maxClaimSeconds))
+    return outOfRange('retryAfter and maxRetryAfter', maxClaimSeconds);
   const delivery = { queue, maxAttempts, retryAfter, maxRetryAfter };
-  const begunAt = performance.now();
+  const startedAt = performance.now();
   for (;;) {
     const now = performance.now();
     const key = table
@@ -121,13 +126,13 @@ export async function claimJob(
       const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
       const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
       table.put(key, claimed);
-      const answer = okResponse({ key, ...rowFields(claimed), claimExpiresIn: ttl, attempt }, version);
-      const waited = String((now - begunAt) / 1_000);
-      return { ...answer, headers: { ...answer.headers, 'kvorum-waited-seconds': waited } };
+      const response = okResponse({ key, ...rowFields(claimed), claimExpiresIn: ttl, attempt }, version);
+      const waited = String((now - startedAt) / 1_000);
+      return { ...response, headers: { ...response.headers, 'kvorum-waited-seconds': waited } };
     }
-    const leftMs = begunAt + 1_000 * number('wait', 0) - now;
-    if (leftMs <= 0 || signal.aborted) return none;
-    await table.changed(leftMs, signal);
+    const timeLeftMs = startedAt + 1_000 * number('wait', 0) - now;
+    if (timeLeftMs <= 0 || signal.aborted) return none;
+    await table.waitForChange(timeLeftMs, signal);
   }
 }
 

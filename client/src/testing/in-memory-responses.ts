@@ -2,7 +2,7 @@
 import { encodeBase64 } from '../transport/base64.js';
 import type { MemoryRow } from './in-memory-table.js';
 
-const keyBytesMax = 1_024;
+const maxKeyBytes = 1_024;
 
 export interface MemoryResponse {
   status: number;
@@ -38,8 +38,8 @@ export function problemResponse(
 /** Returns the error response for an invalid key, or undefined if the key is valid. */
 export function validateKey(key: string): MemoryResponse | undefined {
   const bytes = new TextEncoder().encode(key).length;
-  if (bytes > 0 && bytes <= keyBytesMax && !key.includes('\0')) return undefined;
-  return problemResponse(400, 'malformed-key', `A key has 1 to ${keyBytesMax} bytes and none that is zero.`);
+  if (bytes > 0 && bytes <= maxKeyBytes && !key.includes('\0')) return undefined;
+  return problemResponse(400, 'malformed-key', `A key has 1 to ${maxKeyBytes} bytes and none that is zero.`);
 }
 
 /** Returns the result of an increment, or an error response. */

@@ -25,8 +25,8 @@ import {
   type MemoryWrite,
 } from './in-memory-write.js';
 
-const valueBytesMax = 2 ** 20;
-const answersMax = 10_000;
+const maxValueBytes = 2 ** 20;
+const maxResponses = 10_000;
 
 /**
  * In-memory fake of a cluster, for tests. Use it instead of {@link memoryStore} to share data between several
@@ -35,7 +35,7 @@ const answersMax = 10_000;
 export class MemoryStore {
   private readonly table = new MemoryTable();
   /** Idempotency records: responses by idempotency key. */
-  private readonly answers = new Map<string, MemoryResponse>();
+  private readonly responses = new Map<string, MemoryResponse>();
 
   /**
    * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
@@ -50,7 +50,7 @@ export class MemoryStore {
    */
   readonly fetch = async (address: string, init: FetchInit): Promise<FetchResponse> => {
     const url = new URL(address);
-    const { status, headers = {}, body = new Uint8Array() } = await this.answer(url, init);
+    const { status, headers = {}, body = new Uint8Array() } = await this.handleRequest(url, init);
     return {
       status,
       headers: { get: (name: string) => headers[name.toLowerCase()] ?? null },
@@ -58,28 +58,28 @@ export class MemoryStore {
     };
   };
 
-  private answer(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
-    if (init.method === 'GET') return this.perform(url, init);
+  private handleRequest(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+    if (init.method === 'GET') return this.route(url, init);
     const name = init.headers['Idempotency-Key'] ?? '';
-    const earlier = this.answers.get(name);
+    const earlier = this.responses.get(name);
     if (earlier !== undefined) return earlier;
-    const answer = this.perform(url, init);
-    const remembered = (done: MemoryResponse) => {
+    const response = this.route(url, init);
+    const record = (done: MemoryResponse) => {
       // A claim that found no job has applied nothing.
-      const isEmptyClaim = answer instanceof Promise && done.status === 204;
-      if (done.status < 300 && !isEmptyClaim) this.remember(name, done);
+      const isEmptyClaim = response instanceof Promise && done.status === 204;
+      if (done.status < 300 && !isEmptyClaim) this.recordResponse(name, done);
       return done;
     };
-    return answer instanceof Promise ? answer.then(remembered) : remembered(answer);
+    return response instanceof Promise ? response.then(record) : record(response);
   }
 
-  private perform(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+  private route(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
     const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
     if (url.pathname !== '/v1/kv') return problemResponse(404, 'unknown-path', 'Path not found.');
     const key = url.searchParams.get('key') ?? '';
-    const fault = validateKey(key);
-    if (fault !== undefined) return fault;
+    const problem = validateKey(key);
+    if (problem !== undefined) return problem;
     const version = url.searchParams.get('version');
     if (version !== null) return readPastVersion(this.table, key, version);
     return init.method === 'GET' ? this.read(key, url.searchParams) : this.write(key, url.searchParams, init);
@@ -88,30 +88,30 @@ export class MemoryStore {
   private read(key: string, parameters: URLSearchParams): MemoryResponse {
     const row = this.table.get(key);
     if (row === undefined) return problemResponse(404, 'key-not-found', 'There is no value under this key.');
-    const answer = valueResponse(row);
-    if (parameters.get('includeTtl') !== 'true' || row.endsAt === Infinity) return answer;
-    const seconds = ((row.endsAt - performance.now()) / 1_000).toFixed(3);
-    return { ...answer, headers: { ...answer.headers, 'kvorum-expires-in': seconds } };
+    const response = valueResponse(row);
+    if (parameters.get('includeTtl') !== 'true' || row.expiresAtMs === Infinity) return response;
+    const seconds = ((row.expiresAtMs - performance.now()) / 1_000).toFixed(3);
+    return { ...response, headers: { ...response.headers, 'kvorum-expires-in': seconds } };
   }
 
   private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
     const { method, headers, body = '' } = init;
     const row = this.table.get(key);
-    const write = writeOf(key, parameters, init);
-    const fault = validateExpiry(write, 'malformed-query');
-    if (fault !== undefined) return fault;
+    const write = parseWrite(key, parameters, init);
+    const problem = validateExpiry(write, 'malformed-query');
+    if (problem !== undefined) return problem;
     const unmet = unmetCondition(write, row);
     if (unmet !== undefined) {
       const tag: Record<string, string> = row === undefined ? {} : { etag: `"${row.version}"` };
       return problemResponse(412, 'precondition-failed', unmet, tag);
     }
-    if (method === 'POST') return this.change(write, parameters, init);
+    if (method === 'POST') return this.post(write, parameters, init);
     if (method === 'DELETE' && row === undefined) {
       return problemResponse(404, 'key-not-found', 'There was nothing to delete.');
     }
     const value = toBytes(body);
-    if (value.length > valueBytesMax) {
-      return problemResponse(413, 'value-too-large', `A value is at most ${valueBytesMax} bytes.`);
+    if (value.length > maxValueBytes) {
+      return problemResponse(413, 'value-too-large', `A value is at most ${maxValueBytes} bytes.`);
     }
     const version = this.table.nextVersion();
     if (method === 'DELETE') {
@@ -131,7 +131,7 @@ export class MemoryStore {
   }
 
   /** Performs a POST: an enqueue, a release, a renewal or an increment. */
-  private change(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+  private post(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
     const { key } = write;
     const row = this.table.get(key);
     if (parameters.has('enqueue')) return enqueueJob(this.table, key, parameters, init);
@@ -159,15 +159,15 @@ export class MemoryStore {
     return okResponse({ key, value: number, version }, version);
   }
 
-  private remember(name: string, answer: MemoryResponse): void {
-    if (name !== '') this.answers.set(name, answer);
-    const [oldest = ''] = this.answers.keys();
-    if (this.answers.size > answersMax) this.answers.delete(oldest);
+  private recordResponse(name: string, response: MemoryResponse): void {
+    if (name !== '') this.responses.set(name, response);
+    const [oldest = ''] = this.responses.keys();
+    if (this.responses.size > maxResponses) this.responses.delete(oldest);
   }
 }
 
 /** Returns a single-key request in the form of a batch operation. */
-function writeOf(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): MemoryWrite {
+function parseWrite(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): MemoryWrite {
   const ttl = parameters.get('renew') ?? parameters.get('ttl') ?? undefined;
   return {
     op: ['renew', 'increment'].find((name) => parameters.has(name)) ?? method.toLowerCase(),

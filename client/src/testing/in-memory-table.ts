@@ -6,7 +6,7 @@ export interface MemoryRow {
   contentType: string;
   version: string;
   /** Expiry time on the `performance.now()` clock, or Infinity if the key has no TTL. */
-  endsAt: number;
+  expiresAtMs: number;
   /** When the claim or delay of a job ends. */
   heldUntil?: number | undefined;
   /** Number of deliveries of a job. */
@@ -25,13 +25,13 @@ export interface MemoryChange {
   expired?: true;
 }
 
-const changesMax = 10_000;
+const maxChanges = 10_000;
 
 export class MemoryTable {
   private readonly rows = new Map<string, MemoryRow>();
   private readonly changes: MemoryChange[] = [];
   /** Number of changes dropped from the start of the log. */
-  private forgotten = 0;
+  private droppedChanges = 0;
   private writes = 0;
   private readonly waiting = new Set<() => void>();
 
@@ -41,24 +41,24 @@ export class MemoryTable {
   }
 
   get(key: string): MemoryRow | undefined {
-    this.end();
+    this.expire();
     return this.rows.get(key);
   }
 
   put(key: string, row: MemoryRow): void {
     this.rows.set(key, row);
-    this.tell({ key, row, version: row.version });
+    this.recordChange({ key, row, version: row.version });
   }
 
   delete(key: string, version: string): void {
-    this.endTied(key);
-    if (this.rows.delete(key)) this.tell({ key, version });
+    this.deleteDependents(key);
+    if (this.rows.delete(key)) this.recordChange({ key, version });
   }
 
   /** Moves a job's value and expiry time to another key. */
-  move(from: string, to: string, { value, contentType, endsAt }: MemoryRow, version: string): void {
+  move(from: string, to: string, { value, contentType, expiresAtMs }: MemoryRow, version: string): void {
     this.delete(from, version);
-    this.put(to, { value, contentType, endsAt, version });
+    this.put(to, { value, contentType, expiresAtMs, version });
   }
 
   /** Ends a claim or delay: dead-letters the job after its last attempt, and otherwise delays it. */
@@ -81,42 +81,42 @@ export class MemoryTable {
   }
 
   /** Deletes the dependent keys of `owner`. Called before the owner is deleted. */
-  private endTied(owner: string): void {
+  private deleteDependents(owner: string): void {
     for (const [key, row] of this.rows) {
       if (row.owner !== owner) continue;
       this.rows.delete(key);
-      this.tell({ key, version: this.nextVersion(), expired: true });
+      this.recordChange({ key, version: this.nextVersion(), expired: true });
     }
   }
 
   /** Returns the keys with `prefix`, in byte order. */
   keys(prefix: string): string[] {
-    this.end();
+    this.expire();
     return [...this.rows.keys()].filter((key) => key.startsWith(prefix)).sort(compareBytes);
   }
 
   /** The log position after the latest change. */
   get position(): number {
-    this.end();
-    return this.forgotten + this.changes.length;
+    this.expire();
+    return this.droppedChanges + this.changes.length;
   }
 
   /** Returns the changes from `position` on, or undefined if some have been dropped. */
   since(position: number): MemoryChange[] | undefined {
-    this.end();
-    return position < this.forgotten ? undefined : this.changes.slice(position - this.forgotten);
+    this.expire();
+    return position < this.droppedChanges ? undefined : this.changes.slice(position - this.droppedChanges);
   }
 
   /** Returns the retained changes of a key, latest first. */
   changesOf(key: string): MemoryChange[] {
-    this.end();
+    this.expire();
     return this.changes.filter((change) => change.key === key).reverse();
   }
 
   /** Resolves on the next change or expiry, after `withinMs`, or when `signal` aborts. */
-  async changed(withinMs: number, signal: AbortSignal): Promise<void> {
+  async waitForChange(withinMs: number, signal: AbortSignal): Promise<void> {
     const ends = [...this.rows.values()].map(
-      ({ endsAt, heldUntil = Infinity }) => Math.min(endsAt, heldUntil) - performance.now(),
+      ({ expiresAtMs, heldUntil = Infinity }) => Math.min(expiresAtMs, heldUntil) - performance.now(),
     );
     const waitMs = Math.max(0, Math.min(withinMs, ...ends)) + 1;
     await new Promise<void>((resolve) => {
@@ -133,25 +133,25 @@ export class MemoryTable {
   }
 
   /** Expires keys and claims. Runs lazily on access, so that no timer keeps the process alive. */
-  private end(): void {
+  private expire(): void {
     const now = performance.now();
     for (const [key, row] of this.rows) {
-      const { endsAt, heldUntil = Infinity } = row;
-      if (endsAt <= now) {
-        this.endTied(key);
+      const { expiresAtMs, heldUntil = Infinity } = row;
+      if (expiresAtMs <= now) {
+        this.deleteDependents(key);
         this.rows.delete(key);
-        this.tell({ key, version: this.nextVersion(), expired: true });
+        this.recordChange({ key, version: this.nextVersion(), expired: true });
       } else if (heldUntil <= now) {
         this.endClaim(key, row, 0);
       }
     }
   }
 
-  private tell(change: MemoryChange): void {
+  private recordChange(change: MemoryChange): void {
     this.changes.push(change);
-    if (this.changes.length > changesMax) {
+    if (this.changes.length > maxChanges) {
       this.changes.shift();
-      this.forgotten += 1;
+      this.droppedChanges += 1;
     }
     for (const done of [...this.waiting]) done();
   }

@@ -13,9 +13,9 @@ export interface MemoryWrite {
   owner?: string | undefined;
 }
 
-type Expiry = Pick<MemoryRow, 'endsAt' | 'owner'>;
+type Expiry = Pick<MemoryRow, 'expiresAtMs' | 'owner'>;
 
-const ttlSecondsMax = 315_360_000;
+const maxTtlSeconds = 315_360_000;
 const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
 
 /**
@@ -39,8 +39,8 @@ export function validateExpiry(write: MemoryWrite, code: string): MemoryResponse
   if (ttl === 'keep' && op === 'put') {
     return ifAbsent === true ? problemResponse(400, code, 'ttl=keep requires an existing key.') : undefined;
   }
-  if (ttl === undefined || (typeof ttl === 'number' && ttl > 0 && ttl <= ttlSecondsMax)) return undefined;
-  return problemResponse(400, code, `ttl must be a number of seconds above 0, up to ${ttlSecondsMax}.`);
+  if (ttl === undefined || (typeof ttl === 'number' && ttl > 0 && ttl <= maxTtlSeconds)) return undefined;
+  return problemResponse(400, code, `ttl must be a number of seconds above 0, up to ${maxTtlSeconds}.`);
 }
 
 /** Returns why a write fails its preconditions, or undefined if it meets them. */
@@ -52,7 +52,7 @@ export function unmetCondition(
     ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
   if (!matches || (ifAbsent === true && row !== undefined)) return 'The key does not meet the condition.';
   if (ttl === 'keep' && row === undefined) return 'ttl=keep requires an existing key.';
-  const isPermanent = row?.delivery === undefined && (row?.endsAt ?? Infinity) === Infinity;
+  const isPermanent = row?.delivery === undefined && (row?.expiresAtMs ?? Infinity) === Infinity;
   return op === 'renew' && isPermanent ? 'The key has no TTL or claim that can be renewed.' : undefined;
 }
 
@@ -64,8 +64,8 @@ export function canOwnDependents(owner: Expiry | undefined): boolean {
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
 export function expiryAfterWrite({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
   if (row !== undefined && (ttl === 'keep' || op === 'increment'))
-    return { endsAt: row.endsAt, owner: row.owner };
-  return { endsAt: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
+    return { expiresAtMs: row.expiresAtMs, owner: row.owner };
+  return { expiresAtMs: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
 }
 
 /** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
@@ -74,8 +74,8 @@ export function extendTtl(
   seconds: number,
 ): { expiresIn: number } | { claimExpiresIn: number } {
   const now = performance.now();
-  const field = row.delivery === undefined ? 'endsAt' : 'heldUntil';
+  const field = row.delivery === undefined ? 'expiresAtMs' : 'heldUntil';
   const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);
   row[field] = now + 1_000 * left;
-  return field === 'endsAt' ? { expiresIn: left } : { claimExpiresIn: left };
+  return field === 'expiresAtMs' ? { expiresIn: left } : { claimExpiresIn: left };
 }

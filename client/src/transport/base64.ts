@@ -1,12 +1,12 @@
 /** Base64 conversion for binary values in JSON bodies. */
 
 /** Chunk size that stays within every runtime's limit on the number of function arguments. */
-const charactersMax = 8_192;
+const chunkSize = 8_192;
 
 export function encodeBase64(bytes: Uint8Array): string {
   const parts: string[] = [];
-  for (let at = 0; at < bytes.length; at += charactersMax) {
-    parts.push(String.fromCharCode(...bytes.subarray(at, at + charactersMax)));
+  for (let at = 0; at < bytes.length; at += chunkSize) {
+    parts.push(String.fromCharCode(...bytes.subarray(at, at + chunkSize)));
   }
   return btoa(parts.join(''));
 }

@@ -12,7 +12,7 @@ import {
 import type { FailedAttempt } from './retry-policy.js';
 import type { ParsedResponse } from './response.js';
 
-const failures: Record<FailedAttempt['type'], string> = {
+const failureMessages: Record<FailedAttempt['type'], string> = {
   unsendable: 'It cannot be sent: a header is not ASCII, or `fetch` blocks the port.',
   untrusted: 'Its certificate is not trusted: the runtime has to know its CA, as by NODE_EXTRA_CA_CERTS.',
   refused: 'No connection came about.',
@@ -26,33 +26,39 @@ interface FailedCall {
   attempts: number;
   url: string;
   /** Whether the condition specifies a version, so that no attempt can succeed after it has failed. */
-  namesVersion?: boolean;
+  hasVersionCondition?: boolean;
 }
 
 export function toClientError(
   outcome: ParsedResponse | FailedAttempt,
-  { applied, attempts, url, namesVersion = false }: FailedCall,
+  { applied, attempts, url, hasVersionCondition = false }: FailedCall,
 ): KvorumError {
-  const isAnswer = outcome.type === 'answer';
+  const isResponse = outcome.type === 'answer';
   const isUnsendable = outcome.type === 'unsendable';
-  const code = isAnswer ? outcome.code : isUnsendable ? 'malformed-request' : 'no-response';
-  const { text, cause } = isAnswer
+  const code = isResponse ? outcome.code : isUnsendable ? 'malformed-request' : 'no-response';
+  const { text, cause } = isResponse
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
-    : { text: failures[outcome.type], cause: outcome.cause };
-  const isConflict = isAnswer && outcome.status === 412 && (namesVersion || applied === 'nothing');
+    : { text: failureMessages[outcome.type], cause: outcome.cause };
+  const isConflict = isResponse && outcome.status === 412 && (hasVersionCondition || applied === 'nothing');
   const effect = isConflict
     ? ' An earlier attempt may have deleted dependent keys.'
     : ' The write may have been applied, or may still be.';
-  const unsure = applied === 'unknown' ? effect : '';
-  const message = `${text}${unsure} Attempts: ${attempts}, the last at ${url}`;
-  const facts = { code, applied, attempts, cause, requestId: isAnswer ? outcome.requestId : undefined };
-  if (isConflict) return new ConflictError(message, { ...facts, version: outcome.version });
-  if (applied === 'unknown') return new UnknownOutcomeError(message, facts);
-  if (!isAnswer) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, facts);
-  return new (classOf(outcome))(message, facts);
+  const caveat = applied === 'unknown' ? effect : '';
+  const message = `${text}${caveat} Attempts: ${attempts}, the last at ${url}`;
+  const errorOptions = {
+    code,
+    applied,
+    attempts,
+    cause,
+    requestId: isResponse ? outcome.requestId : undefined,
+  };
+  if (isConflict) return new ConflictError(message, { ...errorOptions, version: outcome.version });
+  if (applied === 'unknown') return new UnknownOutcomeError(message, errorOptions);
+  if (!isResponse) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, errorOptions);
+  return new (errorClassFor(outcome))(message, errorOptions);
 }
 
-function classOf({ status, code }: ParsedResponse): typeof KvorumError {
+function errorClassFor({ status, code }: ParsedResponse): typeof KvorumError {
   if (status === 401 || status === 403) return AccessError;
   if (status === 501 || status === 505 || code === 'unknown-path') return UnsupportedError;
   return status >= 500 || status === 408 || status === 429 ? UnavailableError : InvalidRequestError;

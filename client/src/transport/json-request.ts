@@ -57,47 +57,49 @@ export async function requestJson<Answer>(
   { transport }: HttpCollection<unknown>,
   { content, lines, field, ...call }: JsonRequest,
 ): Promise<Answer> {
-  let answer: Record<string, unknown> = {};
-  const read = (reply: ParsedResponse): ParsedResponse => {
-    answer = objectIn(reply.body);
-    if (reply.status === 200) return answer[field] === undefined ? reply : { ...reply, code: 'done' };
+  let parsed: Record<string, unknown> = {};
+  const read = (response: ParsedResponse): ParsedResponse => {
+    parsed = parseObject(response.body);
+    if (response.status === 200)
+      return parsed[field] === undefined ? response : { ...response, code: 'done' };
     // Other operations in the batch may have succeeded, so the overall outcome is unknown.
-    const { results } = answer as { results?: FailedResult[] };
-    const failed = results?.find(({ status }) => status === reply.status);
-    if (failed === undefined) return reply;
-    return { ...reply, code: failed.code ?? '', detail: failed.detail ?? '', applied: 'unknown' };
+    const { results } = parsed as { results?: FailedResult[] };
+    const failed = results?.find(({ status }) => status === response.status);
+    if (failed === undefined) return response;
+    return { ...response, code: failed.code ?? '', detail: failed.detail ?? '', applied: 'unknown' };
   };
   const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
   const body = lines ?? (content && JSON.stringify(content));
   const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
   await transport.send({ ...call, ...sent, read });
-  upgradeResponse(answer);
-  return answer as Answer;
+  upgradeResponse(parsed);
+  return parsed as Answer;
 }
 
 /**
- * Like {@link requestJson}, for multi-key writes. Records the versions that `versionsIn` extracts in the session.
+ * Like {@link requestJson}, for multi-key writes. Records the versions that `extractVersions` extracts in the session.
  * Keys without a version, or all keys if the call fails, are next read from the primary.
  */
 export async function requestJsonWrite<Answer>(
   store: HttpCollection<unknown>,
   keys: readonly string[],
   call: JsonRequest,
-  versionsIn: (answer: Answer) => readonly (string | undefined)[],
+  extractVersions: (parsed: Answer) => readonly (string | undefined)[],
 ): Promise<Answer> {
-  const { memory } = store;
-  const begunAt = memory?.notes ?? 0;
+  const { sessionVersions } = store;
+  const startedAt = sessionVersions?.clock ?? 0;
   let versions: readonly (string | undefined)[] = [];
   try {
-    const answer = await requestJson<Answer>(store, call);
-    versions = versionsIn(answer);
-    return answer;
+    const parsed = await requestJson<Answer>(store, call);
+    versions = extractVersions(parsed);
+    return parsed;
   } finally {
-    for (const [at, key] of keys.entries()) memory?.note(store.targetOf(key), versions[at] ?? '', begunAt);
+    for (const [at, key] of keys.entries())
+      sessionVersions?.record(store.keyTarget(key), versions[at] ?? '', startedAt);
   }
 }
 
-function objectIn(body: Uint8Array): Record<string, unknown> {
+function parseObject(body: Uint8Array): Record<string, unknown> {
   try {
     return (JSON.parse(new TextDecoder().decode(body)) ?? {}) as Record<string, unknown>;
   } catch {
@@ -110,7 +112,7 @@ export async function encodeRowValue<Value>(
   store: HttpCollection<Value>,
   value: Value,
 ): Promise<Pick<Row, 'value' | 'valueBase64' | 'contentType'>> {
-  const encoded = await store.encoded(value);
+  const encoded = await store.encodeValue(value);
   const { contentType } = store.codec;
   return typeof encoded === 'string'
     ? { value: encoded, contentType }
@@ -119,7 +121,7 @@ export async function encodeRowValue<Value>(
 
 /** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
 export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<Row>): Promise<Value> {
-  return store.decoded(rowBytes(row), row.key?.slice(store.prefix.length));
+  return store.decodeValue(rowBytes(row), row.key?.slice(store.prefix.length));
 }
 
 /** Returns the stored bytes of a row. */

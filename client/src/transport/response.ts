@@ -31,12 +31,13 @@ interface Problem {
   detail?: string;
 }
 
-const tag = /^(?:W\/)?"(\d+-\d+)"$/;
+const entityTag = /^(?:W\/)?"(\d+-\d+)"$/;
 
 export function parseResponse({ status, headers }: FetchResponse, body: Uint8Array): ParsedResponse {
-  const version = tag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
+  const version =
+    entityTag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
   const succeeded = status >= 200 && status < 300;
-  const problem = succeeded ? undefined : problemIn(body);
+  const problem = succeeded ? undefined : parseProblem(body);
   const expiresIn = headers.get('kvorum-expires-in');
   return {
     ...(expiresIn === null ? {} : { expiresIn: Number(expiresIn) }),
@@ -54,7 +55,7 @@ export function parseResponse({ status, headers }: FetchResponse, body: Uint8Arr
   };
 }
 
-function problemIn(body: Uint8Array): Problem | undefined {
+function parseProblem(body: Uint8Array): Problem | undefined {
   try {
     const problem = JSON.parse(new TextDecoder().decode(body)) as Problem | null;
     return typeof problem?.code === 'string' ? problem : undefined;

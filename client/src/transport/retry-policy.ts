@@ -34,7 +34,7 @@ export type AttemptOutcome =
 export interface CallState {
   isWrite: boolean;
   /** Whether the condition specifies a version. Once it fails, it can never hold again. */
-  namesVersion: boolean;
+  hasVersionCondition: boolean;
   /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
   isDelete: boolean;
   attempts: number;
@@ -48,25 +48,25 @@ export interface RetryInput {
   /** Remaining retry budget; see `retry-budget.ts`. */
   credit: number;
   /** Random number from 0 to 1 for jitter, so that clients that failed together do not retry together. */
-  chance: number;
+  random: number;
   /** Whether the token can be refreshed and this call has not refreshed it yet. */
   mayRenewToken: boolean;
 }
 
 export type RetryDecision =
   | { type: 'return' }
-  | { type: 'repeat'; pauseMs: number; elsewhere: boolean; cost: number }
+  | { type: 'repeat'; pauseMs: number; switchEndpoint: boolean; cost: number }
   /** The retry budget is exhausted: pause, then decide again. */
   | { type: 'wait'; pauseMs: number }
   | { type: 'fail'; applied: Applied };
 
-const passingStatuses = new Set([408, 429, 502, 503, 504]);
+const transientStatuses = new Set([408, 429, 502, 503, 504]);
 /** How long a worker tries to serve a request before it returns 503. */
-const storeMsMax = 5_000;
+const serverDeadlineMs = 5_000;
 /** Time within which a connection is expected to be established or refused. */
 const connectMs = 250;
 const firstPauseMs = 50;
-const pauseMsMax = 1_000;
+const maxPauseMs = 1_000;
 
 /** Returns the call state updated with the outcome of an attempt. */
 export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallState {
@@ -82,40 +82,41 @@ export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallSta
 }
 
 /** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */
-export function decideRetry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision {
+export function decideRetry(call: CallState, outcome: AttemptOutcome, input: RetryInput): RetryDecision {
   if (outcome.type === 'answer') {
     const { status, code } = outcome;
     if (code === 'done') return { type: 'return' };
     if (code === 'key-not-found' && !call.uncertain) return { type: 'return' };
-    if (status === 401 && facts.mayRenewToken) {
-      return { type: 'repeat', pauseMs: 0, elsewhere: false, cost: 0 };
+    if (status === 401 && input.mayRenewToken) {
+      return { type: 'repeat', pauseMs: 0, switchEndpoint: false, cost: 0 };
     }
-    if (status === 412 && call.namesVersion && !call.isDelete) return { type: 'fail', applied: 'nothing' };
+    if (status === 412 && call.hasVersionCondition && !call.isDelete)
+      return { type: 'fail', applied: 'nothing' };
   }
-  return retry(call, outcome, facts) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
+  return retry(call, outcome, input) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
 }
 
 /**
  * Plans a retry, or returns undefined to fail. Retries that cannot amplify an overload cost no budget: those
  * of unsent requests, and the first after a worker failure, which all of its pending calls need at once.
  */
-function retry(call: CallState, outcome: AttemptOutcome, facts: RetryInput): RetryDecision | undefined {
-  const answered = outcome.type === 'answer';
-  const isFinal = answered
-    ? !passingStatuses.has(outcome.status)
+function retry(call: CallState, outcome: AttemptOutcome, input: RetryInput): RetryDecision | undefined {
+  const hasResponse = outcome.type === 'answer';
+  const isFinal = hasResponse
+    ? !transientStatuses.has(outcome.status)
     : outcome.type === 'unsendable' || outcome.type === 'untrusted';
   if (isFinal) return undefined;
-  const atOnce = call.attempts === 1 && !answered && outcome.type !== 'silent';
-  const cost = atOnce || outcome.type === 'refused' ? 0 : 1;
-  const growing = atOnce ? 0 : Math.min(pauseMsMax, firstPauseMs * 2 ** call.attempts);
-  const pauseMs = (answered ? outcome.retryAfterMs : 0) + facts.chance * growing;
+  const isImmediate = call.attempts === 1 && !hasResponse && outcome.type !== 'silent';
+  const cost = isImmediate || outcome.type === 'refused' ? 0 : 1;
+  const backoffMs = isImmediate ? 0 : Math.min(maxPauseMs, firstPauseMs * 2 ** call.attempts);
+  const pauseMs = (hasResponse ? outcome.retryAfterMs : 0) + input.random * backoffMs;
   // An attempt cut off by the deadline would turn a definite failure into an unknown outcome.
-  const isSettled = call.isWrite && !call.uncertain && !atOnce;
-  const attemptMs = !answered ? connectMs : outcome.status === 503 ? storeMsMax : 0;
+  const isSettled = call.isWrite && !call.uncertain && !isImmediate;
+  const attemptMs = !hasResponse ? connectMs : outcome.status === 503 ? serverDeadlineMs : 0;
   const neededMs = pauseMs + (isSettled ? attemptMs : 0);
-  if (neededMs >= facts.remainingMs) return undefined;
-  if (cost > facts.credit) {
-    return { type: 'wait', pauseMs: Math.min(facts.remainingMs, firstPauseMs * (1 + facts.chance)) };
+  if (neededMs >= input.remainingMs) return undefined;
+  if (cost > input.credit) {
+    return { type: 'wait', pauseMs: Math.min(input.remainingMs, firstPauseMs * (1 + input.random)) };
   }
-  return { type: 'repeat', pauseMs, elsewhere: !answered || outcome.status !== 429, cost };
+  return { type: 'repeat', pauseMs, switchEndpoint: !hasResponse || outcome.status !== 429, cost };
 }

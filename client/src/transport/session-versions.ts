@@ -3,20 +3,20 @@
  * older one. Keeps 1,000 keys. After an eviction, untracked keys are read from the primary.
  */
 
-const keysMax = 1_000;
+const maxKeys = 1_000;
 
-interface Known {
+interface TrackedVersion {
   /** Empty if the next read must go to the primary, because the key was absent or a write of it failed. */
   version: string;
-  /** Value of `notes` when this was recorded. */
-  number: number;
+  /** Value of `clock` when this was recorded. */
+  recordedAt: number;
 }
 
 export class SessionVersions {
-  private readonly keys = new Map<string, Known>();
-  private forgotten: Known | undefined;
-  /** Logical clock that counts recorded versions. Callers pass its value at the start of a call to `note`. */
-  notes = 0;
+  private readonly keys = new Map<string, TrackedVersion>();
+  private evicted: TrackedVersion | undefined;
+  /** Logical clock that counts recorded versions. Callers pass its value at the start of a call to `record`. */
+  clock = 0;
 
   /** Returns the minimum version for a read: empty to require the primary, or undefined for no constraint. */
   versionOf(key: string): string | undefined {
@@ -24,31 +24,32 @@ export class SessionVersions {
   }
 
   /** Records a version unless a later one is known, because responses can arrive out of order. */
-  note(key: string, version: string, begunAt: number): void {
+  record(key: string, version: string, startedAt: number): void {
     const known = this.known(key);
     if (known !== undefined && version !== '') {
-      if (known.version === '' ? known.number > begunAt : isNewerVersion(known.version, version)) return;
+      if (known.version === '' ? known.recordedAt > startedAt : isNewerVersion(known.version, version))
+        return;
     }
     this.keys.delete(key);
-    this.keys.set(key, { version, number: (this.notes += 1) });
+    this.keys.set(key, { version, recordedAt: (this.clock += 1) });
     const [oldest] = this.keys;
-    if (this.keys.size <= keysMax || oldest === undefined) return;
+    if (this.keys.size <= maxKeys || oldest === undefined) return;
     this.keys.delete(oldest[0]);
-    this.forgotten = { version: '', number: oldest[1].number };
+    this.evicted = { version: '', recordedAt: oldest[1].recordedAt };
   }
 
-  private known(key: string): Known | undefined {
-    return this.keys.get(key) ?? this.forgotten;
+  private known(key: string): TrackedVersion | undefined {
+    return this.keys.get(key) ?? this.evicted;
   }
 }
 
 export function isNewerVersion(version: string, than: string): boolean {
-  const [epoch = 0, seq = 0] = numbersIn(version);
-  const [thanEpoch = 0, thanSeq = 0] = numbersIn(than);
+  const [epoch = 0, seq = 0] = parseVersion(version);
+  const [thanEpoch = 0, thanSeq = 0] = parseVersion(than);
   return epoch > thanEpoch || (epoch === thanEpoch && seq > thanSeq);
 }
 
 /** Extracts the epoch and sequence number of a version, with or without entity tag quotes. */
-function numbersIn(version: string): number[] {
+function parseVersion(version: string): number[] {
   return (version.match(/\d+/g) ?? []).map(Number);
 }

@@ -1,16 +1,16 @@
 /** Timeout and cancellation helpers for promises. */
 
 /** Maximum delay that `setTimeout` supports. */
-const timerMsMax = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
 /**
- * Resolves to the result of `work`, or to `otherwise` after `limitMs`. Rejects with the reason of `outer` if
+ * Resolves to the result of `work`, or to `fallback` after `limitMs`. Rejects with the reason of `outer` if
  * it aborts. In every case, the signal passed to `work` is aborted afterwards.
  */
 export function withTimeout<Result>(
   limitMs: number,
   outer: AbortSignal | undefined,
-  otherwise: Result,
+  fallback: Result,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const inner = new AbortController();
@@ -26,10 +26,10 @@ export function withTimeout<Result>(
     };
     const timer = setTimeout(
       () => {
-        resolve(otherwise);
+        resolve(fallback);
         end();
       },
-      Math.min(limitMs, timerMsMax),
+      Math.min(limitMs, maxTimerMs),
     );
     if (outer?.aborted === true) {
       stop();

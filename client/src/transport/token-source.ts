@@ -8,29 +8,29 @@ import type { FailedAttempt } from './retry-policy.js';
  */
 export type Token = string | (() => string | Promise<string>);
 
-const tokenMsMax = 30_000;
+const tokenCacheMs = 30_000;
 
 export class TokenSource {
-  private newest: Promise<string | FailedAttempt> | undefined;
-  private askedAt = 0;
+  private cached: Promise<string | FailedAttempt> | undefined;
+  private fetchedAt = 0;
 
   constructor(private readonly token: Token = '') {}
 
   current(): Promise<string | FailedAttempt> {
     const now = performance.now();
-    if (this.newest === undefined || now - this.askedAt > tokenMsMax) {
-      this.askedAt = now;
-      this.newest = this.ask();
+    if (this.cached === undefined || now - this.fetchedAt > tokenCacheMs) {
+      this.fetchedAt = now;
+      this.cached = this.fetchToken();
     }
-    return this.newest;
+    return this.cached;
   }
 
   /** Invalidates `token` if it is still cached, so that concurrent failures cause only one refresh. */
-  drop(token: Promise<string | FailedAttempt>): void {
-    if (token === this.newest) this.newest = undefined;
+  invalidate(token: Promise<string | FailedAttempt>): void {
+    if (token === this.cached) this.cached = undefined;
   }
 
-  private async ask(): Promise<string | FailedAttempt> {
+  private async fetchToken(): Promise<string | FailedAttempt> {
     try {
       return typeof this.token === 'function' ? await this.token() : this.token;
     } catch (cause) {

@@ -32,13 +32,13 @@ export interface Call extends CallOptions {
   headers?: Record<string, string>;
   body?: string | Uint8Array;
   /** Whether the condition specifies a version. */
-  namesVersion?: boolean;
+  hasVersionCondition?: boolean;
   /** How long the server may hold a blocking request before it responds. */
   waitMs?: number;
   /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
   retry?: { target: string; timeoutMs: number };
   /** Post-processes a response, to recognize a success that has no version header. */
-  read?: (reply: ParsedResponse) => ParsedResponse;
+  read?: (response: ParsedResponse) => ParsedResponse;
 }
 
 export interface TransportOptions {
@@ -51,26 +51,26 @@ export interface TransportOptions {
 /**
  * Timeout for the response headers of one attempt. Exceeds the five seconds for which a worker itself tries.
  */
-const answerMsMax = 7_000;
+const responseTimeoutMs = 7_000;
 /** Additional time per request byte, which allows for an upload rate of 64 KiB/s. */
 const sendMsPerByte = 1_000 / 2 ** 16;
 /** Maximum duration of a write. The server retains idempotency records for at least a minute. */
-const writeMsMax = 50_000;
+const maxWriteMs = 50_000;
 /** Time without a response after which an endpoint is probed for liveness. Also the probe's timeout. */
-const silenceMs = 1_000;
+const probeAfterMs = 1_000;
 /** Maximum time for which a starting watch delays the writes of its client. */
-const writeDelayMsMax = 5_000;
+const maxWriteDelayMs = 5_000;
 /**
  * Header values that every `fetch` accepts. Trailing line breaks, as in a token file, are stripped by
  * `fetch`.
  */
 const headerText = /^[ -~]*[\t\r\n]*$/;
-const refusal = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
+const connectionRefused = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
 
 /** Matches certificate validation errors, which occur before the request is sent. */
-const distrust = /CERT|certificate|LEAF_SIGNATURE/;
+const certificateError = /CERT|certificate|LEAF_SIGNATURE/;
 
-const asItIs = (reply: ParsedResponse) => reply;
+const identity = (response: ParsedResponse) => response;
 const silent: FailedAttempt = { type: 'silent' };
 // These count as `refused` because no request was sent.
 const noToken: FailedAttempt = { type: 'refused', cause: new Error('No token came') };
@@ -82,9 +82,9 @@ export class Transport {
   /**
    * Random prefix of idempotency keys. A counter follows it, which gives the server's index good locality.
    */
-  private readonly client = randomText();
+  private readonly client = randomId();
   private writes = 0;
-  private readonly questions = new Map<string, Promise<boolean>>();
+  private readonly probes = new Map<string, Promise<boolean>>();
   private readonly tokens: TokenSource;
   private readonly startingWatches = new Set<Promise<unknown>>();
 
@@ -95,7 +95,7 @@ export class Transport {
 
   /** Delays writes until `start` has settled, so that they cannot overtake the start of a watch. */
   delayWritesUntil(start: Promise<unknown>): void {
-    const settled = withTimeout<unknown>(writeDelayMsMax, undefined, undefined, () =>
+    const settled = withTimeout<unknown>(maxWriteDelayMs, undefined, undefined, () =>
       start.catch(() => undefined),
     );
     this.startingWatches.add(settled);
@@ -113,9 +113,9 @@ export class Transport {
     const request = { ...call, headers };
     if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
     this.budget.recordRequest();
-    const namesVersion = call.namesVersion === true;
+    const hasVersionCondition = call.hasVersionCondition === true;
     const isDelete = call.method === 'DELETE';
-    let state: CallState = { isWrite, namesVersion, isDelete, attempts: 0, uncertain: false };
+    let state: CallState = { isWrite, hasVersionCondition, isDelete, attempts: 0, uncertain: false };
     let spent = 0;
     let mayRenewToken = typeof this.options.token === 'function';
     for (;;) {
@@ -132,7 +132,7 @@ export class Transport {
         decideRetry(state, outcome, {
           remainingMs: remainingMs(),
           credit: this.budget.available(performance.now()),
-          chance: Math.random(),
+          random: Math.random(),
           mayRenewToken,
         });
       let next = decide();
@@ -142,15 +142,20 @@ export class Transport {
         return outcome as ParsedResponse;
       }
       if (next.type === 'fail') {
-        throw toClientError(outcome, { applied: next.applied, attempts: state.attempts, url, namesVersion });
+        throw toClientError(outcome, {
+          applied: next.applied,
+          attempts: state.attempts,
+          url,
+          hasVersionCondition,
+        });
       }
       if (outcome.type === 'answer' && outcome.status === 401) {
-        this.tokens.drop(token);
+        this.tokens.invalidate(token);
         mayRenewToken = false;
       }
       this.budget.spend(next.cost);
       spent += next.cost;
-      if (next.elsewhere) this.endpoint = nextEndpoint(this.endpoint, at, endpoints.length);
+      if (next.switchEndpoint) this.endpoint = nextEndpoint(this.endpoint, at, endpoints.length);
       if (next.pauseMs > 0) await sleep(next.pauseMs, call.signal);
     }
   }
@@ -158,27 +163,32 @@ export class Transport {
   private async attempt(
     url: string,
     call: Call,
-    asked: Promise<string | FailedAttempt>,
+    pendingToken: Promise<string | FailedAttempt>,
     remainingMs: () => number,
   ): Promise<ParsedResponse | FailedAttempt> {
     const { signal } = call;
-    const token = await withTimeout<string | FailedAttempt>(remainingMs(), signal, noToken, () => asked);
+    const token = await withTimeout<string | FailedAttempt>(
+      remainingMs(),
+      signal,
+      noToken,
+      () => pendingToken,
+    );
     if (typeof token === 'object') {
-      this.tokens.drop(asked);
+      this.tokens.invalidate(pendingToken);
       return token;
     }
     // The preceding steps may have overrun the deadline.
-    const leftMs = remainingMs();
-    if (leftMs <= 0) return tooLate;
+    const timeLeftMs = remainingMs();
+    if (timeLeftMs <= 0) return tooLate;
     const headers = token === '' ? call.headers : { ...call.headers, Authorization: `Bearer ${token}` };
     const { waitMs = 0 } = call;
-    const answerMs = answerMsMax + waitMs + sendMsPerByte * bytesIn(call.body);
+    const headersTimeoutMs = responseTimeoutMs + waitMs + sendMsPerByte * maxBodyBytes(call.body);
     // Downloading a value may use the call's entire remaining time.
-    const limitMs = call.method === 'GET' ? leftMs : Math.min(answerMs, leftMs);
+    const limitMs = call.method === 'GET' ? timeLeftMs : Math.min(headersTimeoutMs, timeLeftMs);
     return withTimeout<ParsedResponse | FailedAttempt>(limitMs, signal, silent, (inner) =>
       Promise.race([
-        this.exchange(url, { ...call, headers }, answerMs, inner),
-        this.death(url, silenceMs + waitMs / 4, inner),
+        this.exchange(url, { ...call, headers }, headersTimeoutMs, inner),
+        this.detectFailure(url, probeAfterMs + waitMs / 4, inner),
       ]),
     );
   }
@@ -187,49 +197,49 @@ export class Transport {
   private async exchange(
     url: string,
     call: Call,
-    answerMs: number,
+    headersTimeoutMs: number,
     signal: AbortSignal,
   ): Promise<ParsedResponse | FailedAttempt> {
-    const { method, target, headers = {}, body, read = asItIs } = call;
+    const { method, target, headers = {}, body, read = identity } = call;
     const init: FetchInit = { method, headers, signal, redirect: 'manual', cache: 'no-store' };
     if (body !== undefined) init.body = body;
     if (!Object.values(headers).every((text) => headerText.test(text))) return { type: 'unsendable' };
     try {
-      const reply = await withTimeout(answerMs, signal, undefined, async () =>
+      const response = await withTimeout(headersTimeoutMs, signal, undefined, async () =>
         this.options.fetch(url + target, init),
       );
-      if (reply === undefined) return silent;
-      return read(parseResponse(reply, new Uint8Array(await reply.arrayBuffer())));
+      if (response === undefined) return silent;
+      return read(parseResponse(response, new Uint8Array(await response.arrayBuffer())));
     } catch (cause) {
       const { message, code, cause: inner } = cause as Error & { code?: string };
       const { message: reason, code: innerCode } = (inner ?? {}) as { message?: string; code?: string };
       if (reason === 'bad port') return { type: 'unsendable', cause };
       const text = `${message} ${code} ${innerCode}`;
-      if (distrust.test(text)) return { type: 'untrusted', cause };
-      return { type: refusal.test(text) ? 'refused' : 'broken', cause };
+      if (certificateError.test(text)) return { type: 'untrusted', cause };
+      return { type: connectionRefused.test(text) ? 'refused' : 'broken', cause };
     }
   }
 
   /** Resolves when an endpoint fails a liveness probe, which distinguishes a dead one from a slow request. */
-  private async death(url: string, askAfterMs: number, signal: AbortSignal): Promise<FailedAttempt> {
-    do await sleep(askAfterMs, signal);
-    while (await this.lives(url));
+  private async detectFailure(url: string, intervalMs: number, signal: AbortSignal): Promise<FailedAttempt> {
+    do await sleep(intervalMs, signal);
+    while (await this.isAlive(url));
     return { type: 'dead' };
   }
 
   /** Probes `/livez`. Concurrent calls to the same endpoint share one probe. */
-  private lives(url: string): Promise<boolean> {
-    let question = this.questions.get(url);
-    if (question === undefined) {
-      question = withTimeout(silenceMs, undefined, false, async (signal) => {
+  private isAlive(url: string): Promise<boolean> {
+    let probe = this.probes.get(url);
+    if (probe === undefined) {
+      probe = withTimeout(probeAfterMs, undefined, false, async (signal) => {
         const init = { method: 'GET', headers: {}, signal, redirect: 'manual', cache: 'no-store' } as const;
         await this.options.fetch(`${url}/livez`, { ...init, mode: 'no-cors' });
         return true;
       }).catch(() => false);
-      this.questions.set(url, question);
-      void question.then(() => this.questions.delete(url));
+      this.probes.set(url, probe);
+      void probe.then(() => this.probes.delete(url));
     }
-    return question;
+    return probe;
   }
 }
 
@@ -243,19 +253,19 @@ export function createCountdown(limitMs: number, isWrite: boolean): () => number
   if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
     throw new InvalidRequestError('timeoutMs is no time', { code: 'malformed-timeout', applied: 'nothing' });
   }
-  const [steady, wall] = [performance.now(), Date.now()];
+  const [monotonic, wall] = [performance.now(), Date.now()];
   return () => {
-    const leftMs = limitMs - (performance.now() - steady);
-    return isWrite ? Math.min(leftMs, writeMsMax - (Date.now() - wall)) : leftMs;
+    const timeLeftMs = limitMs - (performance.now() - monotonic);
+    return isWrite ? Math.min(timeLeftMs, maxWriteMs - (Date.now() - wall)) : timeLeftMs;
   };
 }
 
 /** Returns an upper bound for the body size. A UTF-16 code unit takes at most three bytes. */
-function bytesIn(body: string | Uint8Array = ''): number {
+function maxBodyBytes(body: string | Uint8Array = ''): number {
   return typeof body === 'string' ? 3 * body.length : body.length;
 }
 
 /** Returns a random ID. `crypto.randomUUID` is unavailable in insecure browser contexts. */
-function randomText(): string {
+function randomId(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(3)), (word) => word.toString(36)).join('');
 }

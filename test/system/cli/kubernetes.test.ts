@@ -68,12 +68,12 @@ describe('a cluster in Kubernetes', () => {
     expect(deaths.length).toBe(1);
     const names = store.store.writes.slice(before).map(({ idempotencyKey }) => idempotencyKey);
     expect(names).toEqual([names[0], names[0]]);
-    const receipt = JSON.parse(stdout.toString()) as { version: string };
+    const result = JSON.parse(stdout.toString()) as { version: string };
     const found = await run(['get', 'key', '-o', 'json']);
     expect(JSON.parse(found.stdout.toString())).toEqual({
       key: 'key',
       value: 'value',
-      version: receipt.version,
+      version: result.version,
     });
   });
 

@@ -33,8 +33,8 @@ type PageRequest = Omit<RequestInit, 'headers'> & { headers?: Record<string, str
 
 /** Opens the URL and returns a fetch function that sends the session cookie. */
 export async function openPages(address: string) {
-  const reply = await fetch(address, { redirect: 'manual' });
-  const cookie = (reply.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
+  const response = await fetch(address, { redirect: 'manual' });
+  const cookie = (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
   const { origin } = new URL(address);
   return (path: string, { headers = {}, ...init }: PageRequest = {}): Promise<Response> =>
     fetch(origin + path, { redirect: 'manual', ...init, headers: { ...headers, Cookie: cookie } });

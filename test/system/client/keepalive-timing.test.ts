@@ -9,9 +9,9 @@ import {
   nextCheckDelayMs,
 } from '../../../client/src/recipes/keepalive-timing.js';
 
-const since = { steadyMs: 100, wallMs: 5_000 };
-const after = (steadyMs: number, wallMs = steadyMs) => ({
-  steadyMs: since.steadyMs + steadyMs,
+const since = { monotonicMs: 100, wallMs: 5_000 };
+const after = (monotonicMs: number, wallMs = monotonicMs) => ({
+  monotonicMs: since.monotonicMs + monotonicMs,
   wallMs: since.wallMs + wallMs,
 });
 
@@ -30,10 +30,10 @@ describe('keepalive timing', () => {
   });
 
   it('renews after a third of the TTL, and retries soon after a failure', () => {
-    expect(holding.renewAtMs).toBe(since.steadyMs + 5_000);
-    expect(timingAfterFailure(holding, after(6_000)).renewAtMs).toBe(since.steadyMs + 6_250);
+    expect(holding.renewAtMs).toBe(since.monotonicMs + 5_000);
+    expect(timingAfterFailure(holding, after(6_000)).renewAtMs).toBe(since.monotonicMs + 6_250);
     expect(timingAfterFailure(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(
-      since.steadyMs + 300,
+      since.monotonicMs + 300,
     );
   });
 

@@ -11,13 +11,13 @@ import { RetryBudget } from '../../../client/src/transport/retry-budget.js';
 
 const write: CallState = {
   isWrite: true,
-  namesVersion: false,
+  hasVersionCondition: false,
   isDelete: false,
   attempts: 0,
   uncertain: false,
 };
 const read: CallState = { ...write, isWrite: false };
-const facts: RetryInput = { remainingMs: 10_000, credit: 10, chance: 0.5, mayRenewToken: false };
+const facts: RetryInput = { remainingMs: 10_000, credit: 10, random: 0.5, mayRenewToken: false };
 
 function answer(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
   return { type: 'answer', status, code, applied, retryAfterMs: 0 };
@@ -58,9 +58,9 @@ describe('after an attempt', () => {
   });
 
   it('retries a transient error on another endpoint, but an overload on the same one', () => {
-    expect(after(write, [noQuorum])).toMatchObject({ type: 'repeat', elsewhere: true, cost: 1 });
+    expect(after(write, [noQuorum])).toMatchObject({ type: 'repeat', switchEndpoint: true, cost: 1 });
     expect(after(write, [answer(504, 'outcome-unknown', 'unknown')])).toMatchObject({ type: 'repeat' });
-    expect(after(write, [overloaded])).toMatchObject({ type: 'repeat', elsewhere: false, cost: 1 });
+    expect(after(write, [overloaded])).toMatchObject({ type: 'repeat', switchEndpoint: false, cost: 1 });
   });
 
   it('honors Retry-After, and fails immediately if it exceeds the remaining time', () => {
@@ -71,7 +71,7 @@ describe('after an attempt', () => {
       applied: 'nothing',
       retryAfterMs: 1_000,
     };
-    expect(after(read, [later], { chance: 0 })).toMatchObject({ pauseMs: 1_000 });
+    expect(after(read, [later], { random: 0 })).toMatchObject({ pauseMs: 1_000 });
     expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
@@ -79,14 +79,14 @@ describe('after an attempt', () => {
     expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
-    const late = { remainingMs: 200, chance: 0 };
+    const late = { remainingMs: 200, random: 0 };
     expect(after(write, [refused, refused], late)).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [refused], late)).toMatchObject({ type: 'repeat' });
     expect(after(read, [refused, refused], late)).toMatchObject({ type: 'repeat' });
   });
 
   it('retries a broken connection immediately and for free once, then with backoff and retry budget', () => {
-    expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, elsewhere: true, cost: 0 });
+    expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, switchEndpoint: true, cost: 0 });
     expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
     expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
     const poor = { credit: 0.9 };
@@ -97,7 +97,7 @@ describe('after an attempt', () => {
 
   it('spends no retry budget on unsent requests, and backs off for up to a second', () => {
     const many = Array.from({ length: 30 }, () => refused);
-    expect(after(write, many, { credit: 0, chance: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
+    expect(after(write, many, { credit: 0, random: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
     expect(after(write, many, { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
@@ -105,7 +105,7 @@ describe('after an attempt', () => {
     const denied = answer(401, 'unauthorized');
     expect(after(write, [denied], { mayRenewToken: true })).toMatchObject({
       type: 'repeat',
-      elsewhere: false,
+      switchEndpoint: false,
     });
     expect(after(write, [denied])).toEqual({ type: 'fail', applied: 'nothing' });
   });
@@ -124,7 +124,7 @@ describe('the reported outcome after an attempt without a response', () => {
   });
 
   it('is "nothing" if the precondition requires a superseded version', () => {
-    const call = { ...write, namesVersion: true };
+    const call = { ...write, hasVersionCondition: true };
     expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
   });
 

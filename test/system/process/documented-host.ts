@@ -140,7 +140,7 @@ export class DocumentedHost {
     const ca = path.join(this.folder, dataDir, 'tls/ca.crt');
     const isOver = async () =>
       launcher.child.exitCode !== null ||
-      (await fetchClusterStatus(`http://127.0.0.1:${port}`))?.isUsable === true;
+      (await fetchClusterStatus(`http://127.0.0.1:${port}`))?.isAvailable === true;
     try {
       await eventually(command, async () => (await isOver()) || undefined, waitMs);
     } catch (error) {

@@ -35,7 +35,7 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
     const store = new Map<string, string>();
     let folder = await DirectoryMirror.open(directory, 'cfg/');
     const put = (name: string) =>
-      folder.take({
+      folder.apply({
         type: 'put',
         key: `cfg/${name}`,
         value: Buffer.from(store.get(name) ?? ''),
@@ -49,12 +49,12 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
       if (delivery === 'missed') continue;
       if (needsListing) {
         if (delivery === 'restart') folder = await DirectoryMirror.open(directory, 'cfg/');
-        else await folder.take({ type: 'reset' });
+        else await folder.apply({ type: 'reset' });
         for (const listed of [...store.keys()].sort()) await put(listed);
-        await folder.take({ type: 'synced' });
+        await folder.apply({ type: 'synced' });
         needsListing = false;
       } else if (type === 'put') await put(name);
-      else await folder.take({ type: 'delete', key: `cfg/${name}`, version: '', expired: false });
+      else await folder.apply({ type: 'delete', key: `cfg/${name}`, version: '', expired: false });
       const isFile = (key: string) => ![...store.keys()].some((other) => other.startsWith(`${key}/`));
       expect(filesIn(directory)).toEqual(Object.fromEntries([...store].filter(([key]) => isFile(key))));
     }

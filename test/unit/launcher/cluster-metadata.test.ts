@@ -19,10 +19,10 @@ function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<Requeste
     replicationFactorChosen: false,
   };
   const facts: DataDirectoryState = {
-    folder: 'here',
+    directory: 'here',
     found: found === null ? null : { ...known, ...found },
     hasData: found !== null && hasData,
-    partitionsDefault: 256,
+    defaultPartitions: 256,
     newId: () => 'new',
   };
   const agreement = resolveTopology(facts, {
@@ -31,7 +31,7 @@ function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<Requeste
     workers: 4,
     ...wanted,
   });
-  return agreement.type === 'agreed' ? agreement.note : agreement.reason;
+  return agreement.type === 'agreed' ? agreement.metadata : agreement.reason;
 }
 
 describe('the replication factor of a data directory', () => {

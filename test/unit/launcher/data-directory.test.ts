@@ -24,7 +24,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 function opened(wanted: Partial<RequestedCluster> = {}) {
   const data = DataDirectory.open(folder, { ...nothingSaid, ...wanted }, { partitions: 256, workers: 4 });
   data.close();
-  return { workers: data.workers, ...data.note };
+  return { workers: data.workers, ...data.metadata };
 }
 
 function makeWorkers(count: number): void {
@@ -44,7 +44,7 @@ describe('the data directory of a restore', () => {
     makeRing();
     expect(() => checkRestore(folder, 'one')).not.toThrow();
     const data = DataDirectory.open(folder, nothingSaid, { partitions: 256, workers: 4 });
-    data.restored();
+    data.markRestored();
     data.close();
     expect(() => checkRestore(folder, 'one')).toThrow('holds a store: choose a new folder');
   });

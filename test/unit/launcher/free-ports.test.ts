@@ -4,6 +4,6 @@ import { findFreeBasePort } from '../../../cli/local/free-ports.js';
 it('does not give the same port to all restores that have yet to bind it', async () => {
   const chosen = new Set<number>();
   for (let restore = 0; restore < 5; restore += 1)
-    chosen.add(await findFreeBasePort('127.0.0.1', (port) => [{ port, use: 'test' }]));
+    chosen.add(await findFreeBasePort('127.0.0.1', (port) => [{ port, purpose: 'test' }]));
   expect(chosen.size).toBeGreaterThan(1);
 });

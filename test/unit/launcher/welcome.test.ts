@@ -12,7 +12,7 @@ function processes(workers: number): WelcomeInput[] {
 
 describe('the welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
-    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const text = formatWelcome(processes(4), view, 'here');
     expect(text).toContain('nothing is lost:\n\n  kill -9 101\n');
     expect(text).not.toContain('three copies');
@@ -23,20 +23,22 @@ describe('the welcome message', () => {
     [4, 'only 2 copies of each partition', null, /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
   ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
-    const text = formatWelcome(processes(workers), { message, waitingFor, isSafe: false }, 'here');
+    const text = formatWelcome(processes(workers), { message, waitingFor, isFullyReplicated: false }, 'here');
     expect(text).toMatch(expected);
     expect(text).not.toContain('nothing is lost');
   });
 
   it('adds a bearer token to the examples when access control is enabled', () => {
-    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const requests = (hasRules: boolean) =>
-      formatWelcome(processes(4), view, 'here', { hasRules }).match(/curl.* -H "Authorization: Bearer /g);
+      formatWelcome(processes(4), view, 'here', { requiresToken: hasRules }).match(
+        /curl.* -H "Authorization: Bearer /g,
+      );
     expect([requests(true)?.length, requests(false)]).toEqual([3, null]);
   });
 
   it('shows commands for use from the host when running in a container', () => {
-    const view = { message: 'fully replicated', waitingFor: null, isSafe: true };
+    const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const text = formatWelcome(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
     expect(text).toContain('-v kvorum:/data');

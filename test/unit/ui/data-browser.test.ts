@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { formatRoute, buildBreadcrumbs, folderOf, parseRoute } from '../../../ui/data-browser/route.js';
+import { formatRoute, buildBreadcrumbs, parentPrefix, parseRoute } from '../../../ui/data-browser/route.js';
 import {
   canWrite,
   isPermitted,
@@ -51,7 +51,7 @@ describe('the URL fragment', () => {
       { name: '/', prefix: 'users//' },
       { name: '42/', prefix: 'users//42/' },
     ]);
-    expect(folderOf('users')).toBe('');
+    expect(parentPrefix('users')).toBe('');
   });
 });
 

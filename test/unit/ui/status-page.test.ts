@@ -92,7 +92,7 @@ describe('the key lookup', () => {
     expect(locateKey('', 256)).toEqual({ type: 'none' });
     expect(locateKey('é'.repeat(513), 256)).toMatchObject({ type: 'refused' });
     expect(locateKey('é'.repeat(512), 256)).toMatchObject({ type: 'found' });
-    expect(locateKey('key', 0)).toEqual({ type: 'refused', why: 'There is no ring yet.' });
+    expect(locateKey('key', 0)).toEqual({ type: 'refused', reason: 'There is no ring yet.' });
   });
 });
 
