@@ -12,7 +12,7 @@ import {
   UnavailableError,
 } from '../client/src/index.js';
 
-/** Exit codes by outcome. Each `meaning` must match the table in `docs/command_line.md` exactly. */
+/** Exit codes by outcome. Each `meaning` appears in the help text and in `docs/reference/cli.md`. */
 export const exitCodes = {
   done: { code: 0, meaning: 'success' },
   no: {

@@ -25,6 +25,8 @@ export interface Setting<T> {
   parse: (text: string) => T;
   /** The value used if the setting is not given. */
   defaultValue: T;
+  /** The allowed values of a numeric setting, for the generated reference. */
+  range?: Range | undefined;
 }
 
 export type Settings = Record<string, Setting<unknown>>;
@@ -99,6 +101,7 @@ export function integerSetting(options: CommonOptions & { default: number; range
     placeholder: 'N',
     defaultText: String(options.default),
     defaultValue: options.default,
+    range: options.range,
     parse: (text) => parseInteger(text, options.range),
   };
 }
@@ -126,6 +129,7 @@ export function durationSetting(
     placeholder: 'TIME',
     defaultText: formatDuration(options.defaultMs),
     defaultValue: options.defaultMs,
+    range: options.range,
     parse: (text) => parseDurationMs(text, options.range),
   };
 }
@@ -150,6 +154,7 @@ export function byteSizeSetting(
     placeholder: 'SIZE',
     defaultText: formatBytes(value),
     defaultValue: value,
+    range: options.range,
     parse: (text) => parseBytes(text, options.range),
   };
 }

@@ -5,11 +5,14 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { monitoringFiles } from '../../dist/tools/monitoring/generated-files.js';
+import { cliReference } from './generate/cli-reference.mjs';
+import { clientReference } from './generate/client-reference.mjs';
 import { crdFiles } from './generate/crds.mjs';
 import { customResourcesPage } from './generate/custom-resources-page.mjs';
 import { helmValuesFiles } from './generate/helm-values.mjs';
 import { helmValuesPage } from './generate/helm-values-page.mjs';
 import { metricsReferenceFiles } from './generate/metrics-reference.mjs';
+import { configurationReference, limitsReference } from './generate/settings-reference.mjs';
 import { renderDefaultManifests } from './generate/default-manifests.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -37,6 +40,10 @@ update([...crds, ...helmValuesFiles()]);
 update([
   ['docs/reference/custom-resources.md', customResourcesPage([...crds.values()])],
   ['docs/reference/helm-values.md', helmValuesPage(root)],
+  cliReference(root),
+  clientReference(root),
+  configurationReference(root),
+  limitsReference(root, [...crds.values()]),
 ]);
 // Helm reads the files that were generated above.
 const manifests = renderDefaultManifests(root, [...crds.values()]);

@@ -18,7 +18,7 @@ export interface MirrorOptions {
 
 /** A read-only, continuously updated map of a collection's values by key, as returned by {@link mirror}. */
 export interface Mirror<Value> extends ReadonlyMap<string, Value> {
-  /** The error that currently prevents updates; undefined while the mirror follows the cluster. */
+  /** The error that currently prevents updates, or undefined if the mirror is up to date. */
   readonly failure: unknown;
   /** The keys whose current value the codec rejects. They are absent from the mirror itself. */
   readonly invalid: ReadonlyMap<string, InvalidValueError>;

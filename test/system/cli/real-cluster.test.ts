@@ -256,7 +256,7 @@ describe('kvorum', () => {
   });
 
   it('runs the examples in the CLI reference verbatim', () => {
-    const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/command_line.md'), 'utf8');
+    const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/reference/cli.md'), 'utf8');
     const blocks = [...page.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block);
     const pasted = blocks.filter((block) => !/^(docker|kubectl)/.test(block));
     expect(pasted.length).toBeGreaterThan(3);

@@ -6,7 +6,7 @@ import { exitCodes } from '../../../cli/exit-codes.js';
 const root = path.resolve(import.meta.dirname, '../../../..');
 
 it('the CLI reference lists the exit codes verbatim', () => {
-  const page = readFileSync(path.join(root, 'docs/command_line.md'), 'utf8');
+  const page = readFileSync(path.join(root, 'docs/reference/cli.md'), 'utf8');
   const rows = [...page.matchAll(/^\| (\d+) \| (.+) \|$/gm)].map(([, code, meaning]) => [
     Number(code),
     meaning,

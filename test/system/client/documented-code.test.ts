@@ -1,11 +1,11 @@
 import { afterAll, describe, expect, it } from '@jest/globals';
-import { compileFaults, pasteCode, removePasted } from './documented-code.js';
+import { compileFaults, documentsWithCode, pasteCode, removePasted } from './documented-code.js';
 
 afterAll(removePasted);
 
 describe('the TypeScript in the documentation', () => {
   it('compiles', () => {
-    const files = ['README.md', 'client/README.md'].flatMap((document) => pasteCode(document));
+    const files = documentsWithCode.flatMap((document) => pasteCode(document));
     expect(files.length).toBeGreaterThan(5);
     expect(compileFaults(files)).toEqual([]);
   }, 120_000);

@@ -9,6 +9,19 @@ const root = path.resolve(import.meta.dirname, '../../../..');
  */
 const folder = path.join(root, 'dist', `pasted-${process.pid}`);
 
+/** The documents whose TypeScript examples are compiled and run. */
+export const documentsWithCode = [
+  'README.md',
+  'client/README.md',
+  'docs/tutorials/session-store.md',
+  'docs/how-to/key-expiration.md',
+  'docs/how-to/locks-and-leader-election.md',
+  'docs/how-to/counters-and-rate-limits.md',
+  'docs/how-to/queues.md',
+  'docs/how-to/watch.md',
+  'docs/how-to/transactions.md',
+];
+
 /**
  * Writes each example to a file and returns the paths. `change` can rewrite the code, such as its addresses.
  */

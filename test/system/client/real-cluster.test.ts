@@ -15,7 +15,7 @@ import { clientCases, runCase } from './cases.js';
 import { CuttingWays } from './truncating-proxies.js';
 import { exportedRows } from './exported-rows.js';
 import { killWorkers } from './worker-killer.js';
-import { pasteCode, removePasted, runnable } from './documented-code.js';
+import { documentsWithCode, pasteCode, removePasted, runnable } from './documented-code.js';
 import { counterPrefix, sharedKeys, sharedPrefix, type WriterReport } from './writer.js';
 
 const programs = 4;
@@ -46,7 +46,7 @@ describe('a real cluster', () => {
     await expect(runCase(one, connect(urls), number)).resolves.toBeUndefined();
   });
 
-  it.each(['README.md', 'client/README.md'])('runs the examples in %s verbatim', async (document) => {
+  it.each(documentsWithCode)('runs the examples in %s verbatim', async (document) => {
     const toCluster = (code: string) =>
       code.replaceAll(/localhost:740(\d)/g, (_, worker) => `127.0.0.1:${cluster.port + Number(worker)}`);
     const outputs: string[] = [];

@@ -6,9 +6,12 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import { connect, count } from '@kvorum/client';
 import { parse } from 'yaml';
+import { readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
+import { itWith } from '../../support/conditional-tests.js';
 import { program as kvorum } from '../cli/command.js';
 import { eventually, ProcessCluster } from './cluster.js';
 import { freePorts } from './free-ports.js';
+import { typed } from './interactive-shell.js';
 
 jest.setTimeout(300_000);
 
@@ -99,6 +102,25 @@ it('session-store: a session survives a failover, works on any server, and is no
   const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?includeTtl=true`)));
   expect(Number(reply.headers.get('Kvorum-Expires-In'))).toBeGreaterThan(0);
 });
+
+itWith('bash', 'curl')(
+  'session-store: the requests in the tutorial log in and find the session',
+  async () => {
+    const [server = ''] = await servers('session-store');
+    const commands = shellBlocks(readRepositoryFile('docs/tutorials/session-store.md'))
+      .filter((block) => block.commands.startsWith('curl '))
+      .map((block) => block.commands.replaceAll('localhost:3000', server));
+    const cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-tutorial-'));
+    try {
+      await cluster.fullyReplicated();
+      const terminal = { shell: 'bash', cwd, port: cluster.port, environment: {} } as const;
+      const { stdout } = await typed(terminal, commands.join('')).ended;
+      expect(stdout).toMatch(/welcome\nada\n.*"expiresIn".*ada\n/s);
+    } finally {
+      rmSync(cwd, { recursive: true });
+    }
+  },
+);
 
 it('feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
   const places = await servers('feature-flags');

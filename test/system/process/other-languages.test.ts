@@ -59,7 +59,7 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
     const [greeting, check] = language.programs;
     const [start = [], ...preparing] = [...language.commands].reverse();
     for (const command of preparing) await run(command, place);
-    expect(await run([...start, greeting], place)).toContain('now it is hello');
+    expect(await run([...start, greeting], place)).toContain('current value: hello');
     const store = connect(urls);
     await store.delete('stop');
     const output = await run([...start, check], place, async () => {
@@ -81,7 +81,7 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
  * Writes each code block of the document to the file named in the preceding line, and adds the test files.
  */
 function writeFiles(name: string, place: string, { files = {} }: Language): void {
-  const page = readFileSync(path.join(root, 'docs', `${name}.md`), 'utf8');
+  const page = readFileSync(path.join(root, 'docs/how-to/clients', `${name}.md`), 'utf8');
   const blocks = [...page.matchAll(/`([\w.]+)`[^`]*:\n\n```\w+\n(.*?)^```$/gms)];
   expect(blocks).toHaveLength(2);
   for (const [, file = '', code = ''] of blocks) {

@@ -9,7 +9,7 @@ import { itWith } from '../../support/conditional-tests.js';
 import { ProcessCluster } from './cluster.js';
 import { typed } from './interactive-shell.js';
 
-/** docs/command_line.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
+/** docs/reference/cli.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
 const documents = [
   'README',
   'docs/api_spec',
@@ -17,9 +17,15 @@ const documents = [
   'docs/tutorials/quickstart',
   'docs/how-to/monitoring',
   'docs/how-to/troubleshooting',
-  'docs/one_machine',
+  'docs/how-to/run-locally',
   'docs/how-to/authentication',
-  'docs/what_to_build',
+  'docs/how-to/key-expiration',
+  'docs/how-to/locks-and-leader-election',
+  'docs/how-to/counters-and-rate-limits',
+  'docs/how-to/queues',
+  'docs/how-to/watch',
+  'docs/how-to/transactions',
+  'docs/how-to/import-export',
 ];
 /** Matches commands that start a service or need more than a local cluster. */
 const elsewhere = /\b(?:npm|kubectl|helm|docker|prometheus|promtool)\b|localhost:(?!740\d)/;

@@ -1,4 +1,4 @@
-/** Checks that docs/settings.md lists only existing settings, and documents the minimum of each limit. */
+/** Checks that docs/reference/configuration.md mentions only existing settings, and the minimums of limits. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
@@ -9,12 +9,15 @@ import { kubernetesSettings } from '../../../operator/kubernetes/settings.js';
 import { limitSettings } from '../../../platform/configuration/limit-settings.js';
 import { flagNames } from '../../../platform/configuration/setting-name.js';
 
-const page = readFileSync(path.resolve(import.meta.dirname, '../../../../docs/settings.md'), 'utf8');
+const page = readFileSync(
+  path.resolve(import.meta.dirname, '../../../../docs/reference/configuration.md'),
+  'utf8',
+);
 const all = { ...launcherSettings, ...workerSettings, ...controllerSettings, ...kubernetesSettings };
 const flags = new Set(Object.keys(all).flatMap((key) => flagNames(key)));
 
 it('mentions only existing settings', () => {
-  const named = [...page.matchAll(/`(--[a-z-]+)`/g)].map(([, flag = '']) => flag);
+  const named = [...page.matchAll(/`--(?:no-)?([a-z][a-z-]*[a-z])`/g)].map(([, name = '']) => `--${name}`);
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((flag) => flag !== '--config' && !flags.has(flag))).toEqual([]);
 });
@@ -24,11 +27,8 @@ it('documents the minimum of each limit that has one', () => {
     const refusal = refusalOf(() => setting.parse('0'));
     const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(refusal);
     if (least?.[1] === '1') continue;
-    const row = page.split('\n').find((line) => flagNames(key).some((flag) => line.includes(`\`${flag}\``)));
-    const amount = Number(least?.[1]).toLocaleString('en');
-    const isTold =
-      row?.includes(`${amount} at least`) === true || row?.includes(`${amount} ${least?.[2]} at least`);
-    expect([key, isTold]).toEqual([key, true]);
+    const row = page.split('\n').find((line) => line.startsWith(`| \`${flagNames(key)[0]} `));
+    expect(row?.split(' | ')[2]).toBe(`\`${least?.[1]}${least?.[2] ?? ''}\``);
   }
 });
 
