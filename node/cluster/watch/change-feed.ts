@@ -161,7 +161,9 @@ export class ChangeFeed {
     const number = this.lastRequestNumber;
     for (const { partition } of partitions) {
       const feed = this.feeds.get(partition);
-      if (feed !== undefined) Object.assign(feed, { request: number, primary: worker });
+      if (feed === undefined) continue;
+      feed.requestNumber = number;
+      feed.primary = worker;
     }
     const request = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
     const onResponse = (parts: readonly PartitionChanges[] | null) =>
