@@ -29,5 +29,5 @@ export function assert(
 
 /** Exhaustiveness check for a `switch`. A call does not compile while a case is missing. */
 export function unreachable(value: never): never {
-  throw new AssertionError('reached a case that cannot happen', { value });
+  throw new AssertionError('unexpected value in an exhaustive switch', { value });
 }

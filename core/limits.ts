@@ -149,14 +149,14 @@ export function validateLimits(limits: Limits): string[] {
     if (!fine) problems.push(problem);
   };
   for (const [name, value] of Object.entries(limits)) {
-    require(Number.isSafeInteger(value) && value > 0, `${name} must be a whole number above 0, not ${value}`);
+    require(Number.isSafeInteger(value) && value > 0, `${name} must be a positive integer, not ${value}`);
   }
   require(limits.readLeaseRenewIntervalMs * 2 <=
     limits.readLeaseDurationMs, 'readLeaseRenewIntervalMs must be at most half of readLeaseDurationMs');
   require(limits.readLeaseMarginMs * 4 <=
     limits.readLeaseDurationMs, 'readLeaseMarginMs must be at most a quarter of readLeaseDurationMs');
   require(limits.readLeaseMarginMs * 100 >=
-    limits.readLeaseDurationMs, 'readLeaseMarginMs must be at least a hundredth of readLeaseDurationMs: clocks differ by as much');
+    limits.readLeaseDurationMs, 'readLeaseMarginMs must be at least 1% of readLeaseDurationMs, to allow for clock drift');
   require(limits.tickIntervalMs <=
     limits.readLeaseRenewIntervalMs, 'tickIntervalMs must be at most readLeaseRenewIntervalMs');
   require(limits.heartbeatIntervalMs * 2 <=
@@ -173,8 +173,8 @@ export function validateLimits(limits: Limits): string[] {
   // Keys and values must fit in a peer message.
   require(limits.maxKeyBytes <= keyBytesUpperBound, 'maxKeyBytes must be at most 1024');
   require(limits.maxValueBytes <= valueBytesUpperBound, 'maxValueBytes must be at most 16 MiB');
-  require(limits.maxUncommittedBytes > 2 * limits.maxValueBytes, 'maxUncommittedBytes must hold two values');
-  require(limits.maxSyncBytes > 2 * limits.maxValueBytes, 'maxSyncBytes must hold two values');
-  require(limits.maxPeerQueueBytes > 2 * limits.maxValueBytes, 'maxPeerQueueBytes must hold two values');
+  require(limits.maxUncommittedBytes > 2 * limits.maxValueBytes, 'maxUncommittedBytes must be more than twice maxValueBytes');
+  require(limits.maxSyncBytes > 2 * limits.maxValueBytes, 'maxSyncBytes must be more than twice maxValueBytes');
+  require(limits.maxPeerQueueBytes > 2 * limits.maxValueBytes, 'maxPeerQueueBytes must be more than twice maxValueBytes');
   return problems;
 }

@@ -248,11 +248,11 @@ function findSkippedRestorePoint(
     if (mark.wallMs > reachedMs) {
       const isInRange = logRanges.some((range) => range.restorePoints.some(({ name }) => name === mark.name));
       return isInRange
-        ? `The mark ${mark.name} has no base backup: the backup has not finished, or is lost.`
-        : `The mark ${mark.name} is missing or corrupt.`;
+        ? `Restore point ${mark.name} has no base backup: the backup is incomplete or missing.`
+        : `Restore point ${mark.name} is missing or corrupt.`;
     }
     if (next !== undefined && next.number > mark.number + 1)
-      return `The mark that follows ${mark.name} is missing.`;
+      return `The restore point after ${mark.name} is missing.`;
   }
   return null;
 }

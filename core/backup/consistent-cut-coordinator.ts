@@ -54,7 +54,7 @@ const pauseMaxMs = 2_000;
 
 /** Takes a consistent cut, retrying with exponential backoff up to `triesMax` times. */
 export class ConsistentCutCoordinator {
-  private outcome: ConsistentCutOutcome = { refused: 'nobody has asked for a mark' };
+  private outcome: ConsistentCutOutcome = { refused: 'no consistent cut was requested' };
   private attempt: Attempt | null = null;
   private requestId = 0;
   private tries = 0;
@@ -87,10 +87,10 @@ export class ConsistentCutCoordinator {
       if (now - attempt.startedAt >= maxWritePauseMs) {
         // A longer pause would only delay the writes of the workers that do respond.
         this.holdMs = writePauseMs;
-        this.fail(`${firstPending(attempt)} did not answer`, now);
+        this.fail(`${firstPending(attempt)} did not respond`, now);
       }
     } else if (now - attempt.resumed.at >= maxWritePauseMs + cutConfirmTimeoutMs) {
-      this.fail(`${firstPending(attempt)} did not vouch for its positions`, now);
+      this.fail(`${firstPending(attempt)} did not confirm its log positions`, now);
     }
     return this.outcome;
   }
@@ -98,7 +98,7 @@ export class ConsistentCutCoordinator {
   private start(now: number): void {
     const record = this.dependencies.record();
     this.tries += 1;
-    if (record === null) return this.fail('the controller does not know the newest ring', now);
+    if (record === null) return this.fail('the controller has not loaded the latest ring', now);
     const unavailable = record.partitions.findIndex(({ epoch }) => epoch === 0);
     if (unavailable >= 0) return this.fail(`partition ${unavailable} has no primary`, now);
     const primaries = [...new Set(record.partitions.map(({ primary }) => primary.id))];
@@ -136,7 +136,7 @@ export class ConsistentCutCoordinator {
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A duplicated request makes the worker pause again, possibly at later positions.
     const reported = attempt.positions.get(worker) ?? report.positions;
-    if (!samePositions(reported, report.positions)) return this.fail(`${worker} has told two positions`, now);
+    if (!samePositions(reported, report.positions)) return this.fail(`${worker} reported conflicting log positions`, now);
     attempt.positions.set(worker, reported);
     if (attempt.pending.size > 0) return;
     if (attempt.resumed === null) {
@@ -152,7 +152,7 @@ export class ConsistentCutCoordinator {
     const positions = [...reported.values()].flat();
     const found = new Map(positions.map((position) => [position.partition, position]));
     const isComplete = found.size === partitionCount && positions.length === partitionCount;
-    if (!isComplete) return this.fail('partitions were moving', now);
+    if (!isComplete) return this.fail('primaries changed during the write pause', now);
     this.attempt = null;
     this.holdMs = writePauseMs;
     this.outcome = { wallMs, positions: positions.sort((a, b) => a.partition - b.partition) };

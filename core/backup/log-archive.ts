@@ -222,7 +222,7 @@ export class LogArchive {
       return;
     }
     // Even without a cut, have the workers store the entries that they have buffered.
-    this.reason = `There is no mark: ${found.refused}.`;
+    this.reason = `Cannot create a restore point: ${found.refused}.`;
     this.refusedSince ??= this.startedAt;
     const { run, everyMs } = this.options;
     this.waitUntil(now + Math.min(retryMs, everyMs));

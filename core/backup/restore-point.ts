@@ -85,7 +85,7 @@ const checks = {
 };
 
 const schema = {
-  subject: 'The mark',
+  subject: 'The restore point',
   format: restorePointFormat,
   checks,
   uncheckedMembers: [

@@ -18,7 +18,7 @@ export class ControllerMachine {
   private readonly planner: Planner;
   private readonly workerEvents: WorkerEventHandler;
   /** Describes what the controller is waiting for before it has a ring. */
-  private waitingFor = 'the ring document';
+  private waitingFor = 'the ring store';
   /** Callbacks waiting for the consistent cut in progress. */
   private cutWaiters: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
 
@@ -99,7 +99,7 @@ export class ControllerMachine {
     const { record } = updater;
     schedule.planImmediately();
     if (record === null) {
-      reconfigurations.abandon('the ring document is gone', now);
+      reconfigurations.abandon('the persisted ring is missing', now);
       this.components.sweep();
       return;
     }
@@ -135,7 +135,7 @@ export class ControllerMachine {
     schedule.begin(now);
     if (updater.absent) this.waitingFor = initializer.step(now, wall);
     else if (updater.record !== null && updater.trusted) this.planner.plan(updater.record, now);
-    else if (updater.unreadable !== '') this.waitingFor = `the ring document: ${updater.unreadable}`;
+    else if (updater.unreadable !== '') this.waitingFor = `the ring store to become readable: ${updater.unreadable}`;
   }
 
   controllerView(now: number): ControllerView {

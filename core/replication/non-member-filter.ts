@@ -42,6 +42,6 @@ export function isAllowedFromNonMember(
     return true;
   context.stats.nonMemberRejections += 1;
   const { id, runId } = peer.run;
-  context.logThrottled('not followed: the ring does not name it', { peer: id, runId, message: message.type });
+  context.logThrottled('rejected a message from a non-member', { peer: id, runId, message: message.type });
   return false;
 }

@@ -43,7 +43,7 @@ export class PeerConnections {
     }
     if (distrusted) {
       const { id: peer, bootCount } = run;
-      return context.logThrottled('impossible boot count: not listened to', { peer, bootCount });
+      return context.logThrottled('ignoring a peer with an out-of-range boot count', { peer, bootCount });
     }
     this.access.announceToPeer(peer);
     context.diskPressure.connected(run.id);

@@ -127,7 +127,7 @@ export class ReplicaMachine {
     return this.end();
   }
 
-  /** True while writes are paused for a consistent cut. See {@link waitForWrites}. */
+  /** True if writes are paused for a consistent cut. See {@link waitForWrites}. */
   get holdsWrites(): boolean {
     return this.context.pausedWrites !== null;
   }
@@ -302,11 +302,11 @@ export class ReplicaMachine {
   foundCorruption(at: ClockReading, partition: number | null): Effect[] {
     return this.step(at, () => {
       if (partition === null)
-        return this.context.eligibility.recordDefect('the structure of its table is damaged');
+        return this.context.eligibility.recordDefect('its table file is corrupt');
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.corrupt || replica.tableBusy) return;
       replica.corrupt = true;
-      this.context.logEvent('table damaged: a copy has to replace it', { partition });
+      this.context.logEvent('table is corrupt; requesting a snapshot', { partition });
       this.context.changed(replica);
       this.components.heartbeat.sendSoon();
     });

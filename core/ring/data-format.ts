@@ -19,7 +19,7 @@ export function latestFormat(): number {
 /** Returns the earliest release that reads a supported format. */
 export function minReleaseForFormat(format: number): string {
   const release = releases[format - oldestFormat];
-  assert(release !== undefined, 'the data format is supported', { format });
+  assert(release !== undefined, 'the data format must be supported', { format });
   return release;
 }
 

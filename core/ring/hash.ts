@@ -63,7 +63,7 @@ function indexOf(bytes: Uint8Array, byte: number, from: number): number {
  * Returns the partition of `key`. `partitionCount` must be a power of two up to {@link partitionCountMax}.
  */
 export function partitionOf(key: Uint8Array, partitionCount: number): number {
-  assert(isPartitionCount(partitionCount), 'partition count is not a power of two within its bounds');
+  assert(isPartitionCount(partitionCount), 'the partition count must be a power of two up to 65536');
   // Scale down the top 16 bits. For a power of two this equals taking the top bits, and it also works for 1.
   return ((hashKey(key).high >>> 16) * partitionCount) >>> 16;
 }

@@ -54,9 +54,9 @@ const roundsMax = 5;
  * Computes the placement. With fewer members than the replication factor, each member hosts every partition.
  */
 export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
-  assert(request.members.length > 0, 'a placement needs a worker');
-  assert(request.replicationFactor >= 1, 'a placement needs a replica');
-  assert(isPartitionCount(request.partitionCount), 'the partition count is valid');
+  assert(request.members.length > 0, 'a placement requires at least one worker');
+  assert(request.replicationFactor >= 1, 'the replication factor must be at least 1');
+  assert(isPartitionCount(request.partitionCount), 'the partition count must be valid');
   const plan = new PlacementPlan(request);
   plan.fillSlots();
   // A move in one step can enable a move in another. In practice this converges after two rounds.
@@ -126,7 +126,7 @@ class PlacementPlan {
     this.#loadMax = maxReplicasPerWorker(request.partitionCount, voterCount, zoneSizes);
 
     const indexes = new Map(this.#ids.map((id, index) => [id, index]));
-    assert(indexes.size === members.length, 'the ids of the members are distinct');
+    assert(indexes.size === members.length, 'member IDs must be distinct');
     const partitions = Array.from({ length: request.partitionCount }, (_, partition) => partition);
     this.#currentVoters = partitions.map((partition) =>
       [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? noWorker),
@@ -281,7 +281,7 @@ class PlacementPlan {
 
   #idOf(worker: number): WorkerId {
     const id = this.#ids[worker];
-    assert(id !== undefined, 'every slot has a worker');
+    assert(id !== undefined, 'every slot must have a worker');
     return id;
   }
 }

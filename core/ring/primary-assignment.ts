@@ -81,7 +81,7 @@ export class PrimaryAssignment {
         this.#partitionsLedBy(holder).flatMap((partition) => this.#toOtherVoters(partition, holder)),
       (other) => this.#hasCapacity(other),
     );
-    assert(shed, 'the replicas are spread well enough for the primaries to be', { worker });
+    assert(shed, 'the replica placement must allow balancing the primaries', { worker });
   }
 
   #take(worker: number): boolean {
@@ -149,7 +149,7 @@ export class PrimaryAssignment {
 
   #votersOf(partition: number): readonly number[] {
     const voters = this.#voters[partition];
-    assert(voters !== undefined, 'the partition exists');
+    assert(voters !== undefined, 'unknown partition');
     return voters;
   }
 

@@ -105,7 +105,7 @@ export class ReplicaAssignment {
   replace(partition: number, from: number, to: number): void {
     const workers = this.#slotsOf(partition);
     const slot = workers.indexOf(from);
-    assert(slot !== -1 && !workers.includes(to), 'a replica is replaced by a worker that holds none');
+    assert(slot !== -1 && !workers.includes(to), 'a replica must move to a worker that does not have one');
     workers[slot] = to;
     if (from !== noWorker) this.#heldBy(from).delete(partition);
     this.#heldBy(to).add(partition);
@@ -147,7 +147,7 @@ export class ReplicaAssignment {
     }
     const placed =
       this.#placeByChain(partition, leaving, 'first-free') || this.#placeByChain(partition, leaving, 'free');
-    assert(placed, 'the load limit leaves room for every replica', { partition });
+    assert(placed, 'the load limit must allow placing every replica', { partition });
   }
 
   /** Returns the most preferred eligible worker below `loadTarget`, or failing that, below `loadMax`. */
@@ -260,19 +260,19 @@ export class ReplicaAssignment {
 
   #slotsOf(partition: number): number[] {
     const workers = this.slots[partition];
-    assert(workers !== undefined, 'the partition exists');
+    assert(workers !== undefined, 'unknown partition');
     return workers;
   }
 
   #heldBy(worker: number): Set<number> {
     const partitions = this.#held[worker];
-    assert(partitions !== undefined, 'the worker exists');
+    assert(partitions !== undefined, 'unknown worker');
     return partitions;
   }
 
   #preferenceOf(partition: number): WorkerPreference {
     const order = this.#preference[partition];
-    assert(order !== undefined, 'the partition has its order of preference');
+    assert(order !== undefined, 'unknown partition');
     return order;
   }
 }

@@ -46,7 +46,7 @@ export function parseRing(text: string): RingRecord {
   try {
     document = JSON.parse(text);
   } catch {
-    throw new RingJsonError('the ring record is not JSON');
+    throw new RingJsonError('the ring is not valid JSON');
   }
   return parseRingJson(document);
 }
@@ -77,7 +77,7 @@ export function parseRingJson(document: unknown): RingRecord {
   const { partitionCount, partitions, epochCounter } = record;
   require(Number.isInteger(Math.log2(partitionCount)), 'partitionCount is not a power of two');
   require(record.replicationFactor > 0, 'replicationFactor is 0');
-  require(partitions.length === partitionCount, 'partitions are not as many as partitionCount says');
+  require(partitions.length === partitionCount, 'the length of partitions does not match partitionCount');
   partitions.forEach((partition, index) => {
     require(partition.attempt <= epochCounter, `partitions[${index}].attempt is above epochCounter`);
   });
@@ -94,7 +94,7 @@ function dataFormatOf(document: unknown): number {
     Number.isSafeInteger(version) &&
     version > 0, 'formatVersion is not a positive integer');
   const format = version - documentFormatOffset;
-  if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the ring document'));
+  if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the persisted ring'));
   require(format <=
     latestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
   return format;
@@ -107,9 +107,9 @@ function require(condition: boolean, problem: string): asserts condition {
 function parseFields(value: unknown, path: string, names: readonly string[]): Record<string, unknown> {
   require(typeof value === 'object' && value !== null && !Array.isArray(value), `${path} is not an object`);
   const fields = value as Record<string, unknown>;
-  for (const name of names) require(Object.hasOwn(fields, name), `${path} lacks ${name}`);
+  for (const name of names) require(Object.hasOwn(fields, name), `${path} has no field ${name}`);
   // Reject unknown fields, because they would be lost when this process writes the ring again.
-  for (const name of Object.keys(fields)) require(names.includes(name), `${path} has an unknown ${name}`);
+  for (const name of Object.keys(fields)) require(names.includes(name), `${path} has an unknown field ${name}`);
   return fields;
 }
 
@@ -127,7 +127,7 @@ function parseInteger(value: unknown, path: string, max = Number.MAX_SAFE_INTEGE
   require(typeof value === 'number' &&
     Number.isSafeInteger(value) &&
     value >= 0 &&
-    value <= max, `${path} is not a whole number from 0 to ${max}`);
+    value <= max, `${path} is not an integer from 0 to ${max}`);
   return value;
 }
 
@@ -152,10 +152,10 @@ function workerId(value: unknown, path: string): WorkerId {
 function parseMembers(value: unknown): Record<WorkerId, Member> {
   require(typeof value === 'object' && value !== null && !Array.isArray(value), 'members is not an object');
   const entries = Object.entries(value);
-  require(entries.length <= membersMax, `members are more than ${membersMax}`);
+  require(entries.length <= membersMax, `members has more than ${membersMax} entries`);
   return Object.fromEntries(
     entries.map(([id, member]) => [
-      workerId(id, 'a member’s id'),
+      workerId(id, 'a member ID'),
       parseMember(member, `members.${id.slice(0, 128)}`),
     ]),
   );
@@ -200,7 +200,7 @@ function parsePartition(value: unknown, path: string): PartitionRecord {
   const stores = [...record.voters, ...record.learners].map(({ id, storeId }) => `${id} ${storeId}`);
   const ids = record.voters.map(({ id }) => id);
   const once = new Set(stores).size === stores.length && new Set(ids).size === ids.length;
-  require(once, `${path} names a worker twice`);
+  require(once, `${path} lists a worker twice`);
   require(record.attempt >= record.epoch, `${path}.attempt is below its epoch`);
   // Epoch 0 only lists the intended voters. It is not a configuration and has no primary yet.
   const { primary, voters, epoch } = record;

@@ -90,7 +90,7 @@ export function mergeLatencySlots(slot: number, parts: readonly SlotCounts[]): L
   let failed = 0;
   let writes = 0;
   for (const part of parts) {
-    assert(part.slot === slot, 'counts of one slot are merged');
+    assert(part.slot === slot, 'merged counts must belong to the same slot');
     failed += part.failed;
     for (const [bucket, count] of part.counts) {
       totals[bucket] = (totals[bucket] ?? 0) + count;

@@ -1,4 +1,4 @@
-/** Summarizes in one sentence which workers can be restarted safely. */
+/** Summarizes which workers can be restarted safely. */
 import type { WorkerId } from '../ring/ring-record.js';
 import type { RestartSafetySnapshot } from './cluster-snapshot.js';
 

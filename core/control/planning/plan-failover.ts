@@ -82,20 +82,20 @@ function failoverCause(
     return { reason: 'it has no configuration yet', leaveOut: false, keepPrimary: false };
   const primary = view.workers.get(record.primary.id);
   if (primary === undefined || primary.liveness === 'dead') {
-    return { reason: `its primary ${record.primary.id} is lost`, leaveOut: false, keepPrimary: false };
+    return { reason: `its primary ${record.primary.id} is unreachable`, leaveOut: false, keepPrimary: false };
   }
   if (primary.storeId !== '' && primary.storeId !== record.primary.storeId) {
-    return { reason: `its primary ${primary.id} has another store`, leaveOut: false, keepPrimary: false };
+    return { reason: `its primary ${primary.id} has a different local store`, leaveOut: false, keepPrimary: false };
   }
   if (primary.storeId !== '' && primary.bootCount !== record.primary.bootCount) {
     return { reason: `its primary ${primary.id} restarted`, leaveOut: false, keepPrimary: true };
   }
   if (record.attempt > record.epoch || isPromisedHigher(view, partition, record)) {
-    return { reason: 'an attempt was left unfinished', leaveOut: false, keepPrimary: true };
+    return { reason: 'an earlier reconfiguration did not complete', leaveOut: false, keepPrimary: true };
   }
   if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs) {
     return {
-      reason: `its primary ${primary.id} does not reach the others`,
+      reason: `its primary ${primary.id} cannot reach a quorum`,
       leaveOut: true,
       keepPrimary: false,
     };
@@ -117,7 +117,7 @@ function idleCause(
   }
   if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
   return {
-    reason: `its primary ${primary.id} does not serve`,
+    reason: `its primary ${primary.id} is not serving`,
     leaveOut: false,
     keepPrimary: !primary.diskFull,
   };

@@ -60,7 +60,7 @@ export function planHandovers(
       urgent.push(shouldPauseWrites(view, partition) ? task : { ...task, pauseFor: null });
     } else if (balancing.length < balancingMovesMax && !view.unsettled) {
       const target = balanceTarget(view, partition, record);
-      if (target !== null) balancing.push(moveTask(partition, record, target, 'even spread'));
+      if (target !== null) balancing.push(moveTask(partition, record, target, 'load balancing'));
     }
   });
   return urgent.length > 0 ? urgent : balancing;
@@ -71,13 +71,13 @@ function handoverReason(view: PlannerInput, partition: number, record: Partition
   const { id } = record.primary;
   const worker = view.workers.get(id);
   if (worker === undefined) return '';
-  if (worker.leaving) return `${id} is stopping`;
-  if (worker.expected === null) return `${id} is not wanted any more`;
-  if (worker.expected.desiredState === 'restart') return `${id} is to restart`;
+  if (worker.leaving) return `${id} is shutting down`;
+  if (worker.expected === null) return `${id} is no longer part of the cluster`;
+  if (worker.expected.desiredState === 'restart') return `${id} is about to restart`;
   if (worker.expected.desiredState === 'remove' && isRuleEnabled('leader-stays-voter'))
-    return `${id} is to be removed`;
-  if (isOnlyPrimaryFull(view, record)) return `the disk of ${id} takes no writes`;
-  if (isCorrupt(view, partition, id)) return `its table at ${id} is damaged`;
+    return `${id} is being removed`;
+  if (isOnlyPrimaryFull(view, record)) return `the disk of ${id} is full or not writable`;
+  if (isCorrupt(view, partition, id)) return `its replica on ${id} is corrupt`;
   const desired = view.desired?.[partition]?.voters;
   const isLastSurplus =
     isRuleEnabled('leader-stays-voter') &&
@@ -85,7 +85,7 @@ function handoverReason(view: PlannerInput, partition: number, record: Partition
     desired !== undefined &&
     !desired.includes(id) &&
     record.voters.every((voter) => voter.id === id || desired.includes(voter.id));
-  return isLastSurplus ? `${id} is to give the partition up` : '';
+  return isLastSurplus ? `its replica is moving off ${id}` : '';
 }
 
 /** Returns whether the primary's disk is full while a quorum of other voters has space to accept writes. */

@@ -84,10 +84,10 @@ export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): str
   const worker = view.workers.get(voter.id);
   if (worker === undefined) return `${voter.id} is unknown`;
   if (worker.storeId !== '' && worker.storeId !== voter.storeId && worker.liveness === 'alive') {
-    return `${voter.id} has another store`;
+    return `${voter.id} has a different local store`;
   }
   if (worker.distrustReason !== '' && worker.storeId === voter.storeId)
-    return `the store of ${voter.id} has no vote`;
+    return `the local store of ${voter.id} is not eligible to vote`;
   const { replacementDelayMs } = view.limits;
   if (worker.deadAt !== null && view.now - worker.deadAt >= replacementDelayMs) {
     return `${voter.id} has been down for longer than the replacement delay`;
@@ -230,11 +230,11 @@ function learnerDropReason(
   learner: ReplicaIdentity,
 ): string {
   const worker = view.workers.get(learner.id);
-  if (hasIdentity(record.voters, learner)) return 'it is a voter';
-  if (worker === undefined) return 'it is unknown';
-  if (worker.storeId !== '' && worker.storeId !== learner.storeId) return 'it has another store';
-  if (worker.retirement !== '') return 'its store is being replaced';
-  if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'it is away';
+  if (hasIdentity(record.voters, learner)) return 'it is already a voter';
+  if (worker === undefined) return 'the worker is unknown';
+  if (worker.storeId !== '' && worker.storeId !== learner.storeId) return 'it has a different local store';
+  if (worker.retirement !== '') return 'its local store is being replaced';
+  if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'the worker is unreachable';
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
@@ -242,7 +242,7 @@ function learnerDropReason(
   const full = record.voters.length >= view.record.replicationFactor;
   // If the primary has to leave, keep the learner while the primary hands over.
   const waits = !desired.includes(record.primary.id);
-  return leaving === null && full && !waits ? 'nobody has to go' : '';
+  return leaving === null && full && !waits ? 'no voter needs to be replaced' : '';
 }
 
 function replacementTask(

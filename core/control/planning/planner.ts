@@ -89,7 +89,7 @@ export class Planner {
       schedule.planImmediately();
       return;
     }
-    this.components.logEvent('reconfiguration begins', {
+    this.components.logEvent('reconfiguration started', {
       event: 'reconfiguration_started',
       kind,
       partitions: free.length,

@@ -259,7 +259,7 @@ export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): b
 export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
   const first = partitions[0]?.partition ?? 0;
   return {
-    message: 'loss accepted',
+    message: 'data loss confirmed',
     fields: { event: 'data_loss_accepted', code, count: partitions.length, first },
   } as const;
 }

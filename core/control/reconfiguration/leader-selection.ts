@@ -74,9 +74,9 @@ export function selectLeader(input: LeaderSelectionInput): LeaderSelection {
 /** Returns a human-readable explanation of why no leader was chosen. */
 export function explainNoLeader(choice: Exclude<LeaderSelection, { type: 'chosen' }>): string {
   if (choice.type === 'noQuorum') {
-    return `${choice.present} of ${choice.needed} stores that must answer did (${choice.absences})`;
+    return `only ${choice.present} of the ${choice.needed} required voters responded (${choice.absences})`;
   }
-  return `committed up to ${choice.commitSeq}, but no store that answered holds more than ${choice.lastSeq}`;
+  return `the log is committed up to position ${choice.commitSeq}, but the responding replicas end at ${choice.lastSeq}`;
 }
 
 /**
@@ -96,14 +96,14 @@ export function eligibleResponses(input: LeaderSelectionInput): FenceResponse[] 
 function absences(input: LeaderSelectionInput): string {
   const reasons = input.record.voters.flatMap(({ id }) => {
     const response = input.responses.find((found) => found.id === id);
-    const reason = response === undefined ? 'no answer' : ineligibleReason(response, input);
+    const reason = response === undefined ? 'no response' : ineligibleReason(response, input);
     return reason === '' ? [] : [`${id}: ${reason}`];
   });
   return reasons.join('; ');
 }
 
 function ineligibleReason(response: FenceResponse, input: LeaderSelectionInput): string {
-  if (!isListed(response, input.record)) return 'another store';
+  if (!isListed(response, input.record)) return 'different local store';
   if (response.promisedEpoch !== input.epoch) return `promised epoch ${response.promisedEpoch} instead`;
   return describeDataLoss(response, input);
 }
@@ -118,9 +118,9 @@ function hasLostData(response: FenceResponse, input: LeaderSelectionInput): bool
 function describeDataLoss(response: FenceResponse, { responses, record }: LeaderSelectionInput): string {
   if (isDataLossConfirmed(record)) return '';
   const listed = responses.filter((other) => isListed(other, record));
-  if (isStaleDisk(response, listed)) return 'its disk is an older image';
+  if (isStaleDisk(response, listed)) return 'its disk is stale';
   if (isRuleEnabled('lost-acks-detected') && hasLostAcks(response, listed))
-    return 'its disk lost what it had acknowledged';
+    return 'its disk lost acknowledged writes';
   return '';
 }
 
@@ -173,7 +173,7 @@ function greatest(responses: readonly FenceResponse[], input: LeaderSelectionInp
       rank(a, input) - rank(b, input),
   );
   const [first] = ranked;
-  assert(first !== undefined, 'a choice has candidates');
+  assert(first !== undefined, 'leader selection must have a candidate');
   return first;
 }
 

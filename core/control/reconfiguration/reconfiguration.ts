@@ -135,7 +135,7 @@ export class Reconfiguration {
       if (response.refused === '') {
         item.state = 'allocating';
         this.pausedSince ??= now;
-      } else this.fail(item, `the primary did not hold: ${response.refused}`, now);
+      } else this.fail(item, `the primary did not pause writes: ${response.refused}`, now);
     }
     this.tick(now);
   }
@@ -146,7 +146,7 @@ export class Reconfiguration {
       this.pausedSince !== null &&
       now - this.pausedSince >= this.dependencies.limits.reconfigurationBatchWaitMs;
     for (const item of this.inState('pausing')) {
-      if (late || now >= item.deadline) this.fail(item, 'the primary did not hold in time', now);
+      if (late || now >= item.deadline) this.fail(item, 'the primary did not pause writes in time', now);
     }
   }
 
@@ -286,7 +286,7 @@ export class Reconfiguration {
       if (item?.state !== 'syncing' || item.chosen?.id !== worker) continue;
       if (item.chosen.storeId !== report.storeId || report.bootCount < item.leaderBootCount) continue;
       if (response.refused !== '') {
-        this.fail(item, `the chosen replica does not lead: ${response.refused}`, now);
+        this.fail(item, `the selected replica cannot lead: ${response.refused}`, now);
         continue;
       }
       if (report.bootCount > item.leaderBootCount) {
@@ -333,7 +333,7 @@ export class Reconfiguration {
     for (const item of this.inState('syncing')) {
       const gone = item.chosen !== null && !this.dependencies.isUp(item.chosen);
       if (now >= item.deadline || gone)
-        this.fail(item, 'the chosen replica did not bring a majority in sync in time', now);
+        this.fail(item, 'the selected leader did not sync a majority in time', now);
     }
   }
 

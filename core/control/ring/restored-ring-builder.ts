@@ -79,7 +79,7 @@ export class RestoredRingBuilder {
     const expected = this.workers.all().filter((worker) => worker.expected !== null);
     const unreported = expected.filter((worker) => !worker.complete || worker.liveness !== 'alive');
     if (expected.length === 0 || unreported.length > 0)
-      return wait(`${namesOf(unreported)} to say what they hold`);
+      return wait(`${namesOf(unreported)} to report their replicas`);
     this.sendRequests(expected, now);
     const responses = expected.flatMap((worker) => this.responseOf(worker) ?? []);
     const failures = expected.map((worker) => ({
@@ -93,7 +93,7 @@ export class RestoredRingBuilder {
       return { type: 'wait', waitingFor, failure: parseRestoreFailure(failure.text) };
     }
     if (responses.length < expected.length || responses.some(({ found }) => found === null))
-      return wait('the workers to find the backup that is to be restored');
+      return wait('the workers to locate the backup to restore');
     const plan = this.planFor(expected, responses, wall);
     if (typeof plan === 'string') return wait(plan);
     if (this.plan !== plan) {
@@ -144,9 +144,9 @@ export class RestoredRingBuilder {
     const isNewest = (started?.made?.epoch ?? 0) <= (this.plan?.epoch ?? 0);
     if (this.plan?.workers === workers && isNewest) return this.plan;
     const backup = (started ?? responses[0])?.found ?? null;
-    if (backup === null) return 'the workers to find the backup that is to be restored';
+    if (backup === null) return 'the workers to locate the backup to restore';
     if (wall < backup.endedAtMs - clockSlackMs) {
-      return `a clock that is right: that of the controller shows a time before the backup was made`;
+      return 'the controller clock to be corrected: it is earlier than the completion time of the backup';
     }
     const epoch = started?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
     const { clusterId, replicationFactor } = this.topology;
@@ -181,7 +181,7 @@ export class RestoredRingBuilder {
     if (stores.size < expected.length) {
       const share = Math.floor((100 * loaded) / Math.max(1, wanted));
       return wait(
-        `the backup of ${parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? ''} to be loaded, ${share} % so far`,
+        `backup ${parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? ''} to load (${share}% done)`,
       );
     }
     return {

@@ -54,7 +54,7 @@ export class RingBootstrap {
     const needed = Math.max(this.topology.replicationFactor, wasInterrupted ? expected.length : majority);
     if (known.length < needed) {
       this.majoritySince = null;
-      const waitingFor = `${needed} of ${expected.length} workers to report; ${known.length} did so far`;
+      const waitingFor = `${needed} of ${expected.length} workers to report (${known.length} so far)`;
       return { type: 'wait', waitingFor };
     }
     this.majoritySince ??= now;
@@ -62,7 +62,7 @@ export class RingBootstrap {
     if (known.length < expected.length && now - this.majoritySince < waitMs) {
       return {
         type: 'wait',
-        waitingFor: `the last ${expected.length - known.length} of ${expected.length} workers, for a moment`,
+        waitingFor: `the remaining ${expected.length - known.length} of ${expected.length} workers to report`,
       };
     }
     const record = buildInitialRing(this.topology, seen, expected, known);

@@ -93,7 +93,7 @@ export class RingEdits {
       done: (outcome, record, now) => {
         this.isRaisingFormat = false;
         if (outcome !== 'swapped') return;
-        this.dependencies.logEvent('new data format', {
+        this.dependencies.logEvent('data format upgraded', {
           format: latestFormat(),
           minRollbackVersion: minRollbackVersion(record),
         });

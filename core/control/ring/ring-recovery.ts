@@ -76,7 +76,7 @@ export class RingRecovery {
       this.responses.set(worker, { ...response, ring: isOwn ? ring : null });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.unreadable = `${worker} holds a ring that cannot be read: ${error.message}`;
+      this.unreadable = `a readable ring: the ring stored on ${worker} is invalid: ${error.message}`;
     }
   }
 
@@ -158,7 +158,7 @@ export class RingRecovery {
     const holder = written?.id ?? 'a worker';
     return {
       type: 'wait',
-      waitingFor: `a ring: ${holder} holds replicas, but no worker holds a ring that says whose they are`,
+      waitingFor: `a ring: ${holder} has replicas, but no worker has a ring that identifies their cluster`,
     };
   }
 
@@ -183,5 +183,5 @@ function isInRange(epoch: number): boolean {
 }
 
 function describeMissing(ids: readonly WorkerId[]): string {
-  return `the volumes of ${ids.join(', ')}: the ring document is gone, and the newest ring that any of them holds is adopted`;
+  return `the volumes of ${ids.join(', ')}: the persisted ring is missing and will be recovered from the workers`;
 }

@@ -199,7 +199,7 @@ export class RingUpdater {
   private logOutOfRange(worker: string, reported: number): void {
     if (this.outOfRangeReporter === worker) return;
     this.outOfRangeReporter = worker;
-    this.emit({ type: 'note', message: 'impossible epoch ignored', fields: { worker, reported } });
+    this.emit({ type: 'note', message: 'ignored an out-of-range epoch', fields: { worker, reported } });
   }
 
   reload(now: number): void {
@@ -249,7 +249,7 @@ export class RingUpdater {
     if (outcome.status === 'failed') {
       const { reason } = outcome;
       if (this.unreadable === '')
-        this.emit({ type: 'note', message: 'ring document not read', fields: { reason } });
+        this.emit({ type: 'note', message: 'failed to read the ring', fields: { reason } });
       this.unreadable = reason;
       this.loadAt = now + loadRetryMs;
       return;
@@ -269,7 +269,7 @@ export class RingUpdater {
     this.confirmedAt = this.readAt;
     if (outcome.status === 'loaded') this.metadata.inherit(outcome.notes);
     if (this.record !== null && this.record.clusterId !== this.clusterId) {
-      this.halt(`the ring document belongs to another cluster, ${this.record.clusterId}`);
+      this.halt(`the persisted ring belongs to another cluster (${this.record.clusterId})`);
     }
     this.revision = outcome.status === 'loaded' ? outcome.revision : null;
     // Poll, because another controller may create the ring.
@@ -396,7 +396,7 @@ export class RingUpdater {
         newestVersion: evidence.version,
         newestEpoch: evidence.epoch,
       };
-      this.emit({ type: 'note', message: 'ring document is an older copy', fields });
+      this.emit({ type: 'note', message: 'the persisted ring is stale', fields });
     }
     this.outdated = record;
     this.record = null;

@@ -101,7 +101,7 @@ function overrideMessage(
 }
 
 /** A controller that has just started has read the ring, but has not received any heartbeats yet. */
-const awaitingHeartbeats = { message: 'listening', waitingFor: 'the first heartbeats of the workers' };
+const awaitingHeartbeats = { message: 'initializing', waitingFor: 'the first heartbeats of the workers' };
 
 interface Lag {
   behind: number;
@@ -123,7 +123,7 @@ function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
   return lags;
 }
 
-const unknownSafety: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'wait for word of it' };
+const unknownSafety: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'its state is not known yet' };
 
 function workerSnapshot(
   status: WorkerStatus,

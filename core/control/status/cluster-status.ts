@@ -202,12 +202,12 @@ function partitionCounts(view: PlannerInput): PartitionCounts {
 function describeMissingQuorum(view: PlannerInput, names: string): string {
   const waitingFor: string[] = [];
   if (view.record.partitions.some((record) => !hasQuorum(view, record))) {
-    waitingFor.push(`a majority of their stores${names === '' ? '' : `: ${names} missing`}`);
+    waitingFor.push(`a majority of their replicas${names === '' ? '' : `: ${names} unreachable`}`);
   }
   for (const [partition, record] of view.record.partitions.entries()) {
     const reason = hasQuorum(view, record) ? view.unavailableReason(partition) : '';
     if (reason === '') continue;
-    waitingFor.push(`a primary of partition ${partition}: ${reason}`);
+    waitingFor.push(`a primary for partition ${partition}: ${reason}`);
     break;
   }
   return waitingFor.join('; ');
@@ -239,15 +239,15 @@ function lossText({
   const describe = (names: readonly WorkerId[], what: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${what}`];
   const causes = [
-    ...describe(away, 'away: if their disks exist, bring them back instead'),
+    ...describe(away, 'unreachable: if their disks still exist, recover them instead'),
     ...describe(replaced, 'on new disks'),
-    ...describe(older, 'with older states of their disks'),
-    ...describe(foreign, 'with disks of another cluster'),
+    ...describe(older, 'on stale disks'),
+    ...describe(foreign, 'on disks of another cluster'),
   ];
-  const cause = causes.length === 0 ? 'disks hold less than they had acknowledged' : causes.join('; ');
-  const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would begin empty`;
+  const cause = causes.length === 0 ? 'disks lost acknowledged writes' : causes.join('; ');
+  const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would restart empty`;
   return (
-    `writes of ${formatPartitionCount(partitions.length)} that no disk here holds would be lost${emptyText} (${cause}); ` +
+    `writes to ${formatPartitionCount(partitions.length)} that are on no remaining disk would be lost${emptyText} (${cause}); ` +
     `to confirm, use the token ${code}`
   );
 }
@@ -261,7 +261,7 @@ function phaseOf(
   const lost = workers.filter((worker) => worker.state === 'unreachable' || worker.state === 'suspected');
   const names = lost.map((worker) => worker.id).join(', ');
   if (record.partitions.some((partition) => partition.epoch === 0 && !isDataLossConfirmed(partition))) {
-    return { phase: 'starting', message: 'initializing', waitingFor: 'a primary of every partition' };
+    return { phase: 'starting', message: 'initializing', waitingFor: 'a primary for every partition' };
   }
   if (counts.withoutQuorum > 0) {
     return {
@@ -283,7 +283,7 @@ function phaseOf(
   const draining = workers.filter((worker) => worker.state === 'draining' && worker.replicas > 0);
   if (draining.length > 0) {
     const ids = draining.map((worker) => worker.id).join(', ');
-    return { phase, message: `draining ${ids}`, waitingFor: 'other workers with room for its replicas' };
+    return { phase, message: `draining ${ids}`, waitingFor: 'other workers with capacity for its replicas' };
   }
   const message = phase === 'ready' ? 'fully replicated' : describeLowReplication(record.replicationFactor);
   return { phase, message, waitingFor: null };
@@ -295,7 +295,7 @@ export function formatPartitionCount(count: number): string {
 }
 
 function describeLowReplication(copies: number): string {
-  return `only ${copies === 1 ? '1 copy' : `${copies} copies`} of each partition`;
+  return `only ${copies === 1 ? '1 replica' : `${copies} replicas`} of each partition`;
 }
 
 export function buildClusterStatus(controllerView: ControllerView): ClusterStatus {

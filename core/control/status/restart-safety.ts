@@ -57,8 +57,8 @@ export function restartSafety(
 }
 
 function reasonOf(waitingFor: string, withoutQuorum: number): string {
-  const lost = `${formatPartitionCount(withoutQuorum)} would be without a quorum`;
-  if (waitingFor === '') return withoutQuorum === 0 ? '' : `${lost}: there are too few copies`;
+  const lost = `${formatPartitionCount(withoutQuorum)} would lose quorum`;
+  if (waitingFor === '') return withoutQuorum === 0 ? '' : `${lost}: the replication factor is too low`;
   return withoutQuorum === 0 ? `wait for ${waitingFor}` : `wait for ${waitingFor}; ${lost}`;
 }
 

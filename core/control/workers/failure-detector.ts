@@ -185,7 +185,7 @@ export class FailureDetector {
     worker.complete = false;
     // A worker that has never reported may simply not have started yet.
     worker.missed = worker.storeId !== '';
-    const message = worker.missed ? 'worker lost' : 'worker not reached';
+    const message = worker.missed ? 'worker unreachable' : 'worker has not started';
     if (worker.missed) this.stats.lost += 1;
     const evidence = lostBy === 'refusal' ? 'connection refused' : 'no response';
     const event = worker.missed ? 'worker_unreachable' : 'worker_not_started';

@@ -165,7 +165,7 @@ export class LocalStoreRegistry {
         worker.distrustReason = this.findDistrustReason(worker, store.report, record);
         if (worker.distrustReason === '') this.rememberReported(worker.id, store.report);
         else
-          this.logEvent('store has no vote', {
+          this.logEvent('local store is not eligible to vote', {
             event: 'vote_suspended',
             worker: worker.id,
             reason: worker.distrustReason,
@@ -213,7 +213,7 @@ export class LocalStoreRegistry {
   private findDistrustReason(worker: WorkerRecord, report: StoreReport, record: RingRecord): string {
     const { id } = worker;
     const { storeId, home, runs } = report;
-    if (!this.isOurs(home)) return 'it belongs to a copy of this cluster';
+    if (!this.isOurs(home)) return 'it belongs to a clone of this cluster';
     if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
     const known = this.find(id, storeId);
     if (this.isLeftOver(worker, record)) return 'it was left over from an earlier cluster';

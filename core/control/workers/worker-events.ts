@@ -48,10 +48,10 @@ export class WorkerEventHandler {
     const isRecovered = hasRecovered(workerRecord, this.components.updater.record);
     this.components.detector.handleContact(workerRecord, via, now);
     if (isRecovered)
-      this.components.logEvent('worker back', {
+      this.components.logEvent('worker recovered', {
         event: 'worker_recovered',
         worker,
-        awayMs: Math.round(now - (deadAt ?? now)),
+        downMs: Math.round(now - (deadAt ?? now)),
       });
   }
 

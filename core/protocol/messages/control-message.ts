@@ -219,7 +219,7 @@ export const replicaReportCodec = struct({
   ),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
   corrupt: boolean,
-  /** True while the replica is receiving a snapshot. */
+  /** True if the replica is receiving a snapshot. */
   copying: boolean,
 });
 export type ReplicaReport = Decoded<typeof replicaReportCodec>;

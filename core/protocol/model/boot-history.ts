@@ -23,11 +23,11 @@ export interface LastKnownBoot {
  */
 export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRecord[]): string {
   if (!isRuleEnabled('stale-disk-has-no-vote')) return '';
-  if (!isBootInHistory(lastKnown, runs)) return 'it is an older image: it lacks a run that was seen';
+  if (!isBootInHistory(lastKnown, runs)) return 'its disk is stale: a known boot is missing from its history';
   const at = runs.findIndex(({ runId }) => runId === lastKnown.runId);
   const next = at < 0 ? undefined : runs[at + 1];
   const isShort = next !== undefined && next.startPosition < lastKnown.position;
-  return isShort ? 'it is an older image: it lacks what it had written' : '';
+  return isShort ? 'its disk is stale: earlier writes are missing' : '';
 }
 
 /**

@@ -55,11 +55,11 @@ export function formatBootId(
   deploymentId: string,
   capabilities: readonly Capability[],
 ): string {
-  assert(isDeploymentId(deploymentId), 'a home is a short text of letters, digits, _ and -');
+  assert(isDeploymentId(deploymentId), 'a deployment ID must be at most 64 letters, digits, _ and -');
   const parts = deploymentId === '' ? [] : [`${deploymentPrefix}${deploymentId}`];
   const suffix = ['', ...parts, ...baselineCapabilities, ...capabilities].join(separator);
   const runId = random.slice(0, Math.max(randomLengthMin, runIdLengthMax - suffix.length)) + suffix;
-  assert(runId.length <= runIdLengthMax, 'a run id fits its field');
+  assert(runId.length <= runIdLengthMax, 'the run ID exceeds its maximum length');
   return runId;
 }
 

@@ -94,6 +94,6 @@ function byKey(entry: Entry): ReadonlyMap<string, EntryChange> {
 /** Returns an entry's change to `changedKey`. The entry must change that key. */
 export function findKeyChange(entry: Entry, changedKey: string): EntryChange {
   const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : entryChanges(entry)[0];
-  assert(found !== undefined, 'the entry changes the key');
+  assert(found !== undefined, 'the entry must change the requested key');
   return found;
 }

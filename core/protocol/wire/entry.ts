@@ -97,8 +97,8 @@ function readAscii(source: Uint8Array, at: number, length: number): string {
 /** Encodes a log entry and appends its checksum. */
 export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
   const { key, contentType, idempotencyKey, value, version } = content;
-  assert(key.length > 0 && key.length <= 0xffff, 'key length fits the entry');
-  assert(contentType.length <= 255 && idempotencyKey.length <= 255, 'texts fit the entry');
+  assert(key.length > 0 && key.length <= 0xffff, 'the key length is out of range');
+  assert(contentType.length <= 255 && idempotencyKey.length <= 255, 'the content type or idempotency key is too long');
   const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
   const bytes = allocate(length + 4);
   bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
@@ -132,19 +132,19 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   if (bytes.length < entryHeaderBytes + 5) throw new WireError('entry too short');
   const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
   if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
-    throw new WireError(`entry format ${bytes[0]} is not known`);
+    throw new WireError(`unknown entry format ${bytes[0]}`);
   if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > kindMax)
-    throw new WireError(`entry kind ${bytes[1]}`);
+    throw new WireError(`unknown entry kind ${bytes[1]}`);
   const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
   const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
   if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0)
-    throw new WireError('entry lengths do not add up');
+    throw new WireError('entry length mismatch');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
-    throw new WireError('entry checksum differs');
+    throw new WireError('entry checksum mismatch');
   const epoch = getInteger(bytes, 4);
   const seq = getInteger(bytes, 12);
   if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {
-    throw new WireError('entry position is not a position');
+    throw new WireError('invalid entry epoch or position');
   }
   return { epoch, seq, bytes };
 }

@@ -26,9 +26,9 @@ export function decodeRing(payload: Uint8Array): RingRecord {
   const decoded = decode(ringRecordCodec, payload);
   const { formatVersion } = decoded;
   if (formatVersion < oldestFormat) throw new WireError(obsoleteFormatMessage('the ring'));
-  if (formatVersion > latestFormat()) throw new WireError(`ring format ${formatVersion} is not known`);
+  if (formatVersion > latestFormat()) throw new WireError(`unknown ring format ${formatVersion}`);
   if (decoded.partitions.length !== decoded.partitionCount)
-    throw new WireError('the ring lacks some of its partitions');
+    throw new WireError('the partitions of the ring do not match its partition count');
   const members: Record<WorkerId, Member> = {};
   for (const { id, ...member } of decoded.members) members[id] = member;
   return { ...decoded, members };

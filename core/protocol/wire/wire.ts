@@ -78,7 +78,7 @@ export class Reader {
   /** Consumes the next `byteCount` bytes and returns their offset. */
   skip(byteCount: number): number {
     const start = this.at;
-    if (byteCount > this.bytes.length - start) throw new WireError(`ends ${byteCount} bytes short`);
+    if (byteCount > this.bytes.length - start) throw new WireError(`unexpected end of input while reading ${byteCount} bytes`);
     this.at = start + byteCount;
     return start;
   }
@@ -100,7 +100,7 @@ function invalidValueError(value: number, what: string): WireError {
 }
 
 function limitError(count: number, what: string, countMax: number): WireError {
-  return new WireError(`${count} ${what} are over ${countMax}`);
+  return new WireError(`${count} ${what} exceed the limit of ${countMax}`);
 }
 
 const numberMax = { 1: 0xff, 2: 0xffff, 4: 0xffffffff } as const;
@@ -212,24 +212,24 @@ export function ascii(lengthMax: number): Codec<string> {
   return {
     write(writer, value) {
       if (value.length > lengthMax)
-        throw new WireError(`text of ${value.length} characters is over ${lengthMax}`);
+        throw new WireError(`text of ${value.length} characters exceeds the limit of ${lengthMax}`);
       u16.write(writer, value.length);
       const view = writer.reserve(value.length);
       for (let index = 0; index < value.length; index += 1) {
         const code = value.charCodeAt(index);
-        if (code < 32 || code > 126) throw new WireError(`code ${code} is not printable ASCII`);
+        if (code < 32 || code > 126) throw new WireError(`character code ${code} is not printable ASCII`);
         view.setUint8(writer.at + index, code);
       }
       writer.at += value.length;
     },
     read(reader) {
       const length = u16.read(reader);
-      if (length > lengthMax) throw new WireError(`text of ${length} characters is over ${lengthMax}`);
+      if (length > lengthMax) throw new WireError(`text of ${length} characters exceeds the limit of ${lengthMax}`);
       const start = reader.skip(length);
       let text = '';
       for (let index = 0; index < length; index += 1) {
         const code = reader.view.getUint8(start + index);
-        if (code < 32 || code > 126) throw new WireError(`code ${code} is not printable ASCII`);
+        if (code < 32 || code > 126) throw new WireError(`character code ${code} is not printable ASCII`);
         text += String.fromCharCode(code);
       }
       return text;
@@ -262,7 +262,7 @@ export function list<T>(item: Codec<T>, countMax: number): Codec<T[]> {
     },
     read(reader) {
       const count = u32.read(reader);
-      if (count > countMax || count > reader.left) throw new WireError(`${count} items are too many`);
+      if (count > countMax || count > reader.left) throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
       const values: T[] = [];
       for (let index = 0; index < count; index += 1) values.push(item.read(reader));
       return values;
@@ -285,12 +285,12 @@ export function stringEnum<const W extends readonly string[]>(words: W): Codec<W
   return {
     write(writer, value) {
       const index = words.indexOf(value);
-      if (index < 0) throw new WireError(`unknown word ${value}`);
+      if (index < 0) throw new WireError(`unknown enum value ${value}`);
       u8.write(writer, index);
     },
     read(reader) {
       const value = words[u8.read(reader)];
-      if (value === undefined) throw new WireError('unknown word');
+      if (value === undefined) throw new WireError('unknown enum value');
       return value;
     },
   };
@@ -353,6 +353,6 @@ export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
 export function decode<T>(codec: Codec<T>, input: Uint8Array): T {
   const reader = new Reader(input);
   const value = codec.read(reader);
-  if (reader.left > 0) throw new WireError(`${reader.left} bytes too many`);
+  if (reader.left > 0) throw new WireError(`${reader.left} unexpected trailing bytes`);
   return value;
 }

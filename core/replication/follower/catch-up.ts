@@ -179,7 +179,7 @@ export class FollowerCatchUp {
       return entries.every((entry, index) => entry.seq === afterSeq + index + 1) ? entries : null;
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.context.logEvent('entry from a leader does not parse', { reason: error.message });
+      this.context.logEvent('received a malformed entry during a sync', { reason: error.message });
       return null;
     }
   }
@@ -211,7 +211,7 @@ export class FollowerCatchUp {
     const ownLog =
       within && snapshot !== null ? this.ownLogAfter(replica, snapshot, receiver.gathered) : null;
     if (snapshot !== null && within && ownLog === null)
-      return this.abandon(replica, 'the copy is older than the table');
+      return this.abandon(replica, 'the snapshot is older than the table');
     const gathered = ownLog ?? receiver.gathered;
     const epochStarts = within && cutTo < replica.log.lastSeq ? replica.log.epochStarts : leaderStarts;
     const command: SyncCommand = {
@@ -347,7 +347,7 @@ export class FollowerCatchUp {
         snapshot.staging = false;
         receiver.progressAt = this.context.now;
         if (outcome === 'full') this.declineSnapshot(replica, receiver, snapshot);
-        if (outcome !== 'staged') return this.abandon(replica, `copy ${outcome}`);
+        if (outcome !== 'staged') return this.abandon(replica, outcome === 'full' ? 'the disk is full' : 'a chunk is malformed');
         this.context.stats.snapshotBytesReceived += rows.length;
         snapshot.nextChunk += 1;
         const complete = last || !isRuleEnabled('snapshot-before-log');
@@ -365,7 +365,7 @@ export class FollowerCatchUp {
   copyEnd(from: WorkerId, message: PeerMessageOf<'copyEnd'>): void {
     const found = this.receiverFor(from, message);
     if (found?.receiver.snapshot?.number === message.number && !found.receiver.snapshot.staged) {
-      this.abandon(found.replica, 'the leader ended the copy');
+      this.abandon(found.replica, 'the leader aborted the transfer');
     }
   }
 
@@ -379,7 +379,7 @@ export class FollowerCatchUp {
   }
 
   private abandon(replica: Replica, reason: string): void {
-    this.context.logEvent('copy given up', { partition: replica.partition, reason });
+    this.context.logEvent('snapshot transfer aborted', { partition: replica.partition, reason });
     this.context.stats.snapshotsAborted += 1;
     replica.receiver = null;
     this.context.changed(replica);

@@ -34,7 +34,7 @@ export class LogReceiver {
     const replica = this.context.replica(message.partition);
     const { epoch } = message;
     if (replica.leader?.epoch === epoch)
-      return this.context.logEvent('second leader in one epoch', { epoch });
+      return this.context.logEvent('ignored a second leader in the same epoch', { epoch });
     const isBusy =
       replica.deleting || replica.stalled || !this.context.eligibility.mayVote(message.partition);
     if (isBusy) return this.refuse(from, message, replica, 'busy');
@@ -62,7 +62,7 @@ export class LogReceiver {
    * Promises an epoch. The promise is enforced in memory immediately, but reported only once it is durable.
    */
   promise(replica: Replica, epoch: number): void {
-    assert(epoch > replica.promisedEpoch, 'a promise only grows', { epoch, promised: replica.promisedEpoch });
+    assert(epoch > replica.promisedEpoch, 'the promised epoch must increase', { epoch, promised: replica.promisedEpoch });
     replica.promisedEpoch = epoch;
     if (replica.leader !== null && replica.leader.epoch < epoch && isRuleEnabled('fenced-primary-stops')) {
       this.stepDown(replica, 'promised a higher epoch');
@@ -155,7 +155,7 @@ export class LogReceiver {
       return parseEntry(bytes, this.context.checksum);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.context.logEvent('entry from a peer does not parse', { reason: error.message });
+      this.context.logEvent('received a malformed entry', { reason: error.message });
       return null;
     }
   }

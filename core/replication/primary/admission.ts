@@ -22,7 +22,7 @@ export function checkCanServe(replica: Replica | undefined, epoch: number) {
   if (replica === undefined || leader === null || !isServing(replica)) {
     return notApplied('moved', 'this worker does not serve the partition');
   }
-  if (leader.epoch < epoch) return notApplied('moved', 'this worker does not know the newest ring yet');
+  if (leader.epoch < epoch) return notApplied('moved', 'this worker has not received the latest ring yet');
   if (leader.pause !== null) return notApplied('moving', 'the partition is being handed over');
   return null;
 }
@@ -36,18 +36,18 @@ export function checkWriteAdmission(
 ): WriteOutcome | null {
   const { limits, diskPressure } = context;
   if (context.pausedWrites !== null)
-    return notApplied('moving', 'writes are held for a moment, for a backup');
+    return notApplied('moving', 'writes are briefly paused for a backup');
   const reason = diskPressure.reasonToRefuse(leader, isAllowedWhenFull(operation) ? 'delete' : 'put');
   if (reason !== '') return notApplied(diskPressure.isLocked ? 'unavailable' : 'full', reason);
   if (leader.pending.length >= limits.maxUncommittedEntries) {
-    return notApplied('overloaded', 'too many writes of this partition are in flight');
+    return notApplied('overloaded', 'the partition has too many uncommitted writes');
   }
   // A single write is always admitted: a transaction, such as a write with a TTL, can exceed a low limit.
   if (
     leader.pending.length > 0 &&
     leader.pendingBytes + operation.value.length > limits.maxUncommittedBytes
   ) {
-    return notApplied('overloaded', 'too many bytes of this partition are in flight');
+    return notApplied('overloaded', 'the partition has too many uncommitted bytes');
   }
   const isLarge = operation.value.length >= largeValueThresholdBytes;
   if (context.lagging || (isLarge && !applier.canAdmitLargeValue)) {

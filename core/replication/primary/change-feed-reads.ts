@@ -26,7 +26,7 @@ type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
  */
 const diskReadsMax = 32;
 
-const tooMany = notApplied('overloaded', 'too many read the history');
+const tooMany = notApplied('overloaded', 'too many concurrent history reads');
 
 export type ChangesCallback = (outcome: ChangesOutcome) => void;
 export type HistoryReadCallback = (outcome: HistoryReadOutcome) => void;

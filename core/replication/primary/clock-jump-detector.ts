@@ -48,7 +48,7 @@ export class ClockJumpDetector {
     const behindMs = clock.observe(sentAt, now);
     if (behindMs <= limits.readLeaseMarginMs / 2 || !isRuleEnabled('clock-lag-drops-leases')) return;
     dropLeases(this.context);
-    this.context.logThrottled('leases dropped: this machine may have stood still', {
+    this.context.logThrottled('dropped read leases after a possible host pause', {
       forMs: Math.round(behindMs),
     });
   }

@@ -38,7 +38,7 @@ const noValue = new Uint8Array(0);
 
 /** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
 export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
-  return { ...notApplied('unavailable', 'the keys that are tied to it have to end first'), owners };
+  return { ...notApplied('unavailable', 'its dependent keys must be deleted first'), owners };
 }
 
 /** Returns the owners in an outcome built by `blockedByOwners`, or null for any other outcome. */

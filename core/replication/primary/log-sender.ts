@@ -76,7 +76,7 @@ export class LogSender {
         failed: () => {
           if (isRuleEnabled('failed-append-ends-leadership'))
             replica.failedAppendEpoch = Math.max(replica.failedAppendEpoch, epoch);
-          this.stepDown(replica, 'its own append failed');
+          this.stepDown(replica, 'the local append failed');
         },
       },
     );
@@ -262,7 +262,7 @@ export class LogSender {
     progress.synced = false;
     progress.leaseUntil = -Infinity;
     this.context.changed(replica);
-    this.context.logEvent('peer forgot what it acknowledged', {
+    this.context.logEvent('peer lost acknowledged entries', {
       peer: progress.id,
       partition: replica.partition,
     });
@@ -313,7 +313,7 @@ export class LogSender {
     if (!leader.active || progress.state !== 'inSync' || now < progress.reofferAt) return;
     if (activeTransfers > 0 || diskPressure.mayFill(leader, progress.id)) return;
     progress.reofferAt = now + reofferIntervalMs;
-    this.context.logEvent('offers a full disk its partition anew', {
+    this.context.logEvent('offering a snapshot to a follower with a full disk', {
       peer: progress.id,
       partition: replica.partition,
     });

@@ -96,7 +96,7 @@ export function claimJob(
   evaluation: EvaluationContext,
 ): JobChanges {
   const current = state.of(job);
-  assert(current !== null, 'an available job exists');
+  assert(current !== null, 'an available job must exist');
   const target = { job, current, state, evaluation };
   const attempts = attemptsOf(target) + 1;
   const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };

@@ -112,7 +112,7 @@ function freeIn(
     const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
     if (!isInPart(job)) continue;
     const entry = log.entryAt(seq);
-    assert(entry !== undefined, 'what the table does not show is in memory');
+    assert(entry !== undefined, 'an unapplied entry must be in memory');
     const { kind, version, value } = findKeyChange(entry, key);
     const known = isClaim ? held : versions;
     if (kind === 'delete') known.delete(job);

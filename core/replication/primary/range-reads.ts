@@ -27,7 +27,7 @@ export class RangeReader {
 
   read(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): void {
     const { leader } = replica;
-    assert(leader !== null && isServing(replica), 'linearizable reads reach a serving primary');
+    assert(leader !== null && isServing(replica), 'a linearizable read requires a serving primary');
     const recent = isRuleEnabled('list-includes-unapplied')
       ? unappliedIn(replica, leader, read, table)
       : nothingRecent;
@@ -98,6 +98,6 @@ function committedIn(
 
 function entryAt({ log }: Replica, seq: number) {
   const entry = log.entryAt(seq);
-  assert(entry !== undefined, 'what the table does not show is in memory');
+  assert(entry !== undefined, 'an unapplied entry must be in memory');
   return entry;
 }

@@ -38,7 +38,7 @@ export class ReadHandler {
 
   read(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): void {
     const leader = replica.leader;
-    assert(leader !== null && isServing(replica), 'linearizable reads reach a serving primary');
+    assert(leader !== null && isServing(replica), 'a linearizable read requires a serving primary');
     const key = operationKeyString(operation);
     const seq = latestUnappliedSeq(leader, key, readableSeq(replica));
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
@@ -107,7 +107,7 @@ export class ReadHandler {
     const leased = hasLease(this.context, replica, leader);
     if (isReady(replica, leader, read, leased)) return this.answerNow(read, leased);
     if (leader.reads.length >= 10_000) {
-      return this.context.answer(() => read.refuse('too many reads wait for a quorum'));
+      return this.context.answer(() => read.refuse('too many reads are waiting for a quorum'));
     }
     leader.reads.push(read);
     leader.wantsRound = true;
@@ -137,7 +137,7 @@ export class ReadHandler {
   expire(leader: Leader): void {
     leader.reads = leader.reads.filter((read) => {
       if (this.context.now < read.giveUpAt) return true;
-      this.context.answer(() => read.refuse('too few replicas answer'));
+      this.context.answer(() => read.refuse('too few replicas responded'));
       return false;
     });
   }
@@ -162,7 +162,7 @@ export function readableSeq(replica: Replica): number {
 }
 
 function rowOf(entry: Entry | undefined, key: string): Row | null {
-  assert(entry !== undefined, 'what the table does not show is in memory');
+  assert(entry !== undefined, 'an unapplied entry must be in memory');
   const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
   if (content.kind === 'delete') return null;
   return { version: content.version, contentType: content.contentType, value: content.value };

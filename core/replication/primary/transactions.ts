@@ -374,7 +374,7 @@ class CurrentState {
     if (seq === null) return this.stored.get(text) ?? null;
     this.newestSeq = Math.max(this.newestSeq, seq);
     const entry = this.replica.log.entryAt(seq);
-    assert(entry !== undefined, 'what the table does not show is in memory');
+    assert(entry !== undefined, 'an unapplied entry must be in memory');
     const { kind, version, contentType, value } = findKeyChange(entry, text);
     return kind === 'delete' ? null : { version, contentType, value };
   }

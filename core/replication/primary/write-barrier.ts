@@ -63,7 +63,7 @@ export class WriteBarrier {
   hold(controller: string, requestId: number, holdMs = writePauseMs): void {
     const { context } = this;
     if (context.pausedWrites !== null) {
-      const refused = 'it holds its writes for another mark';
+      const refused = 'writes are already paused for another consistent cut';
       return this.answer({ controller, requestId }, { step: 'held', refused, positions: [] });
     }
     const items: PauseRequest['items'] = [];
@@ -97,7 +97,7 @@ export class WriteBarrier {
     };
     for (const { replica, leader, position } of pause.items) {
       if (replica.leader !== leader || !isServing(replica)) {
-        settle('a partition has changed its primary');
+        settle('the primary of a partition changed');
         continue;
       }
       const { readAt } = leader;

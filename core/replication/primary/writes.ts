@@ -66,7 +66,7 @@ export class WriteHandler {
 
   write(replica: Replica, operation: WriteOperation, stored: StoredWriteState, done: WriteCallback): void {
     const leader = replica.leader;
-    assert(leader !== null && isServing(replica), 'writes reach a serving primary');
+    assert(leader !== null && isServing(replica), 'a write requires a serving primary');
     const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
     if (refuse !== null) return this.context.answer(() => done(refuse));
 
@@ -108,7 +108,7 @@ export class WriteHandler {
     done: WriteCallback,
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
-      return this.context.answer(() => done(notApplied('unavailable', 'the store is not upgraded yet')));
+      return this.context.answer(() => done(notApplied('unavailable', 'the cluster upgrade is not finalized yet')));
     const evaluation = {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
@@ -183,14 +183,14 @@ export class WriteHandler {
     if (operation.type === 'transaction')
       outcome.result = first === undefined ? bytesOfText(lookup.reply?.result) : entryResult(first);
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
-    const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas answer' };
+    const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
     return true;
   }
 
   private versionAt(replica: Replica, seq: number, key: string): Version | null {
     const entry = replica.log.entryAt(seq);
-    assert(entry !== undefined, 'what the table does not show is in memory');
+    assert(entry !== undefined, 'an unapplied entry must be in memory');
     return findKeyChange(entry, key).kind === 'delete' ? null : { epoch: entry.epoch, seq };
   }
 
@@ -270,7 +270,7 @@ export class WriteHandler {
       : replica.log.lastSeq;
     const seq = quorumSeq(leader, own);
     if (seq > replica.log.commitSeq) {
-      assert(seq <= replica.log.lastSeq, 'nothing beyond the log is committed');
+      assert(seq <= replica.log.lastSeq, 'the commit position must not exceed the log');
       replica.log.markCommitted(seq);
       this.answerCommitted(replica, leader);
       if (replica.commitWaiters.length > 0) this.notifyWaiters(replica);

@@ -37,11 +37,11 @@ export class Fencing {
     const { context } = this;
     const known = context.ring?.version ?? 0;
     if (request.ringVersion < known && isRuleEnabled('stale-fence-rejected')) {
-      return this.respond(controller, request.requestId, request.epoch, [], 'knows a newer ring');
+      return this.respond(controller, request.requestId, request.epoch, [], 'the worker has a newer ring');
     }
     // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
     if (!context.mayFollow(request.epoch, controller))
-      return this.respond(controller, request.requestId, request.epoch, [], 'such an epoch is impossible');
+      return this.respond(controller, request.requestId, request.epoch, [], 'the epoch is out of range');
     const fence: Fence = {
       controller,
       requestId: request.requestId,

@@ -23,7 +23,7 @@ export class Handover {
           partition,
           epoch,
           lastSeq: 0,
-          refused: 'does not serve',
+          refused: 'it is not serving',
         });
         continue;
       }

@@ -58,15 +58,15 @@ export class Leadership {
   private refusal(replica: Replica, request: ControlRequestOf<'lead'>, item: LeadItem): string {
     const { durable } = replica.log;
     if (replica.stalled || replica.deleting || replica.tableBusy) return 'busy';
-    if (!this.context.eligibility.mayVote(replica.partition)) return 'its store has no vote';
-    if (isReplicaSuspended(this.context, replica)) return 'lost what its log held';
+    if (!this.context.eligibility.mayVote(replica.partition)) return 'its local store is not eligible to vote';
+    if (isReplicaSuspended(this.context, replica)) return 'its corrupt log was discarded';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';
-    if (replica.failedAppendEpoch >= request.epoch) return 'lost its place';
+    if (replica.failedAppendEpoch >= request.epoch) return 'an append failed in this epoch';
     if (!isRuleEnabled('lead-matches-selection')) return '';
-    if (request.storeId !== this.context.self.storeId) return 'another store';
+    if (request.storeId !== this.context.self.storeId) return 'different local store';
     if (replica.durablePromise !== request.epoch) return 'did not promise this epoch';
     const same = durable.syncedEpoch === item.syncedEpoch && durable.lastSeq === item.lastSeq;
-    return same && replica.log.lastSeq === item.lastSeq ? '' : 'not the log that was chosen';
+    return same && replica.log.lastSeq === item.lastSeq ? '' : 'its log changed after it was selected';
   }
 
   private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], origin: Leader['origin']): void {
@@ -123,7 +123,7 @@ export class Leadership {
         this.context.wantFlush(replica);
         if (replica.leader === leader) this.attemptProgressed(replica, leader);
       },
-      failed: () => this.stepDown(replica, 'its own sync failed'),
+      failed: () => this.stepDown(replica, 'the local sync failed'),
     });
   }
 
@@ -257,7 +257,7 @@ export class Leadership {
   private settle(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): false {
     const { done, epoch, seq } = write;
     if (replica.log.hasDurable(epoch, seq)) this.answerApplied(replica, write, record);
-    else this.context.answer(() => done(notApplied('moved', 'the new primary does not hold it')));
+    else this.context.answer(() => done(notApplied('moved', 'the new primary does not have the write')));
     return false;
   }
 

@@ -39,10 +39,10 @@ export class RingReconciler {
       ring = decodeRing(payload);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      return this.context.logEvent('ring does not parse', { reason: error.message });
+      return this.context.logEvent('received a malformed ring', { reason: error.message });
     }
     const { context } = this;
-    if (ring.clusterId !== context.clusterId) return context.logEvent('ring of another cluster', {});
+    if (ring.clusterId !== context.clusterId) return context.logEvent('ignored the ring of another cluster', {});
     const known = context.ring?.version ?? 0;
     // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;
@@ -94,7 +94,7 @@ export class RingReconciler {
         !isRuleEnabled('restart-ends-leadership') || !isRuleEnabled('failed-append-ends-leadership');
       if (named && mayResume) this.leadership.resume(replica, record);
     } else if (leader.epoch < record.epoch) {
-      this.leadership.stepDown(replica, 'the ring names a newer configuration');
+      this.leadership.stepDown(replica, 'the ring has a newer configuration');
     } else if (leader.epoch === record.epoch && leader.ready && named) {
       if (!leader.active) this.leadership.activate(replica, leader, record);
       else if (differs(leader, record)) this.leadership.configure(replica, leader, record);
@@ -153,7 +153,7 @@ export class RingReconciler {
     if (record.epoch < replica.promisedEpoch && isRuleEnabled('delete-at-promise')) return;
     if (holdsNothing(replica) && !replica.stagedRows) return;
     if (replica.tableBusy || replica.writesInFlight > 0 || replica.unresolved.length > 0) return;
-    if (replica.leader !== null) this.leadership.stepDown(replica, 'the ring leaves this replica out');
+    if (replica.leader !== null) this.leadership.stepDown(replica, 'the ring no longer lists this replica');
     this.removal.remove(replica, record);
   }
 }

@@ -110,7 +110,7 @@ export class VoteEligibility {
       if (run.id === context.self.id) {
         if (!this.isAddressed(run)) continue;
         if (this.distrustReason !== '')
-          context.logEvent('a loss was accepted: the store has a vote again', { was: this.distrustReason });
+          context.logEvent('data loss confirmed; local store may vote again', { previousReason: this.distrustReason });
         this.distrustReason = '';
         this.confirm();
       } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {
@@ -135,13 +135,13 @@ export class VoteEligibility {
    */
   remembered(peer: WorkerId, run: Omit<PeerBoot, 'id'>): void {
     if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
-    if (!isBootInHistory(run, this.runs)) this.distrust(`${peer} remembers a newer run of it`);
+    if (!isBootInHistory(run, this.runs)) this.distrust(`its disk is stale: ${peer} has seen a later boot`);
   }
 
   distrust(reason: string): void {
     if (this.distrustReason !== '') return;
     this.distrustReason = reason;
-    this.context.logEvent('the store has no vote', { event: 'vote_suspended', reason });
+    this.context.logEvent('local store is not eligible to vote', { event: 'vote_suspended', reason });
   }
 
   /**
@@ -151,7 +151,7 @@ export class VoteEligibility {
   recordDefect(defect: string): void {
     if (this.defect !== '') return;
     this.defect = defect;
-    this.context.logEvent('the store has to be replaced', {
+    this.context.logEvent('local store must be replaced', {
       event: 'store_replacement_required',
       reason: defect,
     });
@@ -170,14 +170,14 @@ export class VoteEligibility {
     if (keptThrough >= committed || !isRuleEnabled('committed-never-truncated')) return false;
     this.mayBeOnlyCopy = true;
     const { partition } = replica;
-    this.retire(`it holds entries of partition ${partition} that were committed and that others lost`);
+    this.retire(`it has committed entries of partition ${partition} that the other replicas lost`);
     return true;
   }
 
   private retire(reason: string): void {
     if (this.retirement !== '') return;
     this.retirement = retiringPrefix + reason;
-    this.context.logEvent('the store has to be replaced', { event: 'store_replacement_required', reason });
+    this.context.logEvent('local store must be replaced', { event: 'store_replacement_required', reason });
   }
 
   /**
@@ -192,7 +192,7 @@ export class VoteEligibility {
   /** Quarantines the local store and stops the worker, on the controller's command. */
   quarantine(reason: string): void {
     const isRetained = this.mayBeOnlyCopy || this.isFromOtherDeployment;
-    this.context.stop(`the controller orders this store to be given up: ${reason}`, isRetained);
+    this.context.stop(`the controller requested quarantine of the local store: ${reason}`, isRetained);
   }
 
   /**
@@ -211,7 +211,7 @@ export class VoteEligibility {
     const { context } = this;
     const found = context.diskPressure.quarantined.find((store) => store.number === number);
     if (found === undefined || found.isRetained) return;
-    context.logEvent('files put aside are deleted: the disk lacks room', { number, bytes: found.bytes });
+    context.logEvent('deleting quarantined files to free disk space', { number, bytes: found.bytes });
     context.emit({ type: 'deleteQuarantined', number });
     // A snapshot that did not fit may fit now.
     for (const replica of context.replicas.values()) replica.snapshotRetryAt = -Infinity;

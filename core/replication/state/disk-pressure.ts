@@ -218,11 +218,11 @@ export class DiskPressure {
     this.level = level;
     if (isHigh === this.isHigh) return;
     const { freeBytes, logFreeBytes, tableFreeBytes, failure } = this;
-    const full = this.isLocked ? 'nothing can be written: a file is locked' : 'disk full';
-    context.logEvent(isHigh ? 'disk has room again' : full, {
+    const full = this.isLocked ? 'cannot write: a database file is locked' : 'disk full';
+    context.logEvent(isHigh ? 'disk space recovered' : full, {
       freeBytes,
-      forLogBytes: Math.round(logFreeBytes),
-      forTableBytes: Math.round(tableFreeBytes),
+      logFreeBytes: Math.round(logFreeBytes),
+      tableFreeBytes: Math.round(tableFreeBytes),
       writeFailed: failure !== null,
     });
     this.announce();
@@ -267,7 +267,7 @@ export class DiskPressure {
       return !this.isShort(id) || (kind === 'delete' && !hasRefused(leader, id));
     });
     if (able.length >= commitQuorum(leader.voters.length)) return '';
-    return 'too few of its replicas have room on their disks';
+    return 'too few replicas have free disk space';
   }
 
   /**

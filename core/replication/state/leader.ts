@@ -92,7 +92,7 @@ export interface FollowerProgress {
    * epoch.
    */
   ackedSentAt: number;
-  /** True while entries are being read from disk for it. */
+  /** True if entries are being read from disk for it. */
   reading: boolean;
   /** Identifies the sync in progress. A new report starts a new sync. */
   syncNumber: number;

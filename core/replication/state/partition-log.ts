@@ -64,7 +64,7 @@ export class PartitionLog {
   constructor({ syncedEpoch, epochStarts, lastSeq, baseSeq, commitSeq, appliedSeq, ...found }: Recovered) {
     assert(
       appliedSeq + found.tail.length === lastSeq,
-      'the recovered tail reaches from the table to the end of the log',
+      'the recovered tail must contain all unapplied entries',
     );
     this.syncedEpoch = syncedEpoch;
     this.epochStarts = epochStarts;
@@ -126,7 +126,7 @@ export class PartitionLog {
   }
 
   append(entry: Entry): void {
-    assert(entry.seq === this.lastSeq + 1, 'a log has no gaps');
+    assert(entry.seq === this.lastSeq + 1, 'an appended entry must directly follow the log');
     this.entries.push(entry);
     this.lastSeq = entry.seq;
     this.bytes += entry.bytes.length;
@@ -134,7 +134,7 @@ export class PartitionLog {
 
   /** Removes the in-memory entries after `throughSeq`. */
   truncate(throughSeq: number): void {
-    assert(throughSeq >= this.applyingSeq, 'nothing applied is ever cut');
+    assert(throughSeq >= this.applyingSeq, 'applied entries must not be truncated');
     this.entries.length = throughSeq - this.tailBase;
     this.lastSeq = throughSeq;
   }
@@ -152,7 +152,7 @@ export class PartitionLog {
   sync({ epoch, epochStarts, cutTo, entries, snapshot }: SyncCommand): void {
     this.beforeSync = { entries: [...this.entries], tailBase: this.tailBase };
     if (snapshot !== null) {
-      assert(snapshot.atSeq === cutTo, 'the log of a copy begins where the copy ends');
+      assert(snapshot.atSeq === cutTo, 'the log must start at the snapshot position');
       this.entries = [];
       this.tailBase = cutTo;
       this.lastSeq = cutTo;
@@ -193,7 +193,7 @@ export class PartitionLog {
       // before the sync.
       const lastBefore = beforeSync.tailBase + beforeSync.entries.length;
       const written = disk.lastSeq > lastBefore ? this.slice(lastBefore, disk.lastSeq) : [];
-      assert(written !== null, 'memory holds what was written last');
+      assert(written !== null, 'the latest durable entries must be in memory');
       this.entries = [...beforeSync.entries, ...written];
       this.tailBase = beforeSync.tailBase;
       this.beforeSync = null;
@@ -206,7 +206,7 @@ export class PartitionLog {
   /** Records that the next `count` entries are submitted to the table. */
   startApply(count: number): void {
     this.applyingSeq += count;
-    assert(this.applyingSeq <= this.durableCommitSeq, 'only what is committed and durable is applied');
+    assert(this.applyingSeq <= this.durableCommitSeq, 'only committed, durable entries may be applied');
     this.recent = null;
   }
 
@@ -217,7 +217,7 @@ export class PartitionLog {
 
   markApplied(count: number): void {
     this.appliedSeq += count;
-    assert(this.appliedSeq <= this.applyingSeq, 'the table shows what it was handed');
+    assert(this.appliedSeq <= this.applyingSeq, 'appliedSeq must not exceed applyingSeq');
   }
 
   markCheckpointed(seq: number): void {
@@ -249,7 +249,7 @@ export class PartitionLog {
   /** Records that the log on disk is being compacted through `throughSeq`. */
   trim(throughSeq: number): void {
     const { disk } = this;
-    assert(throughSeq <= this.checkpointedSeq, 'the log keeps what the table may lose');
+    assert(throughSeq <= this.checkpointedSeq, 'the log must not be compacted beyond the checkpoint');
     const held = disk.lastSeq - disk.baseSeq;
     const gone = throughSeq - disk.baseSeq;
     // Estimate the remaining size from the average, because the sizes of released entries are no longer

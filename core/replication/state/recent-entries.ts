@@ -26,7 +26,7 @@ export class RecentEntries {
   newestSeq(log: LogTail, key: string, throughSeq: number): number | null {
     for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {
       const entry = log.tail[seq - log.tailBase - 1];
-      assert(entry !== undefined, 'what the table does not show is in memory');
+      assert(entry !== undefined, 'an unapplied entry must be in memory');
       for (const changed of changedKeys(entry)) this.seqs.set(changed, seq);
     }
     this.through = Math.max(this.through, throughSeq);

@@ -215,7 +215,7 @@ export class ReplicaContext {
   checkEpochRange(epoch: number, known: number, from: string, wall = this.wall): boolean {
     if (isEpochInRange(epoch, known, wall)) return true;
     this.stats.outOfRangeEpochs += 1;
-    this.logThrottled('impossible epoch refused', { from, epoch, known });
+    this.logThrottled('rejected an out-of-range epoch', { from, epoch, known });
     return false;
   }
 
@@ -241,7 +241,7 @@ export class ReplicaContext {
     command: LogCommand,
     after: { done: () => void; failed: (result: LogResult) => void },
   ): void {
-    assert(!replica.stalled, 'a stalled replica issues nothing', { partition: replica.partition });
+    assert(!replica.stalled, 'a stalled replica must not submit log commands', { partition: replica.partition });
     replica.writesInFlight += 1;
     this.emit({
       type: 'log',
@@ -253,7 +253,7 @@ export class ReplicaContext {
           after.done();
         } else {
           if (result.status === 'refused') {
-            this.logEvent('log refused a command', { command: command.type, reason: result.reason });
+            this.logEvent('log writer rejected a command', { command: command.type, reason: result.reason });
           }
           replica.stalled = true;
           after.failed(result);

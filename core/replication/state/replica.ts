@@ -59,7 +59,7 @@ export interface IncomingSnapshot {
   number: number;
   atSeq: number;
   nextChunk: number;
-  /** True while a chunk is being written to disk. */
+  /** True if a chunk is being written to disk. */
   staging: boolean;
   staged: boolean;
   /** The time at which the next chunk is requested. This throttles the transfer. */
@@ -99,7 +99,7 @@ export interface Replica {
   leader: Leader | null;
   receiver: ReceiverState | null;
   /**
-   * True while the table is being replaced by a snapshot or dropped. The replica then serves no reads and
+   * True if the table is being replaced by a snapshot or dropped. The replica then serves no reads and
    * applies no entries.
    */
   tableBusy: boolean;
@@ -109,7 +109,7 @@ export interface Replica {
   snapshotRetryAt: number;
   /** Incremented when a snapshot replaces the table, so that results for the old table are ignored. */
   tableGeneration: number;
-  /** True while the replica is being deleted. */
+  /** True if the replica is being deleted. */
   deleting: boolean;
   /** True if a table row failed its checksum. A snapshot must then replace the table. */
   corrupt: boolean;
@@ -252,7 +252,7 @@ export function releaseApplied({ receiver, log }: Replica): void {
  * completed.
  */
 export function resetToDurable(replica: Replica): void {
-  assert(replica.writesInFlight === 0, 'memory is set back only when the writer is idle');
+  assert(replica.writesInFlight === 0, 'a replica must not be reset with log commands in flight');
   replica.log.reset();
   replica.stalled = false;
   replica.receiver = null;

@@ -178,7 +178,7 @@ export class Applier {
         continue;
       }
       const waiting = replica.log.slice(replica.log.applyingSeq, target);
-      assert(waiting !== null, 'what is not applied is in memory');
+      assert(waiting !== null, 'unapplied entries must be in memory');
       const entries: Entry[] = [];
       for (const entry of waiting) {
         if (count > 0 && isLargeEnough()) break;

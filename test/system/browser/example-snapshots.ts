@@ -181,7 +181,7 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
     return sceneOf({ workers: 4, partitions: 256, states: { 1: 'unreachable', 2: 'unreachable' }, head });
   },
   'a worker is drained': () => {
-    const head = { message: 'draining worker-4', waitingFor: 'other workers with room for its replicas' };
+    const head = { message: 'draining worker-4', waitingFor: 'other workers with capacity for its replicas' };
     return sceneOf({ workers: 4, partitions: 64, states: { 3: 'draining' }, head });
   },
   'there are many workers': () => {

@@ -70,7 +70,7 @@ describe('a consistent cut', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.answer('b', 'held', ofB);
-    scene.answer('a', 'vouched', ofA, 'it lost its place');
+    scene.answer('a', 'vouched', ofA, 'it an append failed in this epoch');
     expect(scene.marks.tick(5)).toBe('waiting');
     const before = scene.sent.length;
     scene.marks.tick(500);

@@ -147,7 +147,7 @@ describe('the log archive', () => {
     const story = new Story();
     story.logs.markRefused = 'partition 3 has no primary';
     story.goOn(20);
-    expect(story.archive.reason).toBe('There is no mark: partition 3 has no primary.');
+    expect(story.archive.reason).toBe('Cannot create a restore point: partition 3 has no primary.');
     expect(story.logs.marks).toEqual([]);
     expect(story.logs.files.length).toBeGreaterThan(0);
     story.logs.markRefused = '';

@@ -143,7 +143,7 @@ describe('restoring a cluster from a backup', () => {
   it('waits for every worker to report that it is empty', () => {
     const beginning = new Beginning();
     beginning.scene.dead('c', 1);
-    expect(waited(beginning.step())).toBe('c to say what they hold');
+    expect(waited(beginning.step())).toBe('c to report their replicas');
     expect(beginning.orders.size).toBe(0);
   });
 

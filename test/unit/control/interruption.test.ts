@@ -296,7 +296,7 @@ describe('the persisted ring', () => {
     const controller = cluster.startController('c2');
     cluster.run(10_000);
     expect(controller.status().waitingFor).toBe('the ring document: a newer release wrote it');
-    const told = cluster.notes.filter(({ message }) => message === 'ring document not read');
+    const told = cluster.notes.filter(({ message }) => message === 'failed to read the ring');
     expect(told.map(({ fields }) => fields)).toEqual([{ reason: 'a newer release wrote it' }]);
     expect(cluster.swaps).toBe(0);
     cluster.unreadable = '';

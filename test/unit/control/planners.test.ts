@@ -31,17 +31,17 @@ const failovers: [string, (scene: Scene) => void, string][] = [
   [
     'is planned for an abandoned reconfiguration of another controller',
     (s) => (s.partition.attempt = 7),
-    'an attempt was left unfinished',
+    'an earlier reconfiguration did not complete',
   ],
   [
     'is planned for a promise above the epoch in the ring',
     (s) => s.facts('b').replicas.set(0, { ...report(false), promisedEpoch: 8 }),
-    'an attempt was left unfinished',
+    'an earlier reconfiguration did not complete',
   ],
   [
     'is planned for a partitioned primary',
     (s) => s.cut('a', 'b', 'c'),
-    'its primary a does not reach the others',
+    'its primary a cannot reach a quorum',
   ],
   [
     'is not planned for a briefly partitioned primary',

@@ -42,7 +42,7 @@ describe('restart safety', () => {
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);
     expect(formatRestartSafety(found)).toBe(
       'a, b and d should not be restarted now: ' +
-        'wait for c, which is unreachable; 1 partition would be without a quorum.',
+        'wait for c, which is unreachable; 1 partition would lose quorum.',
     );
   });
 
@@ -61,7 +61,7 @@ describe('restart safety', () => {
     expect(restartSafety(view)).toMatchObject(
       ['w0', 'w1'].map((id) => ({
         ...{ id, safe: false, withoutQuorum: 16 },
-        reason: '16 partitions would be without a quorum: there are too few copies',
+        reason: '16 partitions would lose quorum: the replication factor is too low',
       })),
     );
   });

@@ -26,7 +26,7 @@ it('delays the confirmation code while workers may return, and ignores a wrong c
   cluster.run(10_000);
   const { waitingFor, unconfirmedDataLoss } = controller.status();
   expect(unconfirmedDataLoss?.message).toContain(
-    'w1, w2 away: if their disks exist, bring them back instead',
+    'w1, w2 unreachable: if their disks still exist, recover them instead',
   );
   expect(waitingFor).toContain(unconfirmedDataLoss?.token);
   cluster.confirmedLossToken = '0000-0000';

@@ -111,7 +111,7 @@ describe('a request for a remote primary', () => {
     { type: 'preconditionFailed', current: { epoch: 2, seq: 5 } },
     { type: 'preconditionFailed', current: null },
     { type: 'absent' },
-    { type: 'unknown', reason: 'lost its place' },
+    { type: 'unknown', reason: 'an append failed in this epoch' },
     { type: 'notApplied', reason: 'full', detail: 'the disk is full' },
     { ...applied, created: false, replayed: true, acks: 3 },
   ])('returns every kind of write outcome: %j', (outcome) => {

@@ -79,7 +79,7 @@ describe('an out-of-range epoch', () => {
     a.settle();
     expect(a.fenced.at(-1)).toMatchObject({
       requestId: 7,
-      refused: 'such an epoch is impossible',
+      refused: 'the epoch is out of range',
       items: [],
     });
     expect([a.replica.promisedEpoch, a.worker.stats.outOfRangeEpochs]).toEqual([2, 1]);

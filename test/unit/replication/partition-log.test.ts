@@ -33,14 +33,14 @@ const epochsOf = (log: PartitionLog) => log.tail.map(({ epoch }) => epoch);
 
 it('rejects an entry that would leave a gap', () => {
   const log = logWith(2);
-  expect(() => log.append(entry(1, 4))).toThrow('a log has no gaps');
+  expect(() => log.append(entry(1, 4))).toThrow('an appended entry must directly follow the log');
   expect(log.lastSeq).toBe(2);
 });
 
 it('never truncates applied entries', () => {
   const log = logWith(3);
   applyAll(log, 2);
-  expect(() => log.truncate(1)).toThrow('nothing applied is ever cut');
+  expect(() => log.truncate(1)).toThrow('applied entries must not be truncated');
   log.truncate(2);
   expect(log).toMatchObject({ lastSeq: 2, appliedSeq: 2 });
 });
@@ -50,7 +50,7 @@ it('applies only entries that are both committed and durable', () => {
   log.markCommitted(3);
   log.markDurable(2);
   expect(log.durableCommitSeq).toBe(2);
-  expect(() => log.startApply(3)).toThrow('only what is committed and durable is applied');
+  expect(() => log.startApply(3)).toThrow('only committed, durable entries may be applied');
 });
 
 it('reverts to the durable state if a sync fails', () => {
@@ -110,7 +110,7 @@ it('compacts only entries that a table checkpoint covers', () => {
   const log = logWith(4);
   applyAll(log, 4);
   log.markCheckpointed(2);
-  expect(() => log.trim(3)).toThrow('the log keeps what the table may lose');
+  expect(() => log.trim(3)).toThrow('the log must not be compacted beyond the checkpoint');
   const { bytes } = log;
   log.trim(2);
   expect(log.durable.baseSeq).toBe(2);

@@ -52,7 +52,7 @@ describe('quarantining a local store', () => {
     a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
     a.pass(1_000);
-    const distrustReason = 'the structure of its table is damaged';
+    const distrustReason = 'its table file is corrupt';
     expect(a.storeReports.at(-1)).toMatchObject({ votes: true, distrustReason });
     expect(a.stops).toEqual([]);
     a.worker.controllerRequest('c', { type: 'giveUp', ...self, reason: distrustReason });

@@ -78,7 +78,7 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks).toHaveLength(1);
     a.pass(cutConfirmTimeoutMs + defaultLimits.tickIntervalMs);
     a.settle();
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas answer' });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas responded' });
   });
 
   it('confirms the cut only once the reported position is committed', () => {

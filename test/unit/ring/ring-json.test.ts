@@ -93,7 +93,7 @@ describe('the ring as JSON', () => {
 
   it('reports the location and cause of a validation error', () => {
     const cases: [string, string | RegExp][] = [
-      ['', 'the ring record is not JSON'],
+      ['', 'the ring is not valid JSON'],
       ['[]', 'ring is not an object'],
       [
         changed((copy) => Object.assign(copy, { formatVersion: latestFormat() + 2, more: 1 })),
@@ -112,8 +112,8 @@ describe('the ring as JSON', () => {
       [changed((copy) => (partitionOf(copy).attempt = 2)), /attempt is below/],
       [changed((copy) => (copy.epochCounter = 39)), /attempt is above epochCounter/],
       [changed((copy) => (partitionOf(copy).primary.storeId = 'x')), /primary is not among/],
-      [changed((copy) => partitionOf(copy).learners.push({ id: 'a', storeId: 's' })), /names a worker twice/],
-      [changed((copy) => partitionOf(copy).voters.push({ id: 'a', storeId: 'q' })), /names a worker twice/],
+      [changed((copy) => partitionOf(copy).learners.push({ id: 'a', storeId: 's' })), /lists a worker twice/],
+      [changed((copy) => partitionOf(copy).voters.push({ id: 'a', storeId: 'q' })), /lists a worker twice/],
       [
         changed((copy) => Object.assign(copy.members.a ?? {}, { state: 'gone' })),
         /members\.a\.state is neither/,

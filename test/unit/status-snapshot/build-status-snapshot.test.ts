@@ -108,7 +108,7 @@ describe('the snapshot of a partition', () => {
     expect(stateOf(snapshot)).toBe('noQuorum');
     expect(snapshot.head).toMatchObject({
       ...{ condition: 'unavailable', message: '1 partition without quorum' },
-      waitingFor: 'a primary of partition 0: their disks lost what they had acknowledged',
+      waitingFor: 'a primary for partition 0: their disks lost what they had acknowledged',
     });
   });
 
