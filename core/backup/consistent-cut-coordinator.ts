@@ -129,7 +129,7 @@ export class ConsistentCutCoordinator {
   handleReport(worker: WorkerId, report: ConsistentCutReport, now: number): void {
     const { attempt } = this;
     if (attempt?.requestId !== report.requestId) return;
-    if (report.step !== (attempt.resumed === null ? 'held' : 'vouched')) return;
+    if (report.step !== (attempt.resumed === null ? 'held' : 'confirmed')) return;
     if (!attempt.pending.delete(worker)) return;
     if (report.refused === writePauseExpiredReason)
       this.holdMs = Math.min(maxWritePauseMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
@@ -142,7 +142,7 @@ export class ConsistentCutCoordinator {
     if (attempt.resumed === null) {
       attempt.resumed = { at: now, wallMs: this.wall };
       for (const id of attempt.primaries) attempt.pending.add(id);
-      this.sendStep(attempt, 'letGo');
+      this.sendStep(attempt, 'resume');
     } else {
       this.finish(attempt, attempt.resumed.wallMs, now);
     }
@@ -168,10 +168,10 @@ export class ConsistentCutCoordinator {
   private abandon(): void {
     const { attempt } = this;
     this.attempt = null;
-    if (attempt?.resumed === null) this.sendStep(attempt, 'letGo');
+    if (attempt?.resumed === null) this.sendStep(attempt, 'resume');
   }
 
-  private sendStep({ requestId, primaries }: Attempt, step: 'hold' | 'letGo'): void {
+  private sendStep({ requestId, primaries }: Attempt, step: 'hold' | 'resume'): void {
     for (const id of primaries) this.dependencies.send(id, { type: 'mark', requestId, step });
   }
 }

@@ -2,20 +2,20 @@
  * Messages between the controller and a worker for taking a consistent cut (see `consistent-cut.ts`).
  *
  * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
- * leads. `letGo` resumes writes and requests confirmation of those positions.
+ * leads. `resume` resumes writes and requests confirmation of those positions.
  */
 import { ascii, list, positionCodec, struct, u16, stringEnum, type Decoded } from '../protocol/wire/wire.js';
 
 const partitionsMax = 65_536;
 
-export const cutRequestCodec = struct({ requestId: positionCodec, step: stringEnum(['hold', 'letGo']) });
+export const cutRequestCodec = struct({ requestId: positionCodec, step: stringEnum(['hold', 'resume']) });
 
 /** Like `hold`, with a longer time limit for the pause. Requires the `rpo` capability. */
 export const extendedPauseRequestCodec = struct({ requestId: positionCodec, holdMs: u16 });
 
 export const cutReportCodec = struct({
   requestId: positionCodec,
-  step: stringEnum(['held', 'vouched']),
+  step: stringEnum(['held', 'confirmed']),
   /** Reason why the cut failed, or '' on success. */
   refused: ascii(128),
   /** Positions of the partitions that the worker leads. They must be identical in both steps. */

@@ -63,11 +63,11 @@ const checkedMark = struct({
   base: ascii(64),
 });
 /** Command to look up the latest restore point. */
-const look = struct(location);
+const findLatest = struct(location);
 /** Command to end the session and discard its state. */
 const end = struct({ run: identifierCodec });
 
-export const logArchiveCommandCodec = taggedUnion({ follow, seal, mark, look, end, gather, checkedMark });
+export const logArchiveCommandCodec = taggedUnion({ follow, seal, mark, findLatest, end, gather, checkedMark });
 export type LogArchiveCommand = Decoded<typeof logArchiveCommandCodec>;
 export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
   LogArchiveCommand,
@@ -101,8 +101,8 @@ const stored = struct({
 const delayed = struct({ run: identifierCodec, reason: ascii(512) });
 /** Response to `mark`. `reason` explains why the restore point was not written, and is '' on success. */
 const marked = struct({ run: identifierCodec, number: positionCodec, reason: ascii(512) });
-/** Response to `look`. `reason` explains a failure, and is '' on success. */
-const looked = struct({
+/** Response to `findLatest`. `reason` explains a failure, and is '' on success. */
+const latest = struct({
   run: identifierCodec,
   reason: ascii(512),
   /** Highest restore point number in the target, or 0 if there is none. */
@@ -136,7 +136,7 @@ export const logArchiveReportCodec = taggedUnion({
   stored,
   delayed,
   marked,
-  looked,
+  latest,
   gathered,
   short,
   broken,
@@ -144,4 +144,4 @@ export const logArchiveReportCodec = taggedUnion({
 });
 export type LogArchiveReport = Decoded<typeof logArchiveReportCodec>;
 export type LogArchiveReportOf<T extends LogArchiveReport['type']> = Extract<LogArchiveReport, { type: T }>;
-export type LatestRestorePoint = NonNullable<LogArchiveReportOf<'looked'>['newest']>;
+export type LatestRestorePoint = NonNullable<LogArchiveReportOf<'latest'>['newest']>;

@@ -165,7 +165,7 @@ export class LogArchive {
     this.lookupWorker = worker;
     this.lookupAt = now + responseTimeoutMs;
     this.assignment = new LogArchiveAssignment(cluster.record.partitionCount);
-    this.send(worker, { type: 'look', ...this.location });
+    this.send(worker, { type: 'findLatest', ...this.location });
   }
 
   private advance(positions: ArchivedPositionTracker, now: number, cluster: SourceSelectionInput): void {
@@ -312,7 +312,7 @@ export class LogArchive {
   ): void {
     if (report.run !== this.options.run) return;
     switch (report.type) {
-      case 'looked':
+      case 'latest':
         return this.handleLookup(worker, report, now, cluster);
       case 'following':
         for (const { partition, seq } of report.items) {
@@ -346,7 +346,7 @@ export class LogArchive {
 
   private handleLookup(
     worker: WorkerId,
-    { reason, number, newest }: LogArchiveReportOf<'looked'>,
+    { reason, number, newest }: LogArchiveReportOf<'latest'>,
     now: number,
     cluster: SourceSelectionInput | null,
   ): void {

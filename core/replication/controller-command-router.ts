@@ -51,7 +51,7 @@ export class ControllerCommandRouter {
       case 'compared':
         context.eligibility.comparedByController(request);
         return this.ringReconciler.reviewAll();
-      case 'giveUp':
+      case 'quarantine':
         if (!context.eligibility.isAddressed(request)) return undefined;
         return context.eligibility.quarantine(request.reason);
       case 'remove':
@@ -60,7 +60,7 @@ export class ControllerCommandRouter {
       case 'deleteQuarantined':
         if (!context.eligibility.isAddressed(request)) return undefined;
         return context.eligibility.deleteQuarantined(request.number);
-      case 'believe':
+      case 'trustBoots':
         context.eligibility.trustBoots(request.stores);
         return this.ringReconciler.reviewAll();
       case 'access':

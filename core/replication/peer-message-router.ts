@@ -63,15 +63,15 @@ export class PeerMessageRouter {
       case 'shared':
         this.handlers.catchUp.shared(from, message);
         return this.handlers.ringReconciler.shared(from, message);
-      case 'copyOffer':
-        return this.handlers.catchUp.copyOffer(from, message);
-      case 'copyChunk':
-        return this.handlers.catchUp.copyChunk(from, message);
-      case 'copyEnd':
-        return this.handlers.catchUp.copyEnd(from, message);
+      case 'snapshotOffer':
+        return this.handlers.catchUp.snapshotOffer(from, message);
+      case 'snapshotChunk':
+        return this.handlers.catchUp.snapshotChunk(from, message);
+      case 'snapshotEnd':
+        return this.handlers.catchUp.snapshotEnd(from, message);
       case 'refusal':
       case 'report':
-      case 'copyPull':
+      case 'snapshotPull':
         return this.toLeader(from, message);
       case 'ringVersion': {
         const { ring, eligibility } = this.context;
@@ -102,7 +102,7 @@ export class PeerMessageRouter {
 
   private toLeader(
     from: WorkerId,
-    message: Extract<PeerMessage, { type: 'ack' | 'refusal' | 'report' | 'copyPull' }>,
+    message: Extract<PeerMessage, { type: 'ack' | 'refusal' | 'report' | 'snapshotPull' }>,
   ): void {
     const replica = this.context.replicas.get(message.partition);
     const leader = replica?.leader ?? null;

@@ -93,11 +93,11 @@ export interface WorkerSnapshot {
 /**
  * The state of a partition.
  *
- * - `unheard`: the workers have not reported since the controller started.
+ * - `unreported`: the workers have not reported since the controller started.
  * - `few`: fully replicated, but with a replication factor below 3.
  * - `leaderless`: enough replicas are up but none is serving, so a failover is due or in progress.
  */
-export type PartitionState = 'unheard' | 'full' | 'few' | 'under' | 'leaderless' | 'noQuorum' | 'new';
+export type PartitionState = 'unreported' | 'full' | 'few' | 'under' | 'leaderless' | 'noQuorum' | 'new';
 
 export interface PartitionSnapshot {
   state: PartitionState;

@@ -8,7 +8,7 @@
 import type { PartitionSnapshot, PartitionState } from './cluster-snapshot.js';
 
 const letters: Record<PartitionState, string> = {
-  unheard: 'h',
+  unreported: 'h',
   full: 'f',
   few: 'w',
   under: 'u',
@@ -28,7 +28,7 @@ export function parsePartition(text: string): PartitionSnapshot {
   const letter = text.slice(0, 1);
   const [epoch, primary, voters = '', learners = ''] = text.slice(1).split(':');
   return {
-    state: stateOf.get(letter.toLowerCase()) ?? 'unheard',
+    state: stateOf.get(letter.toLowerCase()) ?? 'unreported',
     moving: letter !== letter.toLowerCase(),
     epoch: Number(epoch),
     primary: Number(primary),

@@ -110,17 +110,17 @@ export class EffectRunner {
           resume(() => effect.done(outcome));
         });
       }
-      case 'openCopy':
+      case 'openSnapshot':
         return table.openSnapshot(effect.partition, (snapshot) => resume(() => effect.done(snapshot)));
-      case 'readCopy':
+      case 'readSnapshot':
         return table.readSnapshot(effect.handle, effect.bytesMax, (chunk) =>
           resume(() => effect.done(chunk)),
         );
-      case 'closeCopy':
+      case 'closeSnapshot':
         return table.closeSnapshot(effect.handle);
       case 'stage':
         return table.stage(effect.partition, effect.stage, (outcome) => resume(() => effect.done(outcome)));
-      case 'installCopy':
+      case 'installSnapshot':
         return table.installSnapshot(effect.partition, effect.number, (time) =>
           resume(() => effect.done(time)),
         );

@@ -33,7 +33,7 @@ export class EventBatcher {
 
   handle({ fields }: ControllerLogEvent): void {
     const worker = String(fields.worker ?? '');
-    const awayMs = Number(fields.awayMs ?? 0);
+    const downMs = Number(fields.downMs ?? 0);
     switch (fields.event) {
       case 'worker_unreachable':
         return this.emit(
@@ -42,7 +42,7 @@ export class EventBatcher {
           `${worker} is unreachable: ${String(fields.evidence)}`,
         );
       case 'worker_recovered':
-        return this.emit('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(awayMs)}`);
+        return this.emit('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(downMs)}`);
       case 'ring_created':
         return this.emit('Normal', 'RingCreated', 'The ring was created');
       case 'quorum_lost': {

@@ -46,7 +46,7 @@ export class HostilePeer {
       epoch: replica?.log.syncedEpoch ?? 0,
       seq: (replica?.log.lastSeq ?? 0) + ahead,
     };
-    const distrustReason = 'it is an older image';
+    const distrustReason = 'its disk is stale';
     const words: PeerMessage[] = [
       { type: 'ring', payload: encodeRing(forged(ring, epoch)) },
       { type: 'remembered', ...newer },

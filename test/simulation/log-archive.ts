@@ -146,7 +146,7 @@ class SimulatedChild {
         this.log.write(parseRestorePoint(Buffer.from(content).toString()));
         return this.report({ type: 'marked', run, number, reason: '' });
       }
-      case 'look':
+      case 'findLatest':
         return this.look();
     }
   }
@@ -165,7 +165,7 @@ class SimulatedChild {
     const { newest } = this.log;
     const partitions = newest?.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) ?? [];
     const told = newest === undefined ? null : { ...newest, partitions };
-    this.report({ type: 'looked', run, reason: '', number: newest?.number ?? 0, newest: told });
+    this.report({ type: 'latest', run, reason: '', number: newest?.number ?? 0, newest: told });
   }
 }
 

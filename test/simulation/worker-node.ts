@@ -31,8 +31,8 @@ const forwarded = new Set<PeerMessage['type']>([
   'writeReply',
   'transactionReply',
   'readReply',
-  'ask',
-  'answer',
+  'rpcRequest',
+  'rpcResponse',
 ]);
 
 const scrubEveryMs = 4_000;

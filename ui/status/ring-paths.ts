@@ -16,7 +16,7 @@ const shapes: Record<PartitionState, [inner: number, outer: number]> = {
   under: [bandInner, bandInner + 9],
   leaderless: [bandInner, bandOuter],
   noQuorum: [bandInner, bandOuter + 8],
-  unheard: [bandInner + 6, bandInner + 10],
+  unreported: [bandInner + 6, bandInner + 10],
   new: [bandInner + 6, bandInner + 10],
 };
 

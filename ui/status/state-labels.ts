@@ -26,7 +26,7 @@ export const partitionLabels: Record<PartitionState, string> = {
   under: 'under-replicated',
   leaderless: 'failing over',
   noQuorum: 'without quorum',
-  unheard: 'unknown',
+  unreported: 'unknown',
   new: 'initializing',
 };
 
@@ -35,7 +35,7 @@ export const partitionStates: readonly PartitionState[] = [
   'full',
   'few',
   'new',
-  'unheard',
+  'unreported',
   'under',
   'leaderless',
   'noQuorum',

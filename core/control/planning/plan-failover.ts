@@ -156,9 +156,9 @@ function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): bool
   if (worker?.lostBy !== 'silence' || worker.liveness !== 'dead') return false;
   if (record.attempt > record.epoch) return false;
   const quorum = commitQuorum(record.voters.length);
-  const { connected: hear, disconnected: deny } = countPrimaryReachability(view, record);
-  if (view.now < worker.graceUntil) return record.voters.length - deny >= quorum;
-  return view.now - (worker.deadAt ?? -Infinity) < primaryWaitMs && 1 + hear >= quorum;
+  const { connected, disconnected } = countPrimaryReachability(view, record);
+  if (view.now < worker.graceUntil) return record.voters.length - disconnected >= quorum;
+  return view.now - (worker.deadAt ?? -Infinity) < primaryWaitMs && 1 + connected >= quorum;
 }
 
 function failoverTask(

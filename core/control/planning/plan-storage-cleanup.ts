@@ -19,7 +19,7 @@ import { isWorkerUp, isLocalStoreVerified, type WorkerRecord } from '../workers/
 
 export interface StorageCleanupCommand {
   worker: WorkerId;
-  request: ControlRequestOf<'remove' | 'compared' | 'giveUp' | 'deleteQuarantined'>;
+  request: ControlRequestOf<'remove' | 'compared' | 'quarantine' | 'deleteQuarantined'>;
 }
 
 export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] {
@@ -74,7 +74,7 @@ function planReplicaRemoval(
 
 function planQuarantine(view: PlannerInput, worker: WorkerRecord): StorageCleanupCommand['request'] | null {
   const { storeId, runId, distrustReason } = worker;
-  return isDispensable(view, worker) ? { type: 'giveUp', storeId, runId, reason: distrustReason } : null;
+  return isDispensable(view, worker) ? { type: 'quarantine', storeId, runId, reason: distrustReason } : null;
 }
 
 /** Checks all partitions, because an outdated ring may omit some that the store belongs to. */

@@ -82,7 +82,7 @@ function buildSummary(
   else if (partitions.length === 0 || has('new')) condition = 'starting';
   else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
   else if (has('under')) condition = 'repairing';
-  else if (has('unheard')) condition = 'starting';
+  else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
   return { ...head, condition, counts: status.partitions, ...overrideMessage(partitions, condition) };
 }
@@ -96,7 +96,7 @@ function overrideMessage(
   if (condition === 'unavailable' && !partitions.some(({ state }) => state === 'noQuorum')) {
     return { message: `failing over ${formatPartitionCount(leaderless)}`, waitingFor: 'new primaries' };
   }
-  const unreported = condition === 'starting' && partitions.some(({ state }) => state === 'unheard');
+  const unreported = condition === 'starting' && partitions.some(({ state }) => state === 'unreported');
   return unreported ? awaitingHeartbeats : {};
 }
 
@@ -178,14 +178,14 @@ function stateOf(view: PlannerInput, record: PartitionRecord, partition: number)
   const quorum = commitQuorum(record.voters.length);
   const present = liveVoters(view, record).length;
   const unreported = record.voters.filter(({ id }) => hasNotReported(view, id)).length;
-  if (present < quorum) return present + unreported >= quorum ? 'unheard' : 'noQuorum';
+  if (present < quorum) return present + unreported >= quorum ? 'unreported' : 'noQuorum';
   if (view.unavailableReason(partition) !== '') return 'noQuorum';
   if (servingPrimaryReport(view, partition) === null) {
-    if (hasNotReported(view, record.primary.id)) return 'unheard';
+    if (hasNotReported(view, record.primary.id)) return 'unreported';
     const isLed = liveVoters(view, record).some(({ id }) => id === record.primary.id);
     return isLed && view.isAboutToServe(partition) ? stateWhilePaused(view, record) : 'leaderless';
   }
-  if (unreported > 0) return 'unheard';
+  if (unreported > 0) return 'unreported';
   if (partitionState(view, partition) !== 'fullyReplicated') return 'under';
   return record.voters.length < safeReplicationFactor ? 'few' : 'full';
 }

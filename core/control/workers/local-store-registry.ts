@@ -205,7 +205,7 @@ export class LocalStoreRegistry {
     if (stores.length === 0) return;
     for (const { id, store } of this.workers.all()) {
       if (store !== null)
-        this.emit({ type: 'send', worker: id, via: null, request: { type: 'believe', stores } });
+        this.emit({ type: 'send', worker: id, via: null, request: { type: 'trustBoots', stores } });
     }
   }
 

@@ -131,7 +131,7 @@ const compared = struct({
  * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
  * partition has an in-sync quorum without it.
  */
-const giveUp = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
+const quarantine = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
 /**
  * Commands the worker to delete these replicas. Sent only when the configuration of `epoch` excludes the
  * replica and a quorum of its voters is in sync. The worker does not act on an epoch that it has not seen
@@ -153,7 +153,7 @@ const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCo
  * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
  * administrator has confirmed the loss of newer states.
  */
-const believe = struct({
+const trustBoots = struct({
   stores: list(
     struct({
       id: identifierCodec,
@@ -181,10 +181,10 @@ export const controlRequestCodec = taggedUnion({
   reportAll,
   relay,
   compared,
-  giveUp,
+  quarantine,
   remove,
   deleteQuarantined,
-  believe,
+  trustBoots,
   mark: cutRequestCodec,
   restore: restoreRequestCodec,
   backup: struct({ order: backupCommandCodec }),

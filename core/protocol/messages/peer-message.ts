@@ -150,19 +150,19 @@ const shared = struct({
  * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
  * in sync.
  */
-const copyOffer = struct({
+const snapshotOffer = struct({
   partition: partitionCodec,
   epoch: positionCodec,
   number: positionCodec,
   atSeq: positionCodec,
 });
-const copyPull = struct({
+const snapshotPull = struct({
   partition: partitionCodec,
   epoch: positionCodec,
   number: positionCodec,
   chunk: u32,
 });
-const copyChunk = struct({
+const snapshotChunk = struct({
   partition: partitionCodec,
   epoch: positionCodec,
   number: positionCodec,
@@ -171,7 +171,7 @@ const copyChunk = struct({
   rows: bytes(messageBytesMax),
 });
 /** Aborts a snapshot transfer. The receiver must request a new one. */
-const copyEnd = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec });
+const snapshotEnd = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec });
 
 /**
  * A client write forwarded to the primary. `epoch` identifies the configuration that the sender used for
@@ -283,8 +283,8 @@ const compared = struct({ storeId: identifierCodec, runId: identifierCodec, dist
  * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which
  * decodes `body`.
  */
-const ask = struct({ id: positionCodec, kind: shortTextCodec, body: entryBytesCodec, deadlineMs: u32 });
-const answer = struct({
+const rpcRequest = struct({ id: positionCodec, kind: shortTextCodec, body: entryBytesCodec, deadlineMs: u32 });
+const rpcResponse = struct({
   id: positionCodec,
   result: stringEnum(['answered', 'unknownKind', 'overloaded']),
   body: entryBytesCodec,
@@ -310,10 +310,10 @@ export const peerMessageCodecs = {
   report,
   sync,
   releaseLeases,
-  copyOffer,
-  copyPull,
-  copyChunk,
-  copyEnd,
+  snapshotOffer,
+  snapshotPull,
+  snapshotChunk,
+  snapshotEnd,
   forwardWrite,
   writeReply,
   forwardRead,
@@ -330,8 +330,8 @@ export const peerMessageCodecs = {
   compared,
   leftOut,
   shared,
-  ask,
-  answer,
+  rpcRequest,
+  rpcResponse,
   transactionReply,
   accessVersion,
   access: serializedPolicyCodec,

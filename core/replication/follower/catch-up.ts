@@ -248,9 +248,9 @@ export class FollowerCatchUp {
   private installSnapshot(replica: Replica, snapshot: IncomingSnapshot): void {
     replica.tableGeneration += 1;
     this.context.stats.snapshotsInstalled += 1;
-    replica.log.installCopy(snapshot.atSeq);
+    replica.log.installSnapshot(snapshot.atSeq);
     this.context.emit({
-      type: 'installCopy',
+      type: 'installSnapshot',
       partition: replica.partition,
       number: snapshot.number,
       done: (logTime) => {
@@ -276,7 +276,7 @@ export class FollowerCatchUp {
     });
   }
 
-  copyOffer(from: WorkerId, message: PeerMessageOf<'copyOffer'>): void {
+  snapshotOffer(from: WorkerId, message: PeerMessageOf<'snapshotOffer'>): void {
     const found = this.receiverFor(from, message) ?? this.receiverWithin(from, message);
     if (found === null) return;
     const { replica, receiver } = found;
@@ -318,7 +318,7 @@ export class FollowerCatchUp {
   private pull(replica: Replica, receiver: ReceiverState, snapshot: IncomingSnapshot): void {
     snapshot.pullAt = Infinity;
     this.context.send(receiver.leader, {
-      type: 'copyPull',
+      type: 'snapshotPull',
       partition: replica.partition,
       epoch: receiver.epoch,
       number: snapshot.number,
@@ -326,7 +326,7 @@ export class FollowerCatchUp {
     });
   }
 
-  copyChunk(from: WorkerId, message: PeerMessageOf<'copyChunk'>): void {
+  snapshotChunk(from: WorkerId, message: PeerMessageOf<'snapshotChunk'>): void {
     const found = this.receiverFor(from, message);
     const snapshot = found?.receiver.snapshot ?? null;
     if (found === null || snapshot === null || snapshot.staging || snapshot.staged) return;
@@ -362,7 +362,7 @@ export class FollowerCatchUp {
     });
   }
 
-  copyEnd(from: WorkerId, message: PeerMessageOf<'copyEnd'>): void {
+  snapshotEnd(from: WorkerId, message: PeerMessageOf<'snapshotEnd'>): void {
     const found = this.receiverFor(from, message);
     if (found?.receiver.snapshot?.number === message.number && !found.receiver.snapshot.staged) {
       this.abandon(found.replica, 'the leader aborted the transfer');

@@ -51,10 +51,10 @@ export class SnapshotSender {
     this.context.activeTransfers += 1;
     this.context.changed(replica);
     this.context.emit({
-      type: 'openCopy',
+      type: 'openSnapshot',
       partition: replica.partition,
       done: ({ handle, atSeq }) => {
-        if (progress.snapshot !== snapshot) return this.context.emit({ type: 'closeCopy', handle });
+        if (progress.snapshot !== snapshot) return this.context.emit({ type: 'closeSnapshot', handle });
         snapshot.handle = handle;
         snapshot.atSeq = atSeq;
         snapshot.usedAt = this.context.now;
@@ -70,7 +70,7 @@ export class SnapshotSender {
     snapshot: OutgoingSnapshot,
   ): void {
     this.context.send(progress.id, {
-      type: 'copyOffer',
+      type: 'snapshotOffer',
       partition: replica.partition,
       epoch: leader.epoch,
       number: snapshot.number,
@@ -79,7 +79,7 @@ export class SnapshotSender {
   }
 
   pull(
-    message: PeerMessageOf<'copyPull'>,
+    message: PeerMessageOf<'snapshotPull'>,
     replica: Replica,
     leader: Leader,
     progress: FollowerProgress,
@@ -94,7 +94,7 @@ export class SnapshotSender {
       // The receiver has restarted the transfer or lost a chunk. Abort the transfer so that it does not block
       // the next one.
       if (snapshot?.number === number) this.end(progress);
-      return this.context.send(progress.id, { type: 'copyEnd', partition, epoch, number });
+      return this.context.send(progress.id, { type: 'snapshotEnd', partition, epoch, number });
     }
     snapshot.usedAt = this.context.now;
     if (again) {
@@ -104,7 +104,7 @@ export class SnapshotSender {
     if (snapshot.reading) return;
     snapshot.reading = true;
     this.context.emit({
-      type: 'readCopy',
+      type: 'readSnapshot',
       handle: snapshot.handle,
       bytesMax: Math.min(chunkBytes, this.context.limits.maxSyncBytes / 2),
       done: ({ rows, last }) => {
@@ -135,7 +135,7 @@ export class SnapshotSender {
     if (snapshot.rows === null) return;
     this.context.stats.snapshotBytesSent += snapshot.rows.length;
     this.context.send(progress.id, {
-      type: 'copyChunk',
+      type: 'snapshotChunk',
       partition: replica.partition,
       epoch: leader.epoch,
       number: snapshot.number,
@@ -151,7 +151,7 @@ export class SnapshotSender {
     progress.snapshot = null;
     this.context.activeTransfers -= 1;
     if (progress.state === 'copying') progress.state = 'unknown';
-    if (snapshot.handle >= 0) this.context.emit({ type: 'closeCopy', handle: snapshot.handle });
+    if (snapshot.handle >= 0) this.context.emit({ type: 'closeSnapshot', handle: snapshot.handle });
   }
 
   tick(progress: FollowerProgress): void {

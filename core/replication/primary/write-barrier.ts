@@ -47,7 +47,7 @@ const waitingMax = 10_000;
 /** Pauses writes for a consistent cut and confirms the reported positions. */
 export class WriteBarrier {
   private pause: PauseRequest | null = null;
-  private vouching: Confirmation[] = [];
+  private confirmations: Confirmation[] = [];
 
   constructor(
     private readonly context: ReplicaContext,
@@ -85,15 +85,15 @@ export class WriteBarrier {
     const isHeld = context.pausedWrites !== null;
     this.release();
     if (isHeld || !isRuleEnabled('cut-needs-write-pause')) return this.confirm(pause);
-    this.answer(pause, { step: 'vouched', refused: writePauseExpiredReason, positions: [] });
+    this.answer(pause, { step: 'confirmed', refused: writePauseExpiredReason, positions: [] });
   }
 
   private confirm(pause: PauseRequest): void {
-    const vouching: Confirmation = { pause, open: pause.items.length, refused: '' };
-    this.vouching.push(vouching);
+    const confirmation: Confirmation = { pause, open: pause.items.length, refused: '' };
+    this.confirmations.push(confirmation);
     const settle = (reason: string) => {
-      vouching.open -= 1;
-      if (vouching.refused === '') vouching.refused = reason;
+      confirmation.open -= 1;
+      if (confirmation.refused === '') confirmation.refused = reason;
     };
     for (const { replica, leader, position } of pause.items) {
       if (replica.leader !== leader || !isServing(replica)) {
@@ -114,18 +114,18 @@ export class WriteBarrier {
   }
 
   get isBusy(): boolean {
-    return this.context.pausedWrites !== null || this.vouching.length > 0;
+    return this.context.pausedWrites !== null || this.confirmations.length > 0;
   }
 
   tick(): void {
     // The controller may have failed, so the pause ends at its deadline.
     if (this.pause !== null && this.context.now >= this.pause.until) this.release();
-    if (this.vouching.length === 0) return;
-    const settled = this.vouching.filter(({ open }) => open === 0);
-    this.vouching = this.vouching.filter(({ open }) => open > 0);
+    if (this.confirmations.length === 0) return;
+    const settled = this.confirmations.filter(({ open }) => open === 0);
+    this.confirmations = this.confirmations.filter(({ open }) => open > 0);
     for (const { pause, refused } of settled) {
       const positions = pause.items.map(({ position }) => position);
-      this.answer(pause, { step: 'vouched', refused, positions });
+      this.answer(pause, { step: 'confirmed', refused, positions });
     }
   }
 

@@ -104,7 +104,7 @@ export class VoteEligibility {
    * Accepts these boots as the latest state of their local stores, after an unsafe recovery. The list may
    * include this worker's own.
    */
-  trustBoots(stores: ControlRequestOf<'believe'>['stores']): void {
+  trustBoots(stores: ControlRequestOf<'trustBoots'>['stores']): void {
     const { context } = this;
     for (const { position, ...run } of stores) {
       if (run.id === context.self.id) {

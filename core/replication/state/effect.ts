@@ -38,14 +38,14 @@ export type Effect =
       dataFormat: number;
       done: (outcome: 'applied' | 'full') => void;
     }
-  | { type: 'openCopy'; partition: number; done: (snapshot: { handle: number; atSeq: number }) => void }
+  | { type: 'openSnapshot'; partition: number; done: (snapshot: { handle: number; atSeq: number }) => void }
   | {
-      type: 'readCopy';
+      type: 'readSnapshot';
       handle: number;
       bytesMax: number;
       done: (chunk: { rows: Uint8Array; last: boolean }) => void;
     }
-  | { type: 'closeCopy'; handle: number }
+  | { type: 'closeSnapshot'; handle: number }
   | {
       type: 'stage';
       partition: number;
@@ -53,7 +53,7 @@ export type Effect =
       done: (outcome: 'staged' | 'full' | 'malformed') => void;
     }
   /** Installs a staged snapshot. `logTime` is the log time of its latest entry, or 0 if unknown. */
-  | { type: 'installCopy'; partition: number; number: number; done: (logTime: number) => void }
+  | { type: 'installSnapshot'; partition: number; number: number; done: (logTime: number) => void }
   | { type: 'drop'; partition: number; done: () => void }
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
   | { type: 'report'; controller: string; report: WorkerReport }

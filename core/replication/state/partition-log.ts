@@ -227,7 +227,7 @@ export class PartitionLog {
   /**
    * Records that a snapshot at `atSeq` is replacing the table. Call `markCheckpointed` when it is installed.
    */
-  installCopy(atSeq: number): void {
+  installSnapshot(atSeq: number): void {
     this.disk.baseSeq = atSeq;
     this.applyingSeq = atSeq;
     this.appliedSeq = atSeq;

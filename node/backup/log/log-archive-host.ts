@@ -91,7 +91,7 @@ export class LogArchiveSupervisor {
 
   private startSession(
     controller: string,
-    command: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'look'>,
+    command: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'findLatest'>,
   ): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
 

@@ -2,7 +2,7 @@
 import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 
 /** Identifies an archiving session and its location. */
-export type LogArchiveLocation = Pick<LogArchiveCommandOf<'look'>, 'run' | 'target' | 'directory' | 'branch'>;
+export type LogArchiveLocation = Pick<LogArchiveCommandOf<'findLatest'>, 'run' | 'target' | 'directory' | 'branch'>;
 
 export type LogArchiverCommand =
   | { type: 'begin'; location: LogArchiveLocation; worker: string }
@@ -11,7 +11,7 @@ export type LogArchiverCommand =
   /** The child must close the current file and upload it. */
   | { type: 'seal' }
   | { type: 'mark'; command: LogArchiveCommandOf<'mark' | 'checkedMark'> }
-  | { type: 'look' }
+  | { type: 'findLatest' }
   /** The child must store all entries that it has received, then report `gathered`. */
   | { type: 'gather' };
 

@@ -54,9 +54,9 @@ export class LogArchiveSession {
       case 'checkedMark':
         this.pendingRestorePoint = command.number;
         return this.child.send({ type: 'mark', command });
-      case 'look':
+      case 'findLatest':
         this.isLookupPending = true;
-        return this.child.send({ type: 'look' });
+        return this.child.send({ type: 'findLatest' });
     }
   }
 
@@ -125,7 +125,7 @@ export class LogArchiveSession {
         }
         // The controller that took over did not request the check, and may not know this message.
         if (message.report.type === 'unusableBase' && this.pendingRestorePoint === null) return;
-        if (message.report.type === 'looked') this.isLookupPending = false;
+        if (message.report.type === 'latest') this.isLookupPending = false;
         if (message.report.type === 'stored') this.retainReport(message.report);
         return this.report({ ...message.report, run: this.run });
       case 'failed':
@@ -174,7 +174,7 @@ export class LogArchiveSession {
     this.end();
     if (pendingRestorePoint !== null)
       this.report({ type: 'marked', run, number: pendingRestorePoint, reason: text });
-    if (isLookupPending) this.report({ type: 'looked', run, reason: text, number: 0, newest: null });
+    if (isLookupPending) this.report({ type: 'latest', run, reason: text, number: 0, newest: null });
   }
 
   end(): void {

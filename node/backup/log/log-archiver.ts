@@ -97,7 +97,7 @@ export class LogArchiver {
         return this.flushFile();
       case 'mark':
         return this.writeRestorePoint(message.command);
-      case 'look':
+      case 'findLatest':
         return this.reportLatestRestorePoint();
       case 'gather':
         return this.gather();
@@ -191,7 +191,7 @@ export class LogArchiver {
       found.newest = await this.readLatest(file);
     });
 
-    this.report({ type: 'looked', run: location.run, reason, ...found });
+    this.report({ type: 'latest', run: location.run, reason, ...found });
   }
 
   /**

@@ -91,7 +91,7 @@ export class Gateway implements KvBackend {
   }
 
   peerMessage(from: WorkerId, message: PeerMessage): void {
-    if (message.type === 'ask' || message.type === 'answer') this.rpc.peerMessage(from, message);
+    if (message.type === 'rpcRequest' || message.type === 'rpcResponse') this.rpc.peerMessage(from, message);
     else this.coordinator.peerMessage(from, message);
   }
 

@@ -68,12 +68,12 @@ export class PeerRpc {
     const isReachable = isConnected(peer);
     this.pending.set(id, { peer, deadline: isReachable ? clock.now() + timeoutMs : -Infinity, callback });
     if (isReachable)
-      send(peer, { type: 'ask', id, kind, body, deadlineMs: Math.max(0, Math.ceil(timeoutMs)) });
+      send(peer, { type: 'rpcRequest', id, kind, body, deadlineMs: Math.max(0, Math.ceil(timeoutMs)) });
   }
 
   peerMessage(from: WorkerId, peerMessage: PeerMessage): void {
-    if (peerMessage.type === 'ask') this.onRequest(from, peerMessage);
-    else if (peerMessage.type === 'answer') this.onResponse(from, peerMessage);
+    if (peerMessage.type === 'rpcRequest') this.onRequest(from, peerMessage);
+    else if (peerMessage.type === 'rpcResponse') this.onResponse(from, peerMessage);
   }
 
   peerDisconnected(peer: WorkerId): void {
@@ -101,33 +101,33 @@ export class PeerRpc {
     call.callback(answer);
   }
 
-  private onResponse(from: WorkerId, { id, result, body }: PeerMessageOf<'answer'>): void {
+  private onResponse(from: WorkerId, { id, result, body }: PeerMessageOf<'rpcResponse'>): void {
     if (this.pending.get(id)?.peer !== from) return;
     // Copy the body, which would otherwise keep a much larger buffer alive. See `byte-arena.ts`.
     if (result === 'answered') this.settle(id, body.slice());
     else this.settle(id, result === 'unknownKind' ? 'unsupported' : 'overloaded');
   }
 
-  private onRequest(from: WorkerId, { id, kind, body }: PeerMessageOf<'ask'>): void {
+  private onRequest(from: WorkerId, { id, kind, body }: PeerMessageOf<'rpcRequest'>): void {
     const { send } = this.options;
     const registered = this.handlers.get(kind);
     if (registered === undefined || registered.inFlight >= maxInFlight) {
       const result = registered === undefined ? 'unknownKind' : 'overloaded';
-      send(from, { type: 'answer', id, result, body: noBody });
+      send(from, { type: 'rpcResponse', id, result, body: noBody });
       return;
     }
     registered.inFlight += 1;
     try {
       registered.handler(body.slice(), (answer) => {
         registered.inFlight -= 1;
-        send(from, { type: 'answer', id, result: 'answered', body: answer });
+        send(from, { type: 'rpcResponse', id, result: 'answered', body: answer });
       });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       // Another release may use a different request format. That must not close the connection, which writes
       // also use.
       registered.inFlight -= 1;
-      send(from, { type: 'answer', id, result: 'unknownKind', body: noBody });
+      send(from, { type: 'rpcResponse', id, result: 'unknownKind', body: noBody });
     }
   }
 }

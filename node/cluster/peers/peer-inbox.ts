@@ -23,8 +23,8 @@ function isForward({ type }: PeerMessage): boolean {
     case 'transactionReply':
     case 'readReply':
     case 'trace':
-    case 'ask':
-    case 'answer':
+    case 'rpcRequest':
+    case 'rpcResponse':
       return true;
     default:
       return false;

@@ -66,10 +66,10 @@ export class TcpPeers implements Peers {
     try {
       // Log entries and leases have priority over snapshot chunks, which have priority over large read
       // responses.
-      const isSnapshot = message.type === 'copyChunk';
+      const isSnapshot = message.type === 'snapshotChunk';
       const isRead =
         (message.type === 'readReply' && message.value.length >= largeValueThresholdBytes) ||
-        ((message.type === 'answer' || message.type === 'transactionReply') &&
+        ((message.type === 'rpcResponse' || message.type === 'transactionReply') &&
           message.body.length >= largeValueThresholdBytes);
       if (isSnapshot || isRead) stream?.sendBulk(encode(peerFrameCodec, [message]), isSnapshot);
       else stream?.sendMessage(peerMessageCodec, message);

@@ -48,7 +48,7 @@ it('loses no data when a volume is rolled back while the only other up-to-date r
   running.startWorker(2);
   running.startWorker(3);
   await running.until('the stale disk is detected', ({ partitions }) => {
-    const isNoticed = running.logOf('controller').includes('it is an older image');
+    const isNoticed = running.logOf('controller').includes('its disk is stale');
     return isNoticed && partitions.withoutQuorum === partitions.total;
   });
   expect((await running.request(3, 'key-0'))[0]).toBe(503);

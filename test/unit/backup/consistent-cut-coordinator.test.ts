@@ -37,7 +37,7 @@ class Scene {
     this.marks.tick(0);
   }
 
-  answer(from: string, step: 'held' | 'vouched', positions: CutPosition[], refused = '', now = 1): void {
+  answer(from: string, step: 'held' | 'confirmed', positions: CutPosition[], refused = '', now = 1): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
     this.marks.handleReport(from, { requestId, step, refused, positions }, now);
   }
@@ -60,9 +60,9 @@ describe('a consistent cut', () => {
     expect(scene.steps()).toEqual([]);
     scene.marks.handleReport('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
     expect(scene.sent).toHaveLength(2);
-    scene.answer('a', 'vouched', ofA);
+    scene.answer('a', 'confirmed', ofA);
     expect(scene.marks.tick(3)).toBe('waiting');
-    scene.answer('b', 'vouched', ofB);
+    scene.answer('b', 'confirmed', ofB);
     expect(scene.marks.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
   });
 
@@ -70,7 +70,7 @@ describe('a consistent cut', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.answer('b', 'held', ofB);
-    scene.answer('a', 'vouched', ofA, 'it an append failed in this epoch');
+    scene.answer('a', 'confirmed', ofA, 'an append failed in this epoch');
     expect(scene.marks.tick(5)).toBe('waiting');
     const before = scene.sent.length;
     scene.marks.tick(500);
@@ -81,8 +81,8 @@ describe('a consistent cut', () => {
     const scene = new Scene();
     scene.answer('a', 'held', ofA);
     scene.answer('b', 'held', ofB);
-    scene.answer('a', 'vouched', [{ partition: 0, epoch: 3, seq: 8 }]);
-    scene.answer('b', 'vouched', ofB);
+    scene.answer('a', 'confirmed', [{ partition: 0, epoch: 3, seq: 8 }]);
+    scene.answer('b', 'confirmed', ofB);
     expect(scene.marks.tick(5)).toBe('waiting');
   });
 
@@ -125,7 +125,7 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
       const refused = now - from > limitMs ? writePauseExpiredReason : '';
       const positions = to === 'a' ? ofA : ofB;
-      marks.handleReport(to, { requestId, step: isHold ? 'held' : 'vouched', refused, positions }, now);
+      marks.handleReport(to, { requestId, step: isHold ? 'held' : 'confirmed', refused, positions }, now);
     }
   }
   return { outcome: marks.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };

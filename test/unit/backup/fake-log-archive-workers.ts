@@ -140,7 +140,7 @@ export class FollowingWorker {
         if (order.continues && this.logs.marks.at(-1)?.number !== order.number - 1)
           return [{ type: 'broken', run: order.run, number: order.number }];
         return [this.write(order)];
-      case 'look':
+      case 'findLatest':
         return [this.look(order.run)];
       case 'gather':
         return this.gather(order.run);
@@ -187,8 +187,8 @@ export class FollowingWorker {
 
   private look(run: string): LogArchiveReport {
     const mark = this.logs.marks.at(-1);
-    if (mark === undefined) return { type: 'looked', run, reason: '', number: 0, newest: null };
+    if (mark === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
     const partitions = mark.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));
-    return { type: 'looked', run, reason: '', number: mark.number, newest: { ...mark, partitions } };
+    return { type: 'latest', run, reason: '', number: mark.number, newest: { ...mark, partitions } };
   }
 }

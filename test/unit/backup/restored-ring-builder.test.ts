@@ -157,7 +157,7 @@ describe('restoring a cluster from a backup', () => {
       failure: { message: expect.stringMatching(/^There is no folder/), permanent: false },
     });
     beginning.answer(() => ({}));
-    expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/a clock that is right/);
+    expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/clock to be corrected/);
   });
 
   it('creates a ring of empty local stores when restored-before-ring is disabled', () => {

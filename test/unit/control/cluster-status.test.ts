@@ -40,7 +40,7 @@ describe('a partition with no serving primary', () => {
     const { partitions, message, waitingFor } = statusOf(cluster);
     expect(partitions.withoutQuorum).toBe(1);
     expect(message).toBe('1 partition without quorum');
-    expect(waitingFor).toMatch(/^a primary for partition 0: committed up to 1000, but no store/);
+    expect(waitingFor).toMatch(/^a primary for partition 0: the log is committed up to position 1000, but the responding/);
     expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: committed up to 1000/)]);
   });
 

@@ -30,8 +30,8 @@ export class FakeStore {
     return storeId === this.owner.storeId && runId === this.owner.runId;
   }
 
-  receive(request: ControlRequestOf<'compared' | 'believe'>): void {
-    if (request.type === 'believe') {
+  receive(request: ControlRequestOf<'compared' | 'trustBoots'>): void {
+    if (request.type === 'trustBoots') {
       if (!request.stores.some((store) => this.isTarget(store))) return;
       this.distrustReason = '';
     } else {

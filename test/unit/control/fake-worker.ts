@@ -138,10 +138,10 @@ export class FakeWorker {
         for (const { partition } of request.items) this.heldEpochs.delete(partition);
         return;
       case 'compared':
-      case 'believe':
+      case 'trustBoots':
         this.store.receive(request);
         return this.heartbeat();
-      case 'giveUp':
+      case 'quarantine':
         if (!this.store.isTarget(request)) return;
         this.kill();
         return this.start({ wiped: true });

@@ -104,7 +104,7 @@ describe('a newly opened local store', () => {
 
   it.each([
     ['at the last known position (valid)', 20, ''],
-    ['below the last known position (stale)', 21, 'lacks what it had written'],
+    ['below the last known position (stale)', 21, 'earlier writes are missing'],
   ])('is checked for a boot that starts %s', (_what, position, distrustReason) => {
     register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
     hear(reportOf(3), 100);
@@ -131,7 +131,7 @@ describe('a newly opened local store', () => {
 
 it('tells all workers to trust the local store that survives an accepted data loss', () => {
   const facts = hear(reportOf(3, { votes: true }), 100);
-  facts.distrustReason = 'it is an older image';
+  facts.distrustReason = 'its disk is stale';
   const scene = new Scene();
   const other = workers.ensure('a', 0);
   assert(other !== undefined, 'there is room for a worker');
@@ -139,7 +139,7 @@ it('tells all workers to trust the local store that survives an accepted data lo
   Object.assign(scene.partition, { epoch: 0, voters: [{ id: 'c', storeId }] });
   register.compare(scene.view().record, 0);
   const told = effects.flatMap((effect) =>
-    effect.type === 'send' && effect.request.type === 'believe' ? [effect.worker] : [],
+    effect.type === 'send' && effect.request.type === 'trustBoots' ? [effect.worker] : [],
   );
   expect(told.sort()).toEqual(['a', 'c']);
   expect(facts.distrustReason).toBe('');

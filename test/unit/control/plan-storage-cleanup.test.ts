@@ -58,7 +58,7 @@ describe('quarantined local stores', () => {
     ],
     ['they may hold data that is missing after an accepted loss', (scene) => (scene.hasLoss = true)],
     ['the promises of another replica are not known yet', (scene) => (scene.facts('b').compared = false)],
-    ['another local store is untrusted', (scene) => (scene.facts('b').distrustReason = 'an older image')],
+    ['another local store is untrusted', (scene) => (scene.facts('b').distrustReason = 'stale disk')],
     [
       'another replica is not synced yet',
       (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
@@ -111,14 +111,14 @@ describe('replicas that were removed from the ring', () => {
 
 describe('an untrusted local store', () => {
   const report = storeReport({ votes: false, quarantined: [] });
-  const doubted = (scene: Scene) => (scene.facts('c').distrustReason = 'an older image');
+  const doubted = (scene: Scene) => (scene.facts('c').distrustReason = 'stale disk');
   const apart = (scene: Scene) => {
     doubted(scene);
     scene.dead('b', 1_000);
   };
 
   it('is quarantined only while other replicas have all the data', () => {
-    const order = { type: 'giveUp', storeId: 'sc', runId: 'run-c', reason: 'an older image' };
+    const order = { type: 'quarantine', storeId: 'sc', runId: 'run-c', reason: 'stale disk' };
     expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
     disableRule('discard-needs-quorum');

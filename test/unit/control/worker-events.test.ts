@@ -1,4 +1,4 @@
-/** Checks that the `worker back` event is emitted for a recovered worker, but not for a new one. */
+/** Checks that the `worker recovered` event is emitted for a recovered worker, but not for a new one. */
 import { describe, expect, it } from '@jest/globals';
 import { settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';

@@ -189,7 +189,7 @@ it('tracks a dependent key whose write is paused for a consistent cut', () => {
   const { a } = primary;
   a.worker.controllerRequest('c', { type: 'mark', requestId: 1, step: 'hold' });
   primary.beginTie('{s}a');
-  a.worker.controllerRequest('c', { type: 'mark', requestId: 1, step: 'letGo' });
+  a.worker.controllerRequest('c', { type: 'mark', requestId: 1, step: 'resume' });
   for (let steps = 0; steps < 20; steps += 1) primary.step();
   expect(primary.has('{s}a')).toBe(true);
   primary.write({ ...put('{s}'), type: 'delete', value: new Uint8Array(0) });

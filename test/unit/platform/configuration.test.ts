@@ -98,7 +98,7 @@ describe('readConfiguration', () => {
       ['--request-deadline', '2m'],
     ].map((given) => limitsFromSettings(valuesOf(given)).problems);
     expect(togetherWrong).toEqual([
-      [expect.stringContaining('readLeaseMarginMs must be at least a hundredth of readLeaseDurationMs')],
+      [expect.stringContaining('readLeaseMarginMs must be at least 1% of readLeaseDurationMs')],
       ['tickIntervalMs must be at most readLeaseRenewIntervalMs'],
       [expect.stringContaining('must be at least requestDeadlineMs')],
       [expect.stringContaining('must be at least requestDeadlineMs')],

@@ -51,7 +51,7 @@ describe('a replica that is removed from the ring', () => {
     a.settle();
     expect(a.dropped).toEqual([]);
     const reason = 'it holds entries';
-    a.worker.controllerRequest('c', { type: 'giveUp', storeId: 'store-a', runId: 'run', reason });
+    a.worker.controllerRequest('c', { type: 'quarantine', storeId: 'store-a', runId: 'run', reason });
     expect(a.stops).toEqual([expect.stringContaining('(kept)')]);
   });
 
@@ -112,8 +112,8 @@ describe('entries that are known to be committed', () => {
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 9, commitSeq: 9 }));
     a.settle();
     a.from('b', { type: 'shared', partition: 0, epoch: 2, lastSeq: 3, throughSeq: 2 });
-    a.from('b', { type: 'copyOffer', partition: 0, epoch: 2, number: 1, atSeq: 9 });
-    expect(a.take('b', 'copyPull')).toEqual([]);
+    a.from('b', { type: 'snapshotOffer', partition: 0, epoch: 2, number: 1, atSeq: 9 });
+    expect(a.take('b', 'snapshotPull')).toEqual([]);
     expect(a.replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
   });
 

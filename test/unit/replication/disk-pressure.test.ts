@@ -324,7 +324,7 @@ describe('a follower that is the only replica with a full disk', () => {
       a.from('c', a.ackMessage(2, a.replica.log.lastSeq));
       a.pass(1_000);
       a.settle();
-      offers += a.take('b', 'copyOffer').length;
+      offers += a.take('b', 'snapshotOffer').length;
     }
     return offers;
   }

@@ -22,9 +22,9 @@ it.each([
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();
   const head = { partition: 0, epoch: 2 };
-  a.from('b', { type: 'copyOffer', ...head, number: 7, atSeq: 3 });
+  a.from('b', { type: 'snapshotOffer', ...head, number: 7, atSeq: 3 });
   a.settle();
-  a.from('b', { type: 'copyChunk', ...head, number: 7, chunk: 0, rows: new Uint8Array(1), last: true });
+  a.from('b', { type: 'snapshotChunk', ...head, number: 7, chunk: 0, rows: new Uint8Array(1), last: true });
   a.settle();
   const positions = { cutTo: 3, previousSeq: 3, snapshotNumber: 7, epochStarts: [{ epoch: 1, firstSeq: 1 }] };
   a.from('b', { type: 'sync', ...head, ...positions, entries: [], last: true });

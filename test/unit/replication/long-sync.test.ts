@@ -29,7 +29,7 @@ describe('a replica that needs more entries than fit in one sync message', () =>
     }
     expect(parts.flatMap(({ entries }) => entries)).toHaveLength(tailEntries);
     expect(parts.map(({ last }) => last).indexOf(true)).toBe(parts.length - 1);
-    expect(a.take('b', 'copyOffer')).toEqual([]);
+    expect(a.take('b', 'snapshotOffer')).toEqual([]);
     expect(a.copiesOpened).toBe(0);
   });
 
@@ -38,6 +38,6 @@ describe('a replica that needs more entries than fit in one sync message', () =>
     a.from('b', a.reportMessage(2, { epochStarts: [{ epoch: 1, firstSeq: 1 }], lastSeq: 5 }));
     a.settle();
     expect(a.copiesOpened).toBe(1);
-    expect(a.take('b', 'copyOffer').map(({ atSeq }) => atSeq)).toEqual([10]);
+    expect(a.take('b', 'snapshotOffer').map(({ atSeq }) => atSeq)).toEqual([10]);
   });
 });

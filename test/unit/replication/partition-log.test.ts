@@ -92,7 +92,7 @@ it('starts at the snapshot position after a snapshot is installed', () => {
   const command = sync(9, [10], { number: 7, atSeq: 9 });
   log.sync(command);
   log.markSynced(command);
-  log.installCopy(9);
+  log.installSnapshot(9);
   expect(log).toMatchObject({ tailBase: 9, lastSeq: 10, appliedSeq: 9, commitSeq: 9, checkpointedSeq: 0 });
   expect(log.durable.baseSeq).toBe(9);
   expect(log.slice(8)).toBeNull();

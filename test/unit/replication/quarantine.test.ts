@@ -37,8 +37,8 @@ describe('a worker with quarantined local stores', () => {
 });
 
 describe('quarantining a local store', () => {
-  const compared = { type: 'compared', ...self, distrustReason: 'it is an older image' } as const;
-  const giveUp = { type: 'giveUp', ...self, reason: 'it is an older image' } as const;
+  const compared = { type: 'compared', ...self, distrustReason: 'its disk is stale' } as const;
+  const giveUp = { type: 'quarantine', ...self, reason: 'its disk is stale' } as const;
 
   it('allows later deletion if other replicas have its data', () => {
     const a = new ScriptedWorker();
@@ -55,7 +55,7 @@ describe('quarantining a local store', () => {
     const distrustReason = 'its table file is corrupt';
     expect(a.storeReports.at(-1)).toMatchObject({ votes: true, distrustReason });
     expect(a.stops).toEqual([]);
-    a.worker.controllerRequest('c', { type: 'giveUp', ...self, reason: distrustReason });
+    a.worker.controllerRequest('c', { type: 'quarantine', ...self, reason: distrustReason });
     expect(a.stops).toEqual([expect.stringContaining(distrustReason)]);
   });
 
@@ -72,7 +72,7 @@ describe('a local store on a stale disk', () => {
   const doubted = () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
-    const distrustReason = 'it is an older image';
+    const distrustReason = 'its disk is stale';
     a.worker.controllerRequest('c', {
       type: 'compared',
       ...self,
@@ -87,7 +87,7 @@ describe('a local store on a stale disk', () => {
 
   it('can vote again once an administrator has accepted the data loss', () => {
     const a = doubted();
-    a.worker.controllerRequest('c', { type: 'believe', stores: [own] });
+    a.worker.controllerRequest('c', { type: 'trustBoots', stores: [own] });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
@@ -98,8 +98,8 @@ describe('a local store on a stale disk', () => {
       { ...own, runId: 'an earlier run' },
       { ...own, id: 'b', storeId: 'store-b' },
     ];
-    a.worker.controllerRequest('c', { type: 'believe', stores: others });
+    a.worker.controllerRequest('c', { type: 'trustBoots', stores: others });
     a.pass(1_000);
-    expect(a.storeReports.at(-1)?.distrustReason).toBe('it is an older image');
+    expect(a.storeReports.at(-1)?.distrustReason).toBe('its disk is stale');
   });
 });

@@ -14,9 +14,9 @@ function staging(): ScriptedWorker {
   a.settle();
   expect(a.take('b', 'report')).toHaveLength(1);
   const copy = { partition: 0, epoch: 2, number: 77 };
-  a.from('b', { type: 'copyOffer', ...copy, atSeq: 9 });
-  expect(a.take('b', 'copyPull')).toHaveLength(1);
-  a.from('b', { type: 'copyChunk', ...copy, chunk: 0, last: false, rows: new Uint8Array(10) });
+  a.from('b', { type: 'snapshotOffer', ...copy, atSeq: 9 });
+  expect(a.take('b', 'snapshotPull')).toHaveLength(1);
+  a.from('b', { type: 'snapshotChunk', ...copy, chunk: 0, last: false, rows: new Uint8Array(10) });
   a.settle();
   return a;
 }

@@ -7,11 +7,11 @@ it('requests the next snapshot chunk before the leader times out, however low th
   a.fence(2);
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 9, commitSeq: 9 }));
   a.settle();
-  a.from('b', { type: 'copyOffer', ...shared, atSeq: 9 });
+  a.from('b', { type: 'snapshotOffer', ...shared, atSeq: 9 });
   a.settle();
-  expect(a.take('b', 'copyPull').map(({ chunk }) => chunk)).toContain(0);
-  a.from('b', { type: 'copyChunk', ...shared, chunk: 0, last: false, rows: new Uint8Array(1_000_000) });
+  expect(a.take('b', 'snapshotPull').map(({ chunk }) => chunk)).toContain(0);
+  a.from('b', { type: 'snapshotChunk', ...shared, chunk: 0, last: false, rows: new Uint8Array(1_000_000) });
   a.settle();
   a.pass(6_000);
-  expect(a.take('b', 'copyPull').map(({ chunk }) => chunk)).toContain(1);
+  expect(a.take('b', 'snapshotPull').map(({ chunk }) => chunk)).toContain(1);
 });

@@ -13,7 +13,7 @@ function offering(): { a: ScriptedWorker; pull: (number: number) => void; report
     a.settle();
   };
   const pull = (number: number) => {
-    a.from('b', { type: 'copyPull', partition: 0, epoch: 2, number, chunk: 0 });
+    a.from('b', { type: 'snapshotPull', partition: 0, epoch: 2, number, chunk: 0 });
     a.settle();
   };
   return { a, pull, report };
@@ -25,16 +25,16 @@ describe('a snapshot transfer whose rows the receiver cannot use', () => {
     let offered = 0;
     for (let round = 0; round < 5; round += 1) {
       report();
-      offered = a.take('b', 'copyOffer').at(-1)?.number ?? offered;
+      offered = a.take('b', 'snapshotOffer').at(-1)?.number ?? offered;
       pull(offered);
     }
-    expect(a.take('b', 'copyEnd')).toHaveLength(1);
+    expect(a.take('b', 'snapshotEnd')).toHaveLength(1);
     const first = offered;
     const progress = a.replica.leader?.progress;
     expect(progress).toBeGreaterThan(0);
     report();
     expect(a.copiesOpened).toBe(2);
-    const second = a.take('b', 'copyOffer').at(-1)?.number ?? first;
+    const second = a.take('b', 'snapshotOffer').at(-1)?.number ?? first;
     expect(second).not.toBe(first);
     // Retries must not count as progress: the controller replaces a leader only if it makes none, and would
     // otherwise wait forever for a corrupt table.
@@ -45,10 +45,10 @@ describe('a snapshot transfer whose rows the receiver cannot use', () => {
   it('is retried a few times, because a chunk may be lost in transit', () => {
     const { a, pull, report } = offering();
     report();
-    const offered = a.take('b', 'copyOffer').at(-1)?.number ?? 0;
+    const offered = a.take('b', 'snapshotOffer').at(-1)?.number ?? 0;
     for (let round = 0; round < 4; round += 1) pull(offered);
-    expect(a.take('b', 'copyChunk').map(({ chunk }) => chunk)).toEqual([0, 0, 0, 0]);
-    expect(a.take('b', 'copyEnd')).toEqual([]);
+    expect(a.take('b', 'snapshotChunk').map(({ chunk }) => chunk)).toEqual([0, 0, 0, 0]);
+    expect(a.take('b', 'snapshotEnd')).toEqual([]);
     expect(a.copiesOpened).toBe(1);
   });
 });

@@ -64,7 +64,7 @@ describe('without a controller', () => {
   it('a single objection overrides all approvals', () => {
     const a = opened('b', 'c');
     say(a, 'b');
-    say(a, 'c', { distrustReason: 'it is an older image' });
+    say(a, 'c', { distrustReason: 'its disk is stale' });
     a.compared('');
     expect(votes(a)).toBe(false);
   });
@@ -121,7 +121,7 @@ describe('the local store of a peer', () => {
     // An older report that arrives out of order.
     a.from('b', own);
     const message = { ...own, runId: next.runId, runs: [...runs, next] };
-    expect(answersTo(a, message)).toEqual([expect.stringContaining('lacks what it had written')]);
+    expect(answersTo(a, message)).toEqual([expect.stringContaining('earlier writes are missing')]);
   });
 });
 

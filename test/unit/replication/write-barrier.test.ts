@@ -8,9 +8,9 @@ afterEach(enableAllRules);
 
 const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
-function ask(a: ScriptedWorker, step: 'hold' | 'letGo', requestId = 1): void {
+function ask(a: ScriptedWorker, step: 'hold' | 'resume', requestId = 1): void {
   a.worker.controllerRequest('controller', { type: 'mark', requestId, step });
-  if (step === 'letGo') a.pass(defaultLimits.tickIntervalMs);
+  if (step === 'resume') a.pass(defaultLimits.tickIntervalMs);
 }
 
 /** Creates a primary with a read lease from `b`, one committed entry, and writes paused. */
@@ -35,9 +35,9 @@ describe('a primary that takes part in a consistent cut', () => {
     const outcomes = a.write('meanwhile');
     a.settle();
     expect(a.replica.log.lastSeq).toBe(1);
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '', positions: [position] });
     a.from('b', a.ackMessage(2, 2));
     expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 2 } }]);
   });
@@ -51,9 +51,9 @@ describe('a primary that takes part in a consistent cut', () => {
     a.write('meanwhile');
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
     expect(a.replica.log.lastSeq).toBe(2);
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'it had to let its writes go' });
   });
 
   it('pauses writes for longer on request, up to a maximum', () => {
@@ -65,20 +65,20 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.replica.log.lastSeq).toBe(0);
     a.from('b', a.ackMessage(2, 0));
     a.pass(maxWritePauseMs / 2 + defaultLimits.tickIntervalMs);
-    ask(a, 'letGo');
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'it had to let its writes go' });
+    ask(a, 'resume');
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'it had to let its writes go' });
   });
 
   it('does not confirm the cut when it could not serve a linearizable read', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     ask(a, 'hold');
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
     expect(a.marks).toHaveLength(1);
     a.pass(cutConfirmTimeoutMs + defaultLimits.tickIntervalMs);
     a.settle();
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: 'too few replicas responded' });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'too few replicas responded' });
   });
 
   it('confirms the cut only once the reported position is committed', () => {
@@ -88,12 +88,12 @@ describe('a primary that takes part in a consistent cut', () => {
     a.write('in flight');
     a.settle();
     ask(a, 'hold');
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
     expect(a.marks).toHaveLength(1);
     a.from('b', { ...a.ackMessage(2, 1), leaseMs });
     a.pass(defaultLimits.tickIntervalMs);
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '', positions: [position] });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '', positions: [position] });
   });
 
   it('rejects a second cut while one is in progress', () => {
@@ -108,18 +108,18 @@ describe('a primary that takes part in a consistent cut', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     ask(a, 'hold');
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
     a.pass(defaultLimits.tickIntervalMs);
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
   });
 
   it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
     disableRule('cut-needs-write-pause');
     const a = holding();
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
-    ask(a, 'letGo');
+    ask(a, 'resume');
     a.settle();
-    expect(a.marks.at(-1)).toMatchObject({ step: 'vouched', refused: '' });
+    expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
   });
 });

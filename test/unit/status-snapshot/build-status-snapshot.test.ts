@@ -127,13 +127,13 @@ describe('the snapshot of a partition', () => {
     const snapshot = seen((scene) => {
       for (const facts of scene.workers.all()) Object.assign(facts, { liveness: 'unknown', storeId: '' });
     });
-    expect(stateOf(snapshot)).toBe('unheard');
-    expect(snapshot.head).toMatchObject({ condition: 'starting', message: 'listening' });
+    expect(stateOf(snapshot)).toBe('unreported');
+    expect(snapshot.head).toMatchObject({ condition: 'starting', message: 'initializing' });
     expect(snapshot.ages).toEqual([null, null, null, null]);
     const partly = seen((scene) => {
       Object.assign(scene.facts('a'), { complete: false, replicas: new Map() });
     });
-    expect(stateOf(partly)).toBe('unheard');
+    expect(stateOf(partly)).toBe('unreported');
   });
 
   it('shows snapshot transfer progress and replication lag', () => {

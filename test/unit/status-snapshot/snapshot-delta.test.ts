@@ -81,7 +81,7 @@ describe('a snapshot delta', () => {
 describe('the text form of a partition', () => {
   const index = fc.integer({ min: -1, max: 1_023 });
   const partition = fc.record({
-    state: fc.constantFrom('unheard', 'full', 'under', 'leaderless', 'noQuorum', 'new'),
+    state: fc.constantFrom('unreported', 'full', 'under', 'leaderless', 'noQuorum', 'new'),
     moving: fc.boolean(),
     epoch: fc.nat(),
     primary: index,

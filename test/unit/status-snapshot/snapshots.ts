@@ -14,7 +14,7 @@ export function emptySnapshot(): ClusterSnapshot {
       partitionCount: 0,
       replicationFactor: 3,
       message: 'initializing',
-      waitingFor: 'the ring document',
+      waitingFor: 'the ring store',
       counts: {
         total: 0,
         fullyReplicated: 0,
