@@ -8,9 +8,9 @@ import { report, Scene } from './planner-fixture.js';
 
 const failovers: [string, (scene: Scene) => void, string][] = [
   ['is not planned in a healthy cluster', () => undefined, ''],
-  ['is planned for a dead primary', (s) => s.dead('a', 0), 'its primary a is lost'],
+  ['is planned for a dead primary', (s) => s.dead('a', 0), 'its primary a is unreachable'],
   ['is planned for a restarted primary', (s) => (s.facts('a').bootCount = 2), 'its primary a restarted'],
-  ['is planned for a primary with a new disk', (s) => s.wiped('a'), 'its primary a has another store'],
+  ['is planned for a primary with a new disk', (s) => s.wiped('a'), 'its primary a has a different local store'],
   [
     'is planned for a pending reconfiguration of this controller',
     (s) => {
@@ -18,7 +18,7 @@ const failovers: [string, (scene: Scene) => void, string][] = [
       s.ownAttempt = 7;
       s.lasts = 0;
     },
-    'an attempt',
+    'an earlier reconfiguration',
   ],
   [
     'is not planned for a recent reconfiguration of another controller',
@@ -63,7 +63,7 @@ const failovers: [string, (scene: Scene) => void, string][] = [
   [
     'is planned for a primary that is not serving',
     (s) => s.facts('a').replicas.set(0, report(false)),
-    'its primary a does not serve',
+    'its primary a is not serving',
   ],
   [
     'is not planned for a primary that has not received the ring yet',
