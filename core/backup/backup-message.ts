@@ -22,8 +22,9 @@ import {
 const partitionsMax = 65_536;
 const filesMax = 1_000_000;
 const partitions = list(partitionCodec, partitionsMax);
-const location = {
-  /** ID of the backup session, which belongs to one controller. */
+/** The fields that locate the files of a backup or log archive session. */
+export const targetLocation = {
+  /** ID of the session, which belongs to one controller. */
   run: identifierCodec,
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
@@ -44,7 +45,7 @@ const file = struct({
 });
 
 /** Command to write the rows of these partitions, and every entry committed in them from now on. */
-const archive = struct({ ...location, id, partitions });
+const archive = struct({ ...targetLocation, id, partitions });
 /**
  * Command to write the committed entries up to the given positions, which may be ahead of the worker's
  * replica. A `seq` of 0 means the replica's current position.
@@ -55,13 +56,13 @@ const finish = struct({
   items: list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax),
 });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
-const publish = struct({ ...location, id, manifest: bytes(messageBytesMax) });
+const publish = struct({ ...targetLocation, id, manifest: bytes(messageBytesMax) });
 /** Command to end the session and discard its state. */
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
 const survey = struct({
-  ...location,
+  ...targetLocation,
   wallMs: timeCodec,
   /** The ID of the backup in progress; '' if there is none. */
   busy: id,
@@ -71,7 +72,7 @@ const survey = struct({
 });
 /** Applies a `RetentionPolicy`, then responds like `survey`. Requires the `rpo` capability. */
 const prune = struct({
-  ...location,
+  ...targetLocation,
   wallMs: timeCodec,
   busy: id,
   logMs: optional(timeCodec),

@@ -131,8 +131,10 @@ export class ConsistentCutCoordinator {
     if (attempt?.requestId !== report.requestId) return;
     if (report.step !== (attempt.resumed === null ? 'held' : 'confirmed')) return;
     if (!attempt.pending.delete(worker)) return;
-    if (report.refused === writePauseExpiredReason)
+    if (report.refused === writePauseExpiredReason) {
       this.holdMs = Math.min(maxWritePauseMs, 2 * Math.max(this.holdMs, Math.ceil(now - attempt.startedAt)));
+      return this.fail(`${worker}: the write pause expired`, now);
+    }
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A duplicated request makes the worker pause again, possibly at later positions.
     const reported = attempt.positions.get(worker) ?? report.positions;

@@ -5,29 +5,13 @@
  * collects the results with `gather`.
  */
 import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
-import {
-  ascii,
-  boolean,
-  bytes,
-  list,
-  optional,
-  positionCodec,
-  struct,
-  taggedUnion,
-  timeCodec,
-  stringEnum,
-  type Decoded,
-} from '../protocol/wire/wire.js';
+import { ascii, boolean, bytes, list, optional, positionCodec, struct, taggedUnion, timeCodec, stringEnum, type Decoded } from '../protocol/wire/wire.js';
+import { targetLocation } from './backup-message.js';
 
 const partitionsMax = 65_536;
 const rangesMax = 1_000_000;
 const location = {
-  /** ID of the archiving session, which belongs to one controller. */
-  run: identifierCodec,
-  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
-  target: ascii(4_096),
-  /** Directory of this cluster incarnation, relative to the target. */
-  directory: ascii(512),
+  ...targetLocation,
   /** Timeline number. Entries archived on another timeline are not part of this archive. */
   branch: positionCodec,
 };

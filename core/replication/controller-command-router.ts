@@ -10,33 +10,36 @@ import type { RingReconciler } from './roles/ring-reconciler.js';
 import type { WriteBarrier } from './primary/write-barrier.js';
 import { encodeRing } from '../protocol/wire/ring-codec.js';
 
+/** The components that handle controller commands. */
+interface CommandHandlers {
+  fencing: Fencing;
+  leadership: Leadership;
+  handover: Handover;
+  ringReconciler: RingReconciler;
+  heartbeat: Heartbeat;
+  writeBarrier: WriteBarrier;
+  access: PolicyReplicator;
+}
+
 export class ControllerCommandRouter {
-  constructor(
-    private readonly context: ReplicaContext,
-    private readonly fencing: Fencing,
-    private readonly leadership: Leadership,
-    private readonly handover: Handover,
-    private readonly ringReconciler: RingReconciler,
-    private readonly heartbeat: Heartbeat,
-    private readonly writeBarrier: WriteBarrier,
-    private readonly access: PolicyReplicator,
-  ) {}
+  constructor(private readonly context: ReplicaContext, private readonly handlers: CommandHandlers) {}
 
   route(controller: string, request: ControlRequest): void {
     const { context } = this;
+    const { fencing, leadership, handover, ringReconciler, heartbeat, writeBarrier, access } = this.handlers;
     const { storeId, bootCount } = context.self;
     switch (request.type) {
       case 'fence':
-        return this.fencing.fence(controller, request);
+        return fencing.fence(controller, request);
       case 'lead':
-        return this.leadership.lead(controller, request);
+        return leadership.lead(controller, request);
       case 'pauseWrites':
-        return this.handover.pauseWrites(controller, request);
+        return handover.pauseWrites(controller, request);
       case 'resumeWrites':
-        return this.handover.resumeWrites(request);
+        return handover.resumeWrites(request);
       case 'ring':
-        this.ringReconciler.offer(request.payload, 'controller');
-        return this.heartbeat.sendSoon();
+        ringReconciler.offer(request.payload, 'controller');
+        return heartbeat.sendSoon();
       case 'probe':
         return context.report(controller, { type: 'probed', nonce: request.nonce, storeId, bootCount });
       case 'fetchRing':
@@ -46,30 +49,30 @@ export class ControllerCommandRouter {
         // The controller may also have lost the local store report.
         if (state !== undefined)
           Object.assign(state, { full: true, lastStoreReport: '', reportedConfiguration: null });
-        return this.heartbeat.sendSoon();
+        return heartbeat.sendSoon();
       }
       case 'compared':
         context.eligibility.comparedByController(request);
-        return this.ringReconciler.reviewAll();
+        return ringReconciler.reviewAll();
       case 'quarantine':
         if (!context.eligibility.isAddressed(request)) return undefined;
         return context.eligibility.quarantine(request.reason);
       case 'remove':
         if (!context.eligibility.isAddressed(request)) return undefined;
-        return this.ringReconciler.deleteOrdered(request.items);
+        return ringReconciler.deleteOrdered(request.items);
       case 'deleteQuarantined':
         if (!context.eligibility.isAddressed(request)) return undefined;
         return context.eligibility.deleteQuarantined(request.number);
       case 'trustBoots':
         context.eligibility.trustBoots(request.stores);
-        return this.ringReconciler.reviewAll();
+        return ringReconciler.reviewAll();
       case 'access':
-        this.access.offer(request, 'controller');
-        return this.access.reportToController(controller);
+        access.offer(request, 'controller');
+        return access.reportToController(controller);
       case 'mark':
-        return this.writeBarrier.handleRequest(controller, request);
+        return writeBarrier.handleRequest(controller, request);
       case 'longHold':
-        return this.writeBarrier.hold(controller, request.requestId, request.holdMs);
+        return writeBarrier.hold(controller, request.requestId, request.holdMs);
       // These commands are handled outside the state machine.
       case 'restore':
       case 'relay':

@@ -92,15 +92,6 @@ export class ReplicaComponents {
       this.heartbeat,
       this.access,
     );
-    this.controllerRequests = new ControllerCommandRouter(
-      context,
-      this.fencing,
-      this.leadership,
-      this.handover,
-      this.ringReconciler,
-      this.heartbeat,
-      this.writeBarrier,
-      this.access,
-    );
+    this.controllerRequests = new ControllerCommandRouter(context, this);
   }
 }

@@ -1,26 +1,41 @@
 /**
  * Timer-driven work of the replica state machine: deadlines, lease renewals, retries and heartbeats. Most
- * ticks skip idle replicas.
+ * ticks skip idle replicas, so that a worker does not scan hundreds of them each time. They are checked at
+ * lease renewal times, which all partitions share, and reconciled with the ring every `reviewTicks` ticks.
  */
 import type { ReplicaComponents } from './replica-components.js';
 import { isIdle, type Replica } from './state/replica.js';
-import { TickPlan, type TickScope } from './tick-plan.js';
+
+const reviewTicks = 20;
+
+interface TickScope {
+  /** True if every replica, idle or not, must be reconciled with the ring. */
+  isReview: boolean;
+  /** True if idle leaders may have to send heartbeats. */
+  renewsLeases: boolean;
+  /** True if the replicas must be scanned at all. */
+  isDue: boolean;
+}
+
 
 export class ReplicaTimers {
-  private readonly plan = new TickPlan();
+  /** True if an event has occurred since the last tick, or that tick found a replica that is not idle. */
+  private isActive = true;
+  private ticks = 0;
+  private tickedAt = -Infinity;
 
   constructor(private readonly components: ReplicaComponents) {}
 
   /** Records activity, so that the next tick checks every replica. */
   wake(): void {
-    this.plan.isActive = true;
+    this.isActive = true;
   }
 
   /** True if nothing has happened since the last tick and no work is waiting for a retry. */
   get isIdle(): boolean {
     const { context, applier, writeBarrier } = this.components;
     const isWorking = applier.isFinishing || writeBarrier.isBusy;
-    return !this.plan.isActive && !context.diskPressure.isHigh && !isWorking;
+    return !this.isActive && !context.diskPressure.isHigh && !isWorking;
   }
 
   /**
@@ -28,19 +43,26 @@ export class ReplicaTimers {
    * counts as activity.
    */
   scope(now: number): TickScope {
-    return this.plan.begin(now, this.components.context.limits.readLeaseRenewIntervalMs);
+    const intervalMs = this.components.context.limits.readLeaseRenewIntervalMs;
+    this.ticks += 1;
+    const isReview = this.ticks % reviewTicks === 0;
+    const renewsLeases = Math.floor(now / intervalMs) > Math.floor(this.tickedAt / intervalMs);
+    this.tickedAt = now;
+    const isDue = this.isActive || isReview || renewsLeases;
+    this.isActive = false;
+    return { isReview, renewsLeases, isDue };
   }
 
   tick(scope: TickScope): void {
     const { context, applier, fencing, heartbeat, logSender, writeBarrier } = this.components;
     writeBarrier.tick();
     if (scope.isDue) this.tickReplicas(scope);
-    else this.plan.isActive = false;
+    else this.isActive = false;
     if (context.diskPressure.needsProbe && scope.isReview) this.probeDisk();
     context.submitUnwritten();
     context.diskPressure.tick();
     fencing.settle();
-    if (fencing.isWaiting) this.plan.isActive = true;
+    if (fencing.isWaiting) this.isActive = true;
     for (const peer of context.peers.values()) logSender.resumeSending(peer);
     if (scope.isDue) applier.measureLag();
     applier.run();
@@ -61,7 +83,7 @@ export class ReplicaTimers {
         this.components.logSender.tick(replica, replica.leader);
       }
     }
-    this.plan.isActive = isActive;
+    this.isActive = isActive;
   }
 
   private tickReplica(replica: Replica, isReview: boolean): void {

@@ -5,9 +5,7 @@
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { ControllerComponents } from '../controller-components.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { hasFailoverPriority, isReconfigurationActive } from '../reconfiguration/priority.js';
-import { maxConcurrentBatches } from '../reconfiguration/active-reconfigurations.js';
-import { ConditionTimer } from '../workers/condition-timer.js';
+import { hasFailoverPriority, isReconfigurationActive, maxConcurrentBatches } from '../reconfiguration/active-reconfigurations.js';
 import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
@@ -118,5 +116,34 @@ export class Planner {
       hasLostData: (partition) => health.hasLostData(partition),
       lastsMs: (key) => this.conditions.lastsMs(key, now),
     };
+  }
+}
+
+/**
+ * Measures how long conditions have held continuously across the controller's planning passes. A condition
+ * that is not queried during a pass is reset.
+ */
+class ConditionTimer {
+  private readonly since = new Map<string, number>();
+  private touched = new Set<string>();
+
+  lastsMs(key: string, now: number): number {
+    this.touched.add(key);
+    const since = this.since.get(key) ?? now;
+    this.since.set(key, since);
+    return now - since;
+  }
+
+  /** Whether no condition was queried in the last pass. */
+  get isEmpty(): boolean {
+    return this.since.size === 0;
+  }
+
+  /** Ends a pass, and resets the conditions that were not queried in it. */
+  sweep(): void {
+    for (const key of this.since.keys()) {
+      if (!this.touched.has(key)) this.since.delete(key);
+    }
+    this.touched = new Set();
   }
 }

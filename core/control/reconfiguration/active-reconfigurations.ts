@@ -53,3 +53,28 @@ export class ActiveReconfigurations {
     return swept;
   }
 }
+
+
+/**
+ * How long a failover takes priority. Syncing large logs can take longer, and must not block the
+ * rest of the cluster.
+ */
+const failoverPriorityMs = 3_000;
+const waitMsMax = 10_000;
+
+export function isReconfigurationActive(
+  batches: readonly Reconfiguration[],
+  kind: ReconfigurationTask['kind'],
+): boolean {
+  return batches.some((batch) => batch.kind === kind);
+}
+
+/**
+ * Returns whether planned changes must yield to a recent failover. They would compete with it for the next
+ * ring update and for CPU time on the workers being fenced. Continuous failovers delay them by at most
+ * `waitMsMax` after `plannedAt`, the time of the last search for planned changes.
+ */
+export function hasFailoverPriority(batches: readonly Reconfiguration[], plannedAt: number, now: number): boolean {
+  if (now - plannedAt >= waitMsMax) return false;
+  return batches.some(({ kind, startedAt }) => kind === 'failover' && now - startedAt < failoverPriorityMs);
+}

@@ -16,7 +16,7 @@ import type { WorkerRecord } from '../workers/worker-directory.js';
 import type { EffectEmitter, RingLoadOutcome, RingUpdateOutcome } from '../control-event.js';
 import { EpochClock } from './epoch-clock.js';
 import { staleEpochThreshold } from './ring-bootstrap.js';
-import type { RingMetadataProvider } from './ring-metadata-provider.js';
+import type { RingMetadata } from '../../ring/ring-metadata.js';
 
 /**
  * Outcome of a queued change. `void` means that it had nothing to do. After `conflict` or `unknown`, the
@@ -408,4 +408,18 @@ export class RingUpdater {
     this.halted = reason;
     this.emit({ type: 'stop', reason });
   }
+}
+
+/** Interface through which `RingUpdater` reads and updates the metadata that is persisted with the ring. */
+interface RingMetadataProvider {
+  inherit(buildMetadata: RingMetadata | null): void;
+  buildMetadata(record: RingRecord): RingMetadata;
+  /**
+   * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other
+   * deployment IDs that its local stores come from.
+   */
+  startIncarnation(homes: readonly string[], epochsAbove: number): void;
+  saved(now: number): void;
+  /** Returns whether this worker's state can be trusted as evidence that the ring is outdated. */
+  isEvidence(worker: WorkerRecord, record: RingRecord): boolean;
 }

@@ -35,6 +35,8 @@ const partitionsMax = 65_536;
 /** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
 export const maxReportedQuarantines = 64;
 const identity = struct({ id: identifierCodec, storeId: identifierCodec });
+/** The fields that identify one boot of a local store. */
+const boot = { storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec };
 
 /** Codec for the ring configuration. */
 export const ringRecordCodec = struct({
@@ -155,11 +157,7 @@ const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCo
  */
 const trustBoots = struct({
   stores: list(
-    struct({
-      id: identifierCodec,
-      storeId: identifierCodec,
-      bootCount: positionCodec,
-      runId: identifierCodec,
+    struct({ id: identifierCodec, ...boot,
       position: positionCodec,
     }),
     1_024,
@@ -225,9 +223,7 @@ export const replicaReportCodec = struct({
 export type ReplicaReport = Decoded<typeof replicaReportCodec>;
 
 const heartbeat = struct({
-  storeId: identifierCodec,
-  bootCount: positionCodec,
-  runId: identifierCodec,
+  ...boot,
   ringVersion: positionCodec,
   /**
    * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
@@ -248,9 +244,7 @@ const heartbeat = struct({
  * heartbeat when it has changed.
  */
 const store = struct({
-  storeId: identifierCodec,
-  bootCount: positionCodec,
-  runId: identifierCodec,
+  ...boot,
   /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: identifierCodec,
   /** The position of the local store. After a disk rollback, it is lower than previously reported. */
@@ -274,18 +268,12 @@ const store = struct({
 const fenced = struct({
   requestId: positionCodec,
   epoch: positionCodec,
-  storeId: identifierCodec,
-  bootCount: positionCodec,
-  runId: identifierCodec,
+  ...boot,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /** The latest boot that this worker has recorded for each local store of each peer. */
   peerRuns: list(
-    struct({
-      id: identifierCodec,
-      storeId: identifierCodec,
-      bootCount: positionCodec,
-      runId: identifierCodec,
+    struct({ id: identifierCodec, ...boot,
     }),
     4_096,
   ),

@@ -2,11 +2,7 @@
  * Reads a partition's log for watches and version history. Only committed entries are returned. A request for
  * the current end of the log is confirmed in the same way as a linearizable read.
  */
-import {
-  emptyLogPosition,
-  type ChangesOutcome,
-  type ChangesRead,
-} from '../../protocol/messages/change-feed-message.js';
+import { emptyLogPosition, type ChangesOutcome, type ChangesRead } from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
 import type { HistoryReadOutcome, HistoryRead } from '../../protocol/messages/history.js';
 import type { Version } from '../../protocol/model/operation.js';
@@ -16,7 +12,6 @@ import type { Leader } from '../state/leader.js';
 import { epochAt, type PartitionLog } from '../state/partition-log.js';
 import { takeEntriesWithin, type Replica } from '../state/replica.js';
 import { notApplied } from './admission.js';
-import { confirmingRound } from './read-lease.js';
 import type { ReadHandler } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
@@ -65,13 +60,7 @@ export class ChangeFeedReader {
     const found: ChangesOutcome = { type: 'found', entries: [], through };
     if (!isRuleEnabled('watch-needs-quorum')) return this.answer(done, found);
     const { readAt } = leader;
-    this.reads.answer(replica, leader, {
-      needSeq: 0,
-      round: confirmingRound(leader),
-      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
-      answer: () => done(found),
-      refuse: (detail) => done(notApplied('noQuorum', detail)),
-    });
+    this.reads.confirm(replica, leader, found, done);
     // For the periodic probes of an idle watch, one quorum round is cheaper than renewing a lease.
     leader.readAt = readAt;
   }

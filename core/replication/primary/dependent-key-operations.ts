@@ -3,22 +3,14 @@
  * cannot be deleted or expire while it has dependents: the request is rejected, and the caller must delete
  * the dependents first.
  */
-import type { EntryChange } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
-import {
-  expiryRecordKey,
-  expiryIndexKey,
-  formatExpiryRecord,
-  parseExpiryRecord,
-  type ExpiryRecord,
-} from '../../protocol/model/expiry.js';
+import { expiryRecordKey, expiryIndexKey, formatExpiryRecord, parseExpiryRecord } from '../../protocol/model/expiry.js';
 import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
 import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { notApplied } from './admission.js';
-import { isSameVersion, type EvaluationContext } from './ttl-operations.js';
+import { isSameVersion, type EvaluationContext, currentExpiry, deleteChange, noValue, putChange, type Change } from './ttl-operations.js';
 
-type Change = Omit<EntryChange, 'version'>;
 type Rows = (name: Uint8Array) => Row | null;
 
 /** A key that could not be deleted or expired because it has dependents. */
@@ -34,7 +26,6 @@ interface BlockedOutcome extends NotApplied {
   owners: readonly BlockingOwner[];
 }
 
-const noValue = new Uint8Array(0);
 
 /** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
 export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
@@ -51,11 +42,6 @@ export function isOwner(marker: Row | null): boolean {
   return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
 
-/** Returns the expiry record of the key's current version, or null if it has none. */
-function currentExpiry(current: Row | null, expiryRow: Row | null): ExpiryRecord | null {
-  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
-  return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
-}
 
 /** Returns whether `key` currently depends on one of `owners`. */
 export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
@@ -63,13 +49,7 @@ export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], 
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
 
-function write(key: Uint8Array, value: Uint8Array, before: Row | null): Change {
-  return { kind: 'put', created: before === null, key, contentType: '', value };
-}
 
-function remove(key: Uint8Array): Change {
-  return { kind: 'delete', created: false, key, contentType: '', value: noValue };
-}
 
 /**
  * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
@@ -89,10 +69,10 @@ export function attachDependent(
   const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
   const expiry = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
   return [
-    write(expiryRecordKey(key), expiry, expiryRow),
-    write(dependentRecordKey(owner, key), noValue, null),
-    write(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner))),
-    ...(before === null || before.owner !== undefined ? [] : [remove(expiryIndexKey(before.at, key))]),
+    putChange(expiryRecordKey(key), expiry, expiryRow === null),
+    putChange(dependentRecordKey(owner, key), noValue, true),
+    putChange(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner)) === null),
+    ...(before === null || before.owner !== undefined ? [] : [deleteChange(expiryIndexKey(before.at, key))]),
   ];
 }
 
@@ -107,12 +87,12 @@ export function deleteDependent(
   expiryRow: Row | null,
 ): Change[] {
   const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
-  if (expiry?.owner !== toKeyString(owner)) return [remove(dependentRecordKey(owner, key))];
+  if (expiry?.owner !== toKeyString(owner)) return [deleteChange(dependentRecordKey(owner, key))];
   const ends = isSameVersion(current?.version, expiry.version);
   return [
-    ...(ends ? [remove(key)] : []),
-    remove(expiryRecordKey(key)),
-    remove(dependentRecordKey(owner, key)),
+    ...(ends ? [deleteChange(key)] : []),
+    deleteChange(expiryRecordKey(key)),
+    deleteChange(dependentRecordKey(owner, key)),
   ];
 }
 
@@ -131,7 +111,7 @@ export function sealExpiredOwner(
   if (expiry?.at !== at || at > logTime) return null;
   return expiry.ttlMs === 0
     ? []
-    : [write(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), expiryRow)];
+    : [putChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), expiryRow === null)];
 }
 
 /** Returns whether {@link sealExpiredOwner} has made a key non-renewable. */

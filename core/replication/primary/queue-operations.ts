@@ -7,23 +7,9 @@
  *
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
-import type { EntryChange } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
-import {
-  expiryRecordKey,
-  expiryIndexKey,
-  expiringKeyBytesMax,
-  parseExpiryRecord,
-} from '../../protocol/model/expiry.js';
-import {
-  attemptsKey,
-  attemptsExpiryName,
-  attemptsRetentionMs,
-  isDelay,
-  parseJobRecord,
-  toExpiryRecord,
-  type JobRecord,
-} from '../../protocol/model/job-records.js';
+import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax, parseExpiryRecord } from '../../protocol/model/expiry.js';
+import { attemptsKey, attemptsExpiryName, attemptsRetentionMs, isDelay, parseJobRecord, toExpiryRecord, type JobRecord } from '../../protocol/model/job-records.js';
 import type { Row } from '../../protocol/model/operation.js';
 import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
@@ -32,15 +18,8 @@ import type { TransactionOperation, TransactionRow } from '../../protocol/model/
 import { assert } from '../../assert.js';
 import { keyBytesUpperBound } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import {
-  isSameVersion,
-  preserveExpiry,
-  deleteChange,
-  replaceExpiry,
-  type EvaluationContext,
-} from './ttl-operations.js';
+import { isSameVersion, preserveExpiry, deleteChange, replaceExpiry, type EvaluationContext, currentExpiry, noValue, type Change } from './ttl-operations.js';
 
-type Change = Omit<EntryChange, 'version'>;
 
 export interface JobChanges {
   changes: Change[];
@@ -68,7 +47,6 @@ interface Target {
 
 type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 
-const noValue = new Uint8Array(0);
 /** Limit for the values of the jobs that one entry releases. A single job may exceed it. */
 const freedBytesMax = 1024 * 1024;
 
@@ -118,9 +96,8 @@ export function renewClaim(
   state: KeyState,
   { logTime }: EvaluationContext,
 ): Change[] | null {
-  const stored = state.of(claimKey(job));
-  const held = stored === null ? null : parseExpiryRecord(stored.value);
-  if (held === null || !isSameVersion(current?.version, held.version) || isDelay(held)) return null;
+  const held = currentExpiry(current, state.of(claimKey(job)));
+  if (held === null || isDelay(held)) return null;
   const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
   return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
 }
@@ -222,9 +199,7 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
  * the job is a dependent key or an owner, because those relations refer to its key.
  */
 function move({ job, current, state, evaluation }: Target, key: Uint8Array): Change[] | null {
-  const stored = state.of(expiryRecordKey(job));
-  const deadline = stored === null ? null : parseExpiryRecord(stored.value);
-  const expiry = deadline !== null && isSameVersion(current.version, deadline.version) ? deadline : null;
+  const expiry = currentExpiry(current, state.of(expiryRecordKey(job)));
   if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
   if (state.isNamed(toKeyString(key))) return null;

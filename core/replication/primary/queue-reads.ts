@@ -6,14 +6,8 @@ import { toKeyString } from '../../protocol/wire/entry.js';
 import { parseExpiryRecord } from '../../protocol/model/expiry.js';
 import { endOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
 import type { Version } from '../../protocol/model/operation.js';
-import {
-  keyStringToBytes,
-  claimRecordPrefix,
-  belongsToQueue,
-  jobRangeFrom,
-} from '../../protocol/model/queue.js';
+import { keyStringToBytes, claimRecordPrefix, belongsToQueue, jobRangeFrom } from '../../protocol/model/queue.js';
 import type { TableRange } from '../../protocol/messages/range-read.js';
-import { assert } from '../../assert.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { QueueCache, type UnclaimedJobs } from '../state/unclaimed-jobs.js';
@@ -111,8 +105,7 @@ function freeIn(
     const isClaim = key.startsWith(claimRecordPrefix);
     const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
     if (!isInPart(job)) continue;
-    const entry = log.entryAt(seq);
-    assert(entry !== undefined, 'an unapplied entry must be in memory');
+    const entry = log.unappliedAt(seq);
     const { kind, version, value } = findKeyChange(entry, key);
     const known = isClaim ? held : versions;
     if (kind === 'delete') known.delete(job);

@@ -10,9 +10,8 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { notApplied } from './admission.js';
 import { mergeRange, rangePredicate, type RecentKey } from './range-merge.js';
-import { confirmingRound, isServing } from './read-lease.js';
+import { isServing } from './read-lease.js';
 import { readableSeq, type ReadHandler } from './reads.js';
 
 export type RangeCallback = (outcome: RangeOutcome) => void;
@@ -32,13 +31,7 @@ export class RangeReader {
       ? unappliedIn(replica, leader, read, table)
       : nothingRecent;
     const part = mergeRange(table, recent, read);
-    this.reads.answer(replica, leader, {
-      needSeq: 0,
-      round: confirmingRound(leader),
-      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
-      answer: () => done({ type: 'found', ...part }),
-      refuse: (detail) => done(notApplied('noQuorum', detail)),
-    });
+    this.reads.confirm(replica, leader, { type: 'found', ...part }, done);
   }
 
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
@@ -70,8 +63,8 @@ function unappliedIn(
     let oldest = newest;
     while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
     recent.set(key, {
-      newest: entryAt(replica, newest.seq),
-      oldest: entryAt(replica, oldest.seq),
+      newest: replica.log.unappliedAt(newest.seq),
+      oldest: replica.log.unappliedAt(oldest.seq),
     });
   }
   return recent;
@@ -89,15 +82,9 @@ function committedIn(
   const recent = new Map<string, RecentKey>();
   const isInRange = rangePredicate(range);
   for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {
-    const entry = entryAt(replica, seq);
+    const entry = replica.log.unappliedAt(seq);
     for (const key of changedKeys(entry))
       if (isInRange(key)) recent.set(key, { newest: entry, oldest: recent.get(key)?.oldest ?? entry });
   }
   return recent;
-}
-
-function entryAt({ log }: Replica, seq: number) {
-  const entry = log.entryAt(seq);
-  assert(entry !== undefined, 'an unapplied entry must be in memory');
-  return entry;
 }

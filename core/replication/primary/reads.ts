@@ -6,7 +6,7 @@
 import { assert } from '../../assert.js';
 import { findKeyChange } from '../../protocol/wire/entry-changes.js';
 import { entryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
-import type { Operation, ReadOperation, ReadOutcome, Row } from '../../protocol/model/operation.js';
+import type { Operation, ReadOperation, ReadOutcome, Row, NotApplied } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { ReadCallback } from '../state/effect.js';
@@ -42,18 +42,8 @@ export class ReadHandler {
     const key = operationKeyString(operation);
     const seq = latestUnappliedSeq(leader, key, readableSeq(replica));
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
-    const outcome = readOutcome(
-      replica,
-      seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation)),
-      null,
-    );
-    this.answer(replica, leader, {
-      needSeq: 0,
-      round: confirmingRound(leader),
-      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
-      answer: () => done(outcome),
-      refuse: (detail) => done(notApplied('noQuorum', detail)),
-    });
+    const outcome = readOutcome(replica, seq === null ? row : rowOf(replica.log.unappliedAt(seq), key), null);
+    this.confirm(replica, leader, outcome, done);
   }
 
   /**
@@ -67,7 +57,7 @@ export class ReadHandler {
     const throughSeq = replica.log.durableCommitSeq;
     if (minVersion !== null && throughSeq < minVersion.seq) return false;
     const seq = this.committedEntry(replica, operationKeyString(operation), throughSeq);
-    const newest = seq === null ? row : rowOf(replica.log.entryAt(seq), operationKeyString(operation));
+    const newest = seq === null ? row : rowOf(replica.log.unappliedAt(seq), operationKeyString(operation));
     const outcome = readOutcome(replica, newest, this.staleMs(replica));
     this.context.stats.readsByReplica += 1;
     this.context.answer(() => done(outcome));
@@ -96,6 +86,20 @@ export class ReadHandler {
     const { leader } = replica;
     if (leader !== null && isServing(replica)) return latestUnappliedSeq(leader, key, throughSeq);
     return replica.log.newestSeqOf(key, throughSeq);
+  }
+
+  /**
+   * Responds with `outcome` once `needSeq` is committed and a lease or a quorum confirms the leadership. If
+   * that fails, responds with `refused`, or by default with `noQuorum`.
+   */
+  confirm<T>(replica: Replica, leader: Leader, outcome: T, done: (outcome: NoInfer<T> | NotApplied) => void, needSeq = 0, refused: T | null = null): void {
+    this.answer(replica, leader, {
+      needSeq,
+      round: confirmingRound(leader),
+      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
+      answer: () => done(outcome),
+      refuse: (detail) => done(refused ?? notApplied('noQuorum', detail)),
+    });
   }
 
   /**
@@ -161,8 +165,7 @@ export function readableSeq(replica: Replica): number {
   return isRuleEnabled('committed-reads') ? replica.log.commitSeq : replica.log.lastSeq;
 }
 
-function rowOf(entry: Entry | undefined, key: string): Row | null {
-  assert(entry !== undefined, 'an unapplied entry must be in memory');
+function rowOf(entry: Entry, key: string): Row | null {
   const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
   if (content.kind === 'delete') return null;
   return { version: content.version, contentType: content.contentType, value: content.value };

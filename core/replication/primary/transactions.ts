@@ -3,66 +3,23 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import {
-  findKeyChange,
-  packChanges,
-  resultBytesMax,
-  type EntryChange,
-} from '../../protocol/wire/entry-changes.js';
+import { findKeyChange, packChanges, resultBytesMax } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
 import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
-import {
-  encodeTransactionResult,
-  observedKeys,
-  observesDependentMarker,
-  maxResultValueBytes,
-  type Transaction,
-  type TransactionOperation,
-  type TransactionResult,
-  type TransactionRow,
-} from '../../protocol/model/transaction.js';
-import { assert } from '../../assert.js';
+import { encodeTransactionResult, observedKeys, observesDependentMarker, maxResultValueBytes, type Transaction, type TransactionOperation, type TransactionResult, type TransactionRow } from '../../protocol/model/transaction.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { latestUnappliedSeq, type Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import {
-  expireIfDue,
-  expireAfter,
-  isSameVersion,
-  preserveExpiry,
-  remainingTtlMs,
-  remainingTtlMsAfter,
-  deleteChange,
-  type EvaluationContext,
-} from './ttl-operations.js';
-import {
-  enqueueJob,
-  claimJob,
-  deferJob,
-  delayWrittenJob,
-  exceedsEntrySize,
-  redriveJob,
-  releaseJob,
-  renewClaim,
-  type JobChanges,
-} from './queue-operations.js';
-import {
-  sealExpiredOwner,
-  dependsOnAny,
-  deleteDependent,
-  isOwnerSealed,
-  isOwner,
-  attachDependent,
-  type BlockingOwner,
-} from './dependent-key-operations.js';
+import { expireIfDue, expireAfter, isSameVersion, preserveExpiry, remainingTtlMs, remainingTtlMsAfter, deleteChange, type EvaluationContext, noValue, type Change } from './ttl-operations.js';
+import { enqueueJob, claimJob, deferJob, delayWrittenJob, exceedsEntrySize, redriveJob, releaseJob, renewClaim, type JobChanges } from './queue-operations.js';
+import { sealExpiredOwner, dependsOnAny, deleteDependent, isOwnerSealed, isOwner, attachDependent, type BlockingOwner } from './dependent-key-operations.js';
 
 /** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
 export type StoredRows = ReadonlyMap<string, Row | null>;
 
-type Change = Omit<EntryChange, 'version'>;
 
 /** The changes and the encoded result of an evaluated transaction. */
 export interface EvaluatedTransaction {
@@ -78,7 +35,6 @@ export interface EvaluatedTransaction {
   deadLettered?: number;
 }
 
-const noValue = new Uint8Array(0);
 /** Allows the trailing newline of a counter that was written with `echo` or an editor. */
 const integerPattern = /^-?\d{1,16}(?:\r?\n)?$/;
 
@@ -182,11 +138,11 @@ function perform(
     case 'delete':
       if (current === null) return { changes: [] };
       state.blockIfOwner(key, current, null);
-      return { changes: [{ kind: 'delete', created: false, key, contentType: '', value: noValue }] };
+      return { changes: [deleteChange(key)] };
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
-      const change = { ...put, contentType: current?.contentType ?? contentType, value: textOf(number) };
+      const change = { ...put, contentType: current?.contentType ?? contentType, value: keyStringToBytes(String(number)) };
       return {
         changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation)],
         number,
@@ -329,9 +285,6 @@ function incremented(
   return isWithin ? sum : 'outOfBounds';
 }
 
-function textOf(number: number): Uint8Array {
-  return Uint8Array.from(String(number), (digit) => digit.charCodeAt(0));
-}
 
 /** The state of each key as of the latest log entry. */
 class CurrentState {
@@ -373,8 +326,7 @@ class CurrentState {
     const seq = latestUnappliedSeq(this.leader, text, through);
     if (seq === null) return this.stored.get(text) ?? null;
     this.newestSeq = Math.max(this.newestSeq, seq);
-    const entry = this.replica.log.entryAt(seq);
-    assert(entry !== undefined, 'an unapplied entry must be in memory');
+    const entry = this.replica.log.unappliedAt(seq);
     const { kind, version, contentType, value } = findKeyChange(entry, text);
     return kind === 'delete' ? null : { version, contentType, value };
   }

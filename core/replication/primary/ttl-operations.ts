@@ -10,9 +10,10 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 
-type Change = Omit<EntryChange, 'version'>;
+/** A change whose version is not assigned yet. */
+export type Change = Omit<EntryChange, 'version'>;
 
-const noValue = new Uint8Array(0);
+export const noValue = new Uint8Array(0);
 
 /** The log time at which a transaction is evaluated, and the version that it will have. */
 export interface EvaluationContext {
@@ -20,7 +21,8 @@ export interface EvaluationContext {
   version: Version;
 }
 
-function put(key: Uint8Array, value: Uint8Array, created: boolean): Change {
+/** Returns a change that writes an internal key. */
+export function putChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
 }
 
@@ -33,11 +35,17 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
   return a?.epoch === b.epoch && a.seq === b.seq;
 }
 
+/** Returns the expiry record of the key's current version, or null if it has none. */
+export function currentExpiry(current: Row | null, expiryRow: Row | null): ExpiryRecord | null {
+  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+  return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
+}
+
 /** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
 export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next: ExpiryRecord): Change[] {
-  const own = put(expiryRecordKey(key), formatExpiryRecord(next), before === null);
+  const own = putChange(expiryRecordKey(key), formatExpiryRecord(next), before === null);
   if (before?.at === next.at) return [own];
-  const due = put(expiryIndexKey(next.at, key), noValue, true);
+  const due = putChange(expiryIndexKey(next.at, key), noValue, true);
   // The record of a dependent key has no time, and no entry in the index.
   const hadTime = before !== null && before.at > 0;
   return hadTime ? [own, deleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
@@ -67,9 +75,8 @@ export function preserveExpiry(
   expiryRow: Row | null,
   { version }: EvaluationContext,
 ): Change[] {
-  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
-  if (before === null || !isSameVersion(current?.version, before.version)) return [];
-  return replaceExpiry(key, before, { ...before, version });
+  const before = currentExpiry(current, expiryRow);
+  return before === null ? [] : replaceExpiry(key, before, { ...before, version });
 }
 
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
@@ -78,9 +85,8 @@ export function remainingTtlMs(
   expiryRow: Row | null,
   { logTime }: EvaluationContext,
 ): number {
-  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
-  const isTimed = expiry !== null && expiry.owner === undefined;
-  if (!isTimed || !isSameVersion(current?.version, expiry.version)) return -1;
+  const expiry = currentExpiry(current, expiryRow);
+  if (expiry === null || expiry.owner !== undefined) return -1;
   return Math.max(0, Math.floor(expiry.at - logTime));
 }
 

@@ -10,33 +10,18 @@ import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { WriteCallback } from '../state/effect.js';
-import {
-  addUnapplied,
-  latestUnappliedSeq,
-  quorumSeq,
-  type Leader,
-  type PendingWrite,
-} from '../state/leader.js';
+import { addUnapplied, latestUnappliedSeq, quorumSeq, type Leader, type PendingWrite } from '../state/leader.js';
 import { transactionFormat, type Transaction } from '../../protocol/model/transaction.js';
 import { blockedByOwners } from './dependent-key-operations.js';
-import {
-  evaluateTransaction,
-  findBlockingOwners,
-  encodeEvaluatedTransaction,
-  type StoredRows,
-} from './transactions.js';
+import { evaluateTransaction, findBlockingOwners, encodeEvaluatedTransaction, type StoredRows } from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
 import { notApplied, checkWriteAdmission } from './admission.js';
-import {
-  isRetryOf,
-  buildIdempotencyFields,
-  unappliedRecordSeq,
-  type IdempotencyLookup,
-} from './idempotency.js';
-import { confirmingRound, isServing } from './read-lease.js';
+import { isRetryOf, buildIdempotencyFields, unappliedRecordSeq, type IdempotencyLookup } from './idempotency.js';
+import { isServing } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
+import { keyStringToBytes } from '../../protocol/model/queue.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
@@ -181,7 +166,7 @@ export class WriteHandler {
       acks: this.ackCount(leader, record.version.seq),
     };
     if (operation.type === 'transaction')
-      outcome.result = first === undefined ? bytesOfText(lookup.reply?.result) : entryResult(first);
+      outcome.result = first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : entryResult(first);
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
@@ -189,8 +174,7 @@ export class WriteHandler {
   }
 
   private versionAt(replica: Replica, seq: number, key: string): Version | null {
-    const entry = replica.log.entryAt(seq);
-    assert(entry !== undefined, 'an unapplied entry must be in memory');
+    const entry = replica.log.unappliedAt(seq);
     return findKeyChange(entry, key).kind === 'delete' ? null : { epoch: entry.epoch, seq };
   }
 
@@ -250,13 +234,7 @@ export class WriteHandler {
     refused: WriteOutcome | null = null,
   ): void {
     if (!isRuleEnabled('no-op-write-is-a-read')) return this.context.answer(() => done(outcome));
-    this.reads.answer(replica, leader, {
-      needSeq,
-      round: confirmingRound(leader),
-      giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
-      answer: () => done(outcome),
-      refuse: (detail) => done(refused ?? notApplied('noQuorum', detail)),
-    });
+    this.reads.confirm(replica, leader, outcome, done, needSeq, refused);
   }
 
   /**
@@ -325,7 +303,3 @@ function preconditionHolds(precondition: Precondition, current: Version | null):
   return !(matches ?? current !== null);
 }
 
-/** Converts a string to bytes, one byte per character. */
-function bytesOfText(text = ''): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
-}

@@ -13,7 +13,7 @@ import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/wire/entry.js';
 import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { RecentEntries } from './recent-entries.js';
+import { changedKeys } from '../../protocol/wire/entry-changes.js';
 
 /** Maximum number of epoch starts that are retained and sent to peers. The latest are kept. */
 export const epochStartsMax = 1_024;
@@ -101,6 +101,13 @@ export class PartitionLog {
   /** Returns the entry at `seq`, or undefined if it is not in memory. */
   entryAt(seq: number): Entry | undefined {
     return this.entries[seq - this.tailBase - 1];
+  }
+
+  /** Returns the entry at `seq`, which must not have been applied and released yet. */
+  unappliedAt(seq: number): Entry {
+    const entry = this.entryAt(seq);
+    assert(entry !== undefined, 'an unapplied entry must be in memory');
+    return entry;
   }
 
   /**
@@ -271,4 +278,29 @@ export function epochAt(starts: readonly EpochStart[], seq: number): number {
     if (start !== undefined && start.firstSeq <= seq) return start.epoch;
   }
   return 0;
+}
+
+
+/**
+ * A follower's index, by key, of its committed but unapplied entries. A primary maintains such an index on
+ * every write (`Leader.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,
+ * and discards it when entries are applied to the table.
+ */
+class RecentEntries {
+  private readonly seqs = new Map<string, number>();
+  /** Entries up to this position are indexed. */
+  private through = 0;
+
+  /**
+   * Returns the position of the latest in-memory entry for `key` up to `throughSeq`, or null if the table has
+   * its current state. `throughSeq` must not decrease between calls.
+   */
+  newestSeq(log: PartitionLog, key: string, throughSeq: number): number | null {
+    for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {
+      for (const changed of changedKeys(log.unappliedAt(seq))) this.seqs.set(changed, seq);
+    }
+    this.through = Math.max(this.through, throughSeq);
+    const seq = this.seqs.get(key) ?? 0;
+    return seq > log.tailBase ? seq : null;
+  }
 }

@@ -68,7 +68,7 @@ async function restored(): Promise<ProcessCluster> {
   return start(async (data) => {
     const key = ['--backup-identity', path.join(folder, 'key.txt')];
     const from = ['--from', path.join(folder, 'backups'), '--data-dir', data, '--workers', '4', ...key];
-    for (const word of [/locate the backup/, /to be loaded/, /majority/])
+    for (const word of [/locate the backup/, /to load/, /majority/])
       expect(await runUntil(word, 'cli/local/restore.js', ...from)).toMatchObject({ code: null });
     const { code, said } = await run('cli/local/restore.js', ...from);
     expect([code, said]).toEqual([0, expect.stringContaining('holds the store')]);

@@ -1,19 +1,8 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
-import { retentionPeriodIndex } from '../../../core/backup/retention-periods.js';
+import { retentionPeriodIndex, isDeletionDue, deletionGracePeriodMs, emptyRetentionCounts, logRetentionCutoffMs, parseRetentionCounts, planLogDeletion, planRetention, type RetentionCounts, type RetentionCandidate } from '../../../core/backup/retention.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
-import {
-  isDeletionDue,
-  deletionGracePeriodMs,
-  emptyRetentionCounts,
-  logRetentionCutoffMs,
-  parseRetentionCounts,
-  planLogDeletion,
-  planRetention,
-  type RetentionCounts,
-  type RetentionCandidate,
-} from '../../../core/backup/retention.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import fc from 'fast-check';
 
 afterEach(() => enableAllRules());
 
