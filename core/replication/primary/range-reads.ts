@@ -31,7 +31,7 @@ export class RangeReader {
       ? unappliedIn(replica, leader, read, table)
       : nothingRecent;
     const part = mergeRange(table, recent, read);
-    this.reads.confirm(replica, leader, { type: 'found', ...part }, done);
+    this.reads.confirm<RangeOutcome>(replica, leader, { type: 'found', ...part }, done);
   }
 
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */

@@ -176,7 +176,7 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
     return sceneOf({ workers: 4, partitions: 64, states: { 1: 'unreachable' }, head });
   },
   'partitions are without a quorum': () => {
-    const waitingFor = 'a majority of their stores: worker-2 and worker-3 missing';
+    const waitingFor = 'a majority of their replicas: worker-2, worker-3 unreachable';
     const head = { condition: 'unavailable' as const, message: '128 partitions without quorum', waitingFor };
     return sceneOf({ workers: 4, partitions: 256, states: { 1: 'unreachable', 2: 'unreachable' }, head });
   },

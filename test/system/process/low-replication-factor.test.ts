@@ -21,7 +21,7 @@ it('grows from one replica to three under load, and reports its fault tolerance 
   const running = await ProcessCluster.start(['--workers', '1', '--partitions', '64']);
   cluster = running;
   const { message, partitions } = await running.status();
-  expect(message).toBe('only 1 copy of each partition');
+  expect(message).toBe('only 1 replica of each partition');
   expect(partitions.lowReplicationFactor).toBe(partitions.total);
   const recorder = new Recorder(partitions.total);
   for (const key of keys) await recorder.put(running.workerUrl(0), key);

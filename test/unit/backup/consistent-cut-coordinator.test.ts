@@ -91,7 +91,7 @@ describe('a consistent cut', () => {
     scene.answer('a', 'held', ofA);
     scene.steps();
     scene.marks.tick(maxWritePauseMs);
-    expect(scene.steps()).toEqual(['a letGo', 'b letGo']);
+    expect(scene.steps()).toEqual(['a resume', 'b resume']);
   });
 
   it('eventually fails with a reason', () => {

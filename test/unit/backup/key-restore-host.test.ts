@@ -71,7 +71,7 @@ it('writes absent keys and reports the outcome counts', async () => {
     ...{ changed: [Buffer.from('b')], kept: [Buffer.from('a')] },
   });
   expect([store.rows.size, ends() > 0]).toEqual([2, true]);
-  expect(tasks).toMatchObject([{ store: 'kv', atMs: 7, prefix: 'users/é', from: 3 }]);
+  expect(tasks).toMatchObject([{ store: 'kv', atMs: 7, prefix: 'users/é', skipPartitions: 3 }]);
 });
 
 it('distinguishes transient from permanent failures', async () => {

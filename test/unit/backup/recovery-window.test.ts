@@ -84,9 +84,9 @@ describe('the recovery window', () => {
 
   it('extends from the latest backup to the end of its log range', () => {
     const newest = newestAfter(backup(45), stretches);
-    expect(newest).toMatchObject({ wallMs: 50, mark: { wallMs: 50 } });
-    expect(newestAfter(backup(25), stretches)).toMatchObject({ wallMs: 25, mark: null });
-    expect(newestAfter(backup(60), stretches)).toMatchObject({ wallMs: 60, mark: null });
+    expect(newest).toMatchObject({ wallMs: 50, restorePoint: { wallMs: 50 } });
+    expect(newestAfter(backup(25), stretches)).toMatchObject({ wallMs: 25, restorePoint: null });
+    expect(newestAfter(backup(60), stretches)).toMatchObject({ wallMs: 60, restorePoint: null });
   });
 
   it('excludes the log after a backup once retention has pruned its start', () => {

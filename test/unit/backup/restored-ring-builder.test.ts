@@ -75,9 +75,9 @@ describe('restoring a cluster from a backup', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));
-    expect(waited(beginning.step())).toMatch(/2026-12-18T03-17-02Z to be loaded, 0 %/);
+    expect(waited(beginning.step())).toMatch(/2026-12-18T03-17-02Z to load \(0%/);
     beginning.load(undefined, (id) => id !== 'b');
-    expect(waited(beginning.step())).toMatch(/100 %/);
+    expect(waited(beginning.step())).toMatch(/100%/);
     beginning.load();
     const step = beginning.step();
     if (step.type !== 'create') throw new Error(step.waitingFor);

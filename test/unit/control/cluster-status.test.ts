@@ -41,7 +41,7 @@ describe('a partition with no serving primary', () => {
     expect(partitions.withoutQuorum).toBe(1);
     expect(message).toBe('1 partition without quorum');
     expect(waitingFor).toMatch(/^a primary for partition 0: the log is committed up to position 1000, but the responding/);
-    expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: committed up to 1000/)]);
+    expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: the log is committed up to position 1000/)]);
   });
 
   it('is reported as without quorum when workers reach the controller but not each other', () => {
@@ -75,8 +75,8 @@ describe('a partition with no serving primary', () => {
 
 describe('low replication', () => {
   it.each([
-    [1, 'only 1 copy of each partition'],
-    [2, 'only 2 copies of each partition'],
+    [1, 'only 1 replica of each partition'],
+    [2, 'only 2 replicas of each partition'],
   ])('is reported when the replication factor is %i', (replicationFactor, message) => {
     const cluster = settledCluster({ replicationFactor });
     const { partitions, ...status } = statusOf(cluster);

@@ -90,14 +90,14 @@ describe('a newly opened local store', () => {
     hear(reportOf(2), 100);
     expect(answers(99)).toEqual([]);
     register.inherit(notesOf({}));
-    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
   it('does not update the recorded metadata before it is validated', () => {
     register.inherit(notesOf({}));
     hear(reportOf(2), 100);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
-    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
     hear(reportOf(3), 200);
     expect(answers(200)).toEqual(['']);
   });
@@ -116,13 +116,13 @@ describe('a newly opened local store', () => {
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
     hear(reportOf(2), 100);
-    expect(answers(100)).toEqual([expect.stringContaining('lacks a run')]);
+    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
   it('may not vote if it comes from a clone or an earlier incarnation of the cluster', () => {
     register.inherit(notesOf());
     hear(reportOf(3, { home: 'elsewhere' }), 100);
-    expect(answers(100)).toEqual([expect.stringContaining('copy')]);
+    expect(answers(100)).toEqual([expect.stringContaining('clone')]);
     const facts = hear(reportOf(3, { storeId: 'stranger' }), 200);
     facts.ringVersion = record.version + 1;
     expect(answers(200)).toEqual([]);

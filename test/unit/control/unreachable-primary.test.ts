@@ -29,7 +29,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.hears('b', 'a');
       s.facts('b').connected = false;
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces an unresponsive primary that only a non-replica can reach',
@@ -37,7 +37,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.dead('a', 0);
       s.hears('d', 'a');
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces a primary that refuses connections, regardless of peer reports',
@@ -46,7 +46,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.facts('a').lostBy = 'refusal';
       s.hears('b', 'a');
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces an unresponsive primary if the report of the follower that reaches it is stale',
@@ -55,7 +55,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.hears('b', 'a');
       s.facts('b').peersAt -= defaultLimits.heartbeatTimeoutMs + 1;
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces a primary that only a follower has been able to reach for a long time',
@@ -63,7 +63,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.dead('a', 5_000);
       s.hears('b', 'a');
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'waits for a primary in its grace period if only one follower reports it unreachable',
@@ -80,7 +80,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.dead('a', 0);
       s.facts('a').graceUntil = s.view().now + 1;
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces a dead primary whose grace period has ended',
@@ -88,7 +88,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.dead('a', 0);
       s.facts('a').graceUntil = s.view().now;
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
   [
     'replaces a dead primary that is already fenced, even in its grace period',
@@ -98,7 +98,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
       s.partition.attempt = 7;
       s.ownAttempt = 7;
     },
-    'its primary a is lost',
+    'its primary a is unreachable',
   ],
 ];
 

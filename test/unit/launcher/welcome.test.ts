@@ -19,8 +19,8 @@ describe('the welcome message', () => {
   });
 
   it.each([
-    [1, 'only 1 copy of each partition', null, /only 1 copy of each partition\. Three copies take three/],
-    [4, 'only 2 copies of each partition', null, /Start it with --replication-factor 0 to have three\./],
+    [1, 'only 1 replica of each partition', null, /only 1 replica of each partition\. Three copies take three/],
+    [4, 'only 2 replicas of each partition', null, /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
   ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
     const text = formatWelcome(processes(workers), { message, waitingFor, isFullyReplicated: false }, 'here');

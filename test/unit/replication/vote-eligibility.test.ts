@@ -101,7 +101,7 @@ describe('the local store of a peer', () => {
     const a = new ScriptedWorker();
     expect(answersTo(a, own)).toEqual([]);
     expect(answersTo(a, { ...own, runId: next.runId, runs: [...runs, next] })).toEqual(['']);
-    expect(answersTo(a, own)).toEqual([expect.stringContaining('lacks a run')]);
+    expect(answersTo(a, own)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
   it('is recorded on the first vote of each boot, so that a stale copy cannot vote later', () => {
