@@ -138,7 +138,8 @@ export class ConsistentCutCoordinator {
     if (report.refused !== '') return this.fail(`${worker}: ${report.refused}`, now);
     // A duplicated request makes the worker pause again, possibly at later positions.
     const reported = attempt.positions.get(worker) ?? report.positions;
-    if (!samePositions(reported, report.positions)) return this.fail(`${worker} reported conflicting log positions`, now);
+    if (!samePositions(reported, report.positions))
+      return this.fail(`${worker} reported conflicting log positions`, now);
     attempt.positions.set(worker, reported);
     if (attempt.pending.size > 0) return;
     if (attempt.resumed === null) {

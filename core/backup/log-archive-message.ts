@@ -5,7 +5,19 @@
  * collects the results with `gather`.
  */
 import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
-import { ascii, boolean, bytes, list, optional, positionCodec, struct, taggedUnion, timeCodec, stringEnum, type Decoded } from '../protocol/wire/wire.js';
+import {
+  ascii,
+  boolean,
+  bytes,
+  list,
+  optional,
+  positionCodec,
+  struct,
+  taggedUnion,
+  timeCodec,
+  stringEnum,
+  type Decoded,
+} from '../protocol/wire/wire.js';
 import { targetLocation } from './backup-message.js';
 
 const partitionsMax = 65_536;
@@ -51,7 +63,15 @@ const findLatest = struct(location);
 /** Command to end the session and discard its state. */
 const end = struct({ run: identifierCodec });
 
-export const logArchiveCommandCodec = taggedUnion({ follow, seal, mark, findLatest, end, gather, checkedMark });
+export const logArchiveCommandCodec = taggedUnion({
+  follow,
+  seal,
+  mark,
+  findLatest,
+  end,
+  gather,
+  checkedMark,
+});
 export type LogArchiveCommand = Decoded<typeof logArchiveCommandCodec>;
 export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
   LogArchiveCommand,

@@ -135,7 +135,8 @@ export class ControllerMachine {
     schedule.begin(now);
     if (updater.absent) this.waitingFor = initializer.step(now, wall);
     else if (updater.record !== null && updater.trusted) this.planner.plan(updater.record, now);
-    else if (updater.unreadable !== '') this.waitingFor = `the ring store to become readable: ${updater.unreadable}`;
+    else if (updater.unreadable !== '')
+      this.waitingFor = `the ring store to become readable: ${updater.unreadable}`;
   }
 
   controllerView(now: number): ControllerView {

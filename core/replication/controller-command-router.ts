@@ -22,7 +22,10 @@ interface CommandHandlers {
 }
 
 export class ControllerCommandRouter {
-  constructor(private readonly context: ReplicaContext, private readonly handlers: CommandHandlers) {}
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly handlers: CommandHandlers,
+  ) {}
 
   route(controller: string, request: ControlRequest): void {
     const { context } = this;

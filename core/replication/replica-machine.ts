@@ -301,8 +301,7 @@ export class ReplicaMachine {
    */
   foundCorruption(at: ClockReading, partition: number | null): Effect[] {
     return this.step(at, () => {
-      if (partition === null)
-        return this.context.eligibility.recordDefect('its table file is corrupt');
+      if (partition === null) return this.context.eligibility.recordDefect('its table file is corrupt');
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.corrupt || replica.tableBusy) return;
       replica.corrupt = true;

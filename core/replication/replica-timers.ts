@@ -17,7 +17,6 @@ interface TickScope {
   isDue: boolean;
 }
 
-
 export class ReplicaTimers {
   /** True if an event has occurred since the last tick, or that tick found a replica that is not idle. */
   private isActive = true;

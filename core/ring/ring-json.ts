@@ -109,7 +109,8 @@ function parseFields(value: unknown, path: string, names: readonly string[]): Re
   const fields = value as Record<string, unknown>;
   for (const name of names) require(Object.hasOwn(fields, name), `${path} has no field ${name}`);
   // Reject unknown fields, because they would be lost when this process writes the ring again.
-  for (const name of Object.keys(fields)) require(names.includes(name), `${path} has an unknown field ${name}`);
+  for (const name of Object.keys(fields))
+    require(names.includes(name), `${path} has an unknown field ${name}`);
   return fields;
 }
 

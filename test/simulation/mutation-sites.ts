@@ -24,7 +24,7 @@ const landmark = new RegExp(
     /^\s*(?:\/?\*|\/\/).*$/,
     /^(?:export )?function (\w+)\(/,
     /^ {2}(?:get |static )*(?!(?:if|for|while|switch)\b)(\w+)\(.*\{$/,
-    /\bholds\("([\w-]+)"\)/,
+    /\bisRuleEnabled\("([\w-]+)"\)/,
   ]
     .map(({ source }) => source)
     .join('|'),

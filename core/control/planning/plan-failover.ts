@@ -85,7 +85,11 @@ function failoverCause(
     return { reason: `its primary ${record.primary.id} is unreachable`, leaveOut: false, keepPrimary: false };
   }
   if (primary.storeId !== '' && primary.storeId !== record.primary.storeId) {
-    return { reason: `its primary ${primary.id} has a different local store`, leaveOut: false, keepPrimary: false };
+    return {
+      reason: `its primary ${primary.id} has a different local store`,
+      leaveOut: false,
+      keepPrimary: false,
+    };
   }
   if (primary.storeId !== '' && primary.bootCount !== record.primary.bootCount) {
     return { reason: `its primary ${primary.id} restarted`, leaveOut: false, keepPrimary: true };

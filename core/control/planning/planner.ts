@@ -5,7 +5,11 @@
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { ControllerComponents } from '../controller-components.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { hasFailoverPriority, isReconfigurationActive, maxConcurrentBatches } from '../reconfiguration/active-reconfigurations.js';
+import {
+  hasFailoverPriority,
+  isReconfigurationActive,
+  maxConcurrentBatches,
+} from '../reconfiguration/active-reconfigurations.js';
 import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';

@@ -54,7 +54,6 @@ export class ActiveReconfigurations {
   }
 }
 
-
 /**
  * How long a failover takes priority. Syncing large logs can take longer, and must not block the
  * rest of the cluster.
@@ -74,7 +73,11 @@ export function isReconfigurationActive(
  * ring update and for CPU time on the workers being fenced. Continuous failovers delay them by at most
  * `waitMsMax` after `plannedAt`, the time of the last search for planned changes.
  */
-export function hasFailoverPriority(batches: readonly Reconfiguration[], plannedAt: number, now: number): boolean {
+export function hasFailoverPriority(
+  batches: readonly Reconfiguration[],
+  plannedAt: number,
+  now: number,
+): boolean {
   if (now - plannedAt >= waitMsMax) return false;
   return batches.some(({ kind, startedAt }) => kind === 'failover' && now - startedAt < failoverPriorityMs);
 }

@@ -123,7 +123,11 @@ function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
   return lags;
 }
 
-const unknownSafety: RestartSafetySnapshot = { safe: false, withoutQuorum: 0, reason: 'its state is not known yet' };
+const unknownSafety: RestartSafetySnapshot = {
+  safe: false,
+  withoutQuorum: 0,
+  reason: 'its state is not known yet',
+};
 
 function workerSnapshot(
   status: WorkerStatus,

@@ -7,11 +7,21 @@ import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
 import { quarantineTotals, type QuarantineTotals } from '../../protocol/model/quarantine.js';
-import { isDataLossConfirmed, minRollbackVersion, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import {
+  isDataLossConfirmed,
+  minRollbackVersion,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
 import { isFullyReplicated } from './settling-partitions.js';
 import { voterLossReason } from '../planning/plan-replacement.js';
 import { hasQuorum, isHealthy, type PlannerInput } from '../planning/planner-input.js';
-import { findUnconfirmedDataLoss, type UnconfirmedDataLoss, type LostPartition } from '../planning/unsafe-recovery.js';
+import {
+  findUnconfirmedDataLoss,
+  type UnconfirmedDataLoss,
+  type LostPartition,
+} from '../planning/unsafe-recovery.js';
 import type { ControllerView } from './controller-view.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import type { WorkerState } from '../../status-snapshot/cluster-snapshot.js';

@@ -156,12 +156,7 @@ const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCo
  * administrator has confirmed the loss of newer states.
  */
 const trustBoots = struct({
-  stores: list(
-    struct({ id: identifierCodec, ...boot,
-      position: positionCodec,
-    }),
-    1_024,
-  ),
+  stores: list(struct({ id: identifierCodec, ...boot, position: positionCodec }), 1_024),
 });
 
 /** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
@@ -272,11 +267,7 @@ const fenced = struct({
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /** The latest boot that this worker has recorded for each local store of each peer. */
-  peerRuns: list(
-    struct({ id: identifierCodec, ...boot,
-    }),
-    4_096,
-  ),
+  peerRuns: list(struct({ id: identifierCodec, ...boot }), 4_096),
   items: list(
     struct({
       partition: u16,

@@ -283,7 +283,12 @@ const compared = struct({ storeId: identifierCodec, runId: identifierCodec, dist
  * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which
  * decodes `body`.
  */
-const rpcRequest = struct({ id: positionCodec, kind: shortTextCodec, body: entryBytesCodec, deadlineMs: u32 });
+const rpcRequest = struct({
+  id: positionCodec,
+  kind: shortTextCodec,
+  body: entryBytesCodec,
+  deadlineMs: u32,
+});
 const rpcResponse = struct({
   id: positionCodec,
   result: stringEnum(['answered', 'unknownKind', 'overloaded']),

@@ -98,7 +98,10 @@ function readAscii(source: Uint8Array, at: number, length: number): string {
 export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
   const { key, contentType, idempotencyKey, value, version } = content;
   assert(key.length > 0 && key.length <= 0xffff, 'the key length is out of range');
-  assert(contentType.length <= 255 && idempotencyKey.length <= 255, 'the content type or idempotency key is too long');
+  assert(
+    contentType.length <= 255 && idempotencyKey.length <= 255,
+    'the content type or idempotency key is too long',
+  );
   const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
   const bytes = allocate(length + 4);
   bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
@@ -137,8 +140,7 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
     throw new WireError(`unknown entry kind ${bytes[1]}`);
   const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
   const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
-  if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0)
-    throw new WireError('entry length mismatch');
+  if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0) throw new WireError('entry length mismatch');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
     throw new WireError('entry checksum mismatch');
   const epoch = getInteger(bytes, 4);

@@ -78,7 +78,8 @@ export class Reader {
   /** Consumes the next `byteCount` bytes and returns their offset. */
   skip(byteCount: number): number {
     const start = this.at;
-    if (byteCount > this.bytes.length - start) throw new WireError(`unexpected end of input while reading ${byteCount} bytes`);
+    if (byteCount > this.bytes.length - start)
+      throw new WireError(`unexpected end of input while reading ${byteCount} bytes`);
     this.at = start + byteCount;
     return start;
   }
@@ -224,7 +225,8 @@ export function ascii(lengthMax: number): Codec<string> {
     },
     read(reader) {
       const length = u16.read(reader);
-      if (length > lengthMax) throw new WireError(`text of ${length} characters exceeds the limit of ${lengthMax}`);
+      if (length > lengthMax)
+        throw new WireError(`text of ${length} characters exceeds the limit of ${lengthMax}`);
       const start = reader.skip(length);
       let text = '';
       for (let index = 0; index < length; index += 1) {
@@ -262,7 +264,8 @@ export function list<T>(item: Codec<T>, countMax: number): Codec<T[]> {
     },
     read(reader) {
       const count = u32.read(reader);
-      if (count > countMax || count > reader.left) throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
+      if (count > countMax || count > reader.left)
+        throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
       const values: T[] = [];
       for (let index = 0; index < count; index += 1) values.push(item.read(reader));
       return values;

@@ -347,7 +347,8 @@ export class FollowerCatchUp {
         snapshot.staging = false;
         receiver.progressAt = this.context.now;
         if (outcome === 'full') this.declineSnapshot(replica, receiver, snapshot);
-        if (outcome !== 'staged') return this.abandon(replica, outcome === 'full' ? 'the disk is full' : 'a chunk is malformed');
+        if (outcome !== 'staged')
+          return this.abandon(replica, outcome === 'full' ? 'the disk is full' : 'a chunk is malformed');
         this.context.stats.snapshotBytesReceived += rows.length;
         snapshot.nextChunk += 1;
         const complete = last || !isRuleEnabled('snapshot-before-log');

@@ -62,7 +62,10 @@ export class LogReceiver {
    * Promises an epoch. The promise is enforced in memory immediately, but reported only once it is durable.
    */
   promise(replica: Replica, epoch: number): void {
-    assert(epoch > replica.promisedEpoch, 'the promised epoch must increase', { epoch, promised: replica.promisedEpoch });
+    assert(epoch > replica.promisedEpoch, 'the promised epoch must increase', {
+      epoch,
+      promised: replica.promisedEpoch,
+    });
     replica.promisedEpoch = epoch;
     if (replica.leader !== null && replica.leader.epoch < epoch && isRuleEnabled('fenced-primary-stops')) {
       this.stepDown(replica, 'promised a higher epoch');

@@ -35,8 +35,7 @@ export function checkWriteAdmission(
   operation: WriteOperation,
 ): WriteOutcome | null {
   const { limits, diskPressure } = context;
-  if (context.pausedWrites !== null)
-    return notApplied('moving', 'writes are briefly paused for a backup');
+  if (context.pausedWrites !== null) return notApplied('moving', 'writes are briefly paused for a backup');
   const reason = diskPressure.reasonToRefuse(leader, isAllowedWhenFull(operation) ? 'delete' : 'put');
   if (reason !== '') return notApplied(diskPressure.isLocked ? 'unavailable' : 'full', reason);
   if (leader.pending.length >= limits.maxUncommittedEntries) {

@@ -2,7 +2,11 @@
  * Reads a partition's log for watches and version history. Only committed entries are returned. A request for
  * the current end of the log is confirmed in the same way as a linearizable read.
  */
-import { emptyLogPosition, type ChangesOutcome, type ChangesRead } from '../../protocol/messages/change-feed-message.js';
+import {
+  emptyLogPosition,
+  type ChangesOutcome,
+  type ChangesRead,
+} from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
 import type { HistoryReadOutcome, HistoryRead } from '../../protocol/messages/history.js';
 import type { Version } from '../../protocol/model/operation.js';

@@ -4,12 +4,25 @@
  * the dependents first.
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
-import { expiryRecordKey, expiryIndexKey, formatExpiryRecord, parseExpiryRecord } from '../../protocol/model/expiry.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  formatExpiryRecord,
+  parseExpiryRecord,
+} from '../../protocol/model/expiry.js';
 import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
 import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { notApplied } from './admission.js';
-import { isSameVersion, type EvaluationContext, currentExpiry, deleteChange, noValue, putChange, type Change } from './ttl-operations.js';
+import {
+  isSameVersion,
+  type EvaluationContext,
+  currentExpiry,
+  deleteChange,
+  noValue,
+  putChange,
+  type Change,
+} from './ttl-operations.js';
 
 type Rows = (name: Uint8Array) => Row | null;
 
@@ -26,7 +39,6 @@ interface BlockedOutcome extends NotApplied {
   owners: readonly BlockingOwner[];
 }
 
-
 /** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
 export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
   return { ...notApplied('unavailable', 'its dependent keys must be deleted first'), owners };
@@ -42,14 +54,11 @@ export function isOwner(marker: Row | null): boolean {
   return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
 
-
 /** Returns whether `key` currently depends on one of `owners`. */
 export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
   const owner = currentExpiry(of(key), of(expiryRecordKey(key)))?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
-
-
 
 /**
  * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has

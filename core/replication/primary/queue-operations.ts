@@ -8,8 +8,21 @@
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
-import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax, parseExpiryRecord } from '../../protocol/model/expiry.js';
-import { attemptsKey, attemptsExpiryName, attemptsRetentionMs, isDelay, parseJobRecord, toExpiryRecord, type JobRecord } from '../../protocol/model/job-records.js';
+import {
+  expiryRecordKey,
+  expiryIndexKey,
+  expiringKeyBytesMax,
+  parseExpiryRecord,
+} from '../../protocol/model/expiry.js';
+import {
+  attemptsKey,
+  attemptsExpiryName,
+  attemptsRetentionMs,
+  isDelay,
+  parseJobRecord,
+  toExpiryRecord,
+  type JobRecord,
+} from '../../protocol/model/job-records.js';
 import type { Row } from '../../protocol/model/operation.js';
 import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
@@ -18,8 +31,16 @@ import type { TransactionOperation, TransactionRow } from '../../protocol/model/
 import { assert } from '../../assert.js';
 import { keyBytesUpperBound } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { isSameVersion, preserveExpiry, deleteChange, replaceExpiry, type EvaluationContext, currentExpiry, noValue, type Change } from './ttl-operations.js';
-
+import {
+  isSameVersion,
+  preserveExpiry,
+  deleteChange,
+  replaceExpiry,
+  type EvaluationContext,
+  currentExpiry,
+  noValue,
+  type Change,
+} from './ttl-operations.js';
 
 export interface JobChanges {
   changes: Change[];

@@ -6,7 +6,12 @@ import { toKeyString } from '../../protocol/wire/entry.js';
 import { parseExpiryRecord } from '../../protocol/model/expiry.js';
 import { endOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
 import type { Version } from '../../protocol/model/operation.js';
-import { keyStringToBytes, claimRecordPrefix, belongsToQueue, jobRangeFrom } from '../../protocol/model/queue.js';
+import {
+  keyStringToBytes,
+  claimRecordPrefix,
+  belongsToQueue,
+  jobRangeFrom,
+} from '../../protocol/model/queue.js';
 import type { TableRange } from '../../protocol/messages/range-read.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';

@@ -6,7 +6,13 @@
 import { assert } from '../../assert.js';
 import { findKeyChange } from '../../protocol/wire/entry-changes.js';
 import { entryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
-import type { Operation, ReadOperation, ReadOutcome, Row, NotApplied } from '../../protocol/model/operation.js';
+import type {
+  Operation,
+  ReadOperation,
+  ReadOutcome,
+  Row,
+  NotApplied,
+} from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { ReadCallback } from '../state/effect.js';
@@ -92,7 +98,14 @@ export class ReadHandler {
    * Responds with `outcome` once `needSeq` is committed and a lease or a quorum confirms the leadership. If
    * that fails, responds with `refused`, or by default with `noQuorum`.
    */
-  confirm<T>(replica: Replica, leader: Leader, outcome: T, done: (outcome: NoInfer<T> | NotApplied) => void, needSeq = 0, refused: T | null = null): void {
+  confirm<T>(
+    replica: Replica,
+    leader: Leader,
+    outcome: T,
+    done: (outcome: NoInfer<T> | NotApplied) => void,
+    needSeq = 0,
+    refused: T | null = null,
+  ): void {
     this.answer(replica, leader, {
       needSeq,
       round: confirmingRound(leader),

@@ -9,17 +9,54 @@ import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
-import { encodeTransactionResult, observedKeys, observesDependentMarker, maxResultValueBytes, type Transaction, type TransactionOperation, type TransactionResult, type TransactionRow } from '../../protocol/model/transaction.js';
+import {
+  encodeTransactionResult,
+  observedKeys,
+  observesDependentMarker,
+  maxResultValueBytes,
+  type Transaction,
+  type TransactionOperation,
+  type TransactionResult,
+  type TransactionRow,
+} from '../../protocol/model/transaction.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { latestUnappliedSeq, type Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { expireIfDue, expireAfter, isSameVersion, preserveExpiry, remainingTtlMs, remainingTtlMsAfter, deleteChange, type EvaluationContext, noValue, type Change } from './ttl-operations.js';
-import { enqueueJob, claimJob, deferJob, delayWrittenJob, exceedsEntrySize, redriveJob, releaseJob, renewClaim, type JobChanges } from './queue-operations.js';
-import { sealExpiredOwner, dependsOnAny, deleteDependent, isOwnerSealed, isOwner, attachDependent, type BlockingOwner } from './dependent-key-operations.js';
+import {
+  expireIfDue,
+  expireAfter,
+  isSameVersion,
+  preserveExpiry,
+  remainingTtlMs,
+  remainingTtlMsAfter,
+  deleteChange,
+  type EvaluationContext,
+  noValue,
+  type Change,
+} from './ttl-operations.js';
+import {
+  enqueueJob,
+  claimJob,
+  deferJob,
+  delayWrittenJob,
+  exceedsEntrySize,
+  redriveJob,
+  releaseJob,
+  renewClaim,
+  type JobChanges,
+} from './queue-operations.js';
+import {
+  sealExpiredOwner,
+  dependsOnAny,
+  deleteDependent,
+  isOwnerSealed,
+  isOwner,
+  attachDependent,
+  type BlockingOwner,
+} from './dependent-key-operations.js';
 
 /** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
 export type StoredRows = ReadonlyMap<string, Row | null>;
-
 
 /** The changes and the encoded result of an evaluated transaction. */
 export interface EvaluatedTransaction {
@@ -142,7 +179,11 @@ function perform(
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
-      const change = { ...put, contentType: current?.contentType ?? contentType, value: keyStringToBytes(String(number)) };
+      const change = {
+        ...put,
+        contentType: current?.contentType ?? contentType,
+        value: keyStringToBytes(String(number)),
+      };
       return {
         changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation)],
         number,
@@ -284,7 +325,6 @@ function incremented(
   const isWithin = Number.isSafeInteger(sum) && sum >= (min ?? -Infinity) && sum <= (max ?? Infinity);
   return isWithin ? sum : 'outOfBounds';
 }
-
 
 /** The state of each key as of the latest log entry. */
 class CurrentState {

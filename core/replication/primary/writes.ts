@@ -10,15 +10,31 @@ import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { WriteCallback } from '../state/effect.js';
-import { addUnapplied, latestUnappliedSeq, quorumSeq, type Leader, type PendingWrite } from '../state/leader.js';
+import {
+  addUnapplied,
+  latestUnappliedSeq,
+  quorumSeq,
+  type Leader,
+  type PendingWrite,
+} from '../state/leader.js';
 import { transactionFormat, type Transaction } from '../../protocol/model/transaction.js';
 import { blockedByOwners } from './dependent-key-operations.js';
-import { evaluateTransaction, findBlockingOwners, encodeEvaluatedTransaction, type StoredRows } from './transactions.js';
+import {
+  evaluateTransaction,
+  findBlockingOwners,
+  encodeEvaluatedTransaction,
+  type StoredRows,
+} from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
 import { notApplied, checkWriteAdmission } from './admission.js';
-import { isRetryOf, buildIdempotencyFields, unappliedRecordSeq, type IdempotencyLookup } from './idempotency.js';
+import {
+  isRetryOf,
+  buildIdempotencyFields,
+  unappliedRecordSeq,
+  type IdempotencyLookup,
+} from './idempotency.js';
 import { isServing } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
@@ -93,7 +109,9 @@ export class WriteHandler {
     done: WriteCallback,
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
-      return this.context.answer(() => done(notApplied('unavailable', 'the cluster upgrade is not finalized yet')));
+      return this.context.answer(() =>
+        done(notApplied('unavailable', 'the cluster upgrade is not finalized yet')),
+      );
     const evaluation = {
       logTime: nextLogTime(this.context, replica),
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
@@ -166,7 +184,8 @@ export class WriteHandler {
       acks: this.ackCount(leader, record.version.seq),
     };
     if (operation.type === 'transaction')
-      outcome.result = first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : entryResult(first);
+      outcome.result =
+        first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : entryResult(first);
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
@@ -302,4 +321,3 @@ function preconditionHolds(precondition: Precondition, current: Version | null):
   if (precondition.type === 'ifMatch') return matches ?? current !== null;
   return !(matches ?? current !== null);
 }
-

@@ -58,7 +58,8 @@ export class Leadership {
   private refusal(replica: Replica, request: ControlRequestOf<'lead'>, item: LeadItem): string {
     const { durable } = replica.log;
     if (replica.stalled || replica.deleting || replica.tableBusy) return 'busy';
-    if (!this.context.eligibility.mayVote(replica.partition)) return 'its local store is not eligible to vote';
+    if (!this.context.eligibility.mayVote(replica.partition))
+      return 'its local store is not eligible to vote';
     if (isReplicaSuspended(this.context, replica)) return 'its corrupt log was discarded';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';
     if (replica.failedAppendEpoch >= request.epoch) return 'an append failed in this epoch';

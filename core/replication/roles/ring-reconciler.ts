@@ -42,7 +42,8 @@ export class RingReconciler {
       return this.context.logEvent('received a malformed ring', { reason: error.message });
     }
     const { context } = this;
-    if (ring.clusterId !== context.clusterId) return context.logEvent('ignored the ring of another cluster', {});
+    if (ring.clusterId !== context.clusterId)
+      return context.logEvent('ignored the ring of another cluster', {});
     const known = context.ring?.version ?? 0;
     // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;

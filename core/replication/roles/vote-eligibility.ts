@@ -110,7 +110,9 @@ export class VoteEligibility {
       if (run.id === context.self.id) {
         if (!this.isAddressed(run)) continue;
         if (this.distrustReason !== '')
-          context.logEvent('data loss confirmed; local store may vote again', { previousReason: this.distrustReason });
+          context.logEvent('data loss confirmed; local store may vote again', {
+            previousReason: this.distrustReason,
+          });
         this.distrustReason = '';
         this.confirm();
       } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {

@@ -280,7 +280,6 @@ export function epochAt(starts: readonly EpochStart[], seq: number): number {
   return 0;
 }
 
-
 /**
  * A follower's index, by key, of its committed but unapplied entries. A primary maintains such an index on
  * every write (`Leader.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,

@@ -241,7 +241,9 @@ export class ReplicaContext {
     command: LogCommand,
     after: { done: () => void; failed: (result: LogResult) => void },
   ): void {
-    assert(!replica.stalled, 'a stalled replica must not submit log commands', { partition: replica.partition });
+    assert(!replica.stalled, 'a stalled replica must not submit log commands', {
+      partition: replica.partition,
+    });
     replica.writesInFlight += 1;
     this.emit({
       type: 'log',

@@ -3,7 +3,12 @@
  * without scanning the claimed jobs before it or the jobs after it. Only the front of a queue is cached, and
  * more is read when that is exhausted. A new leader starts with an empty cache.
  */
-import { claimRecordPrefix, belongsToQueue, skipDeadLetters, parseJobKey } from '../../protocol/model/queue.js';
+import {
+  claimRecordPrefix,
+  belongsToQueue,
+  skipDeadLetters,
+  parseJobKey,
+} from '../../protocol/model/queue.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */

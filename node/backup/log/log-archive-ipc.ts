@@ -2,7 +2,10 @@
 import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 
 /** Identifies an archiving session and its location. */
-export type LogArchiveLocation = Pick<LogArchiveCommandOf<'findLatest'>, 'run' | 'target' | 'directory' | 'branch'>;
+export type LogArchiveLocation = Pick<
+  LogArchiveCommandOf<'findLatest'>,
+  'run' | 'target' | 'directory' | 'branch'
+>;
 
 export type LogArchiverCommand =
   | { type: 'begin'; location: LogArchiveLocation; worker: string }

@@ -1,5 +1,16 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { retentionPeriodIndex, isDeletionDue, deletionGracePeriodMs, emptyRetentionCounts, logRetentionCutoffMs, parseRetentionCounts, planLogDeletion, planRetention, type RetentionCounts, type RetentionCandidate } from '../../../core/backup/retention.js';
+import {
+  retentionPeriodIndex,
+  isDeletionDue,
+  deletionGracePeriodMs,
+  emptyRetentionCounts,
+  logRetentionCutoffMs,
+  parseRetentionCounts,
+  planLogDeletion,
+  planRetention,
+  type RetentionCounts,
+  type RetentionCandidate,
+} from '../../../core/backup/retention.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import fc from 'fast-check';

@@ -40,8 +40,12 @@ describe('a partition with no serving primary', () => {
     const { partitions, message, waitingFor } = statusOf(cluster);
     expect(partitions.withoutQuorum).toBe(1);
     expect(message).toBe('1 partition without quorum');
-    expect(waitingFor).toMatch(/^a primary for partition 0: the log is committed up to position 1000, but the responding/);
-    expect(quorumNotes(cluster)).toEqual([expect.stringMatching(/^1: the log is committed up to position 1000/)]);
+    expect(waitingFor).toMatch(
+      /^a primary for partition 0: the log is committed up to position 1000, but the responding/,
+    );
+    expect(quorumNotes(cluster)).toEqual([
+      expect.stringMatching(/^1: the log is committed up to position 1000/),
+    ]);
   });
 
   it('is reported as without quorum when workers reach the controller but not each other', () => {

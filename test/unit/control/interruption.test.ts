@@ -295,7 +295,9 @@ describe('the persisted ring', () => {
     cluster.unreadable = 'a newer release wrote it';
     const controller = cluster.startController('c2');
     cluster.run(10_000);
-    expect(controller.status().waitingFor).toBe('the ring store to become readable: a newer release wrote it');
+    expect(controller.status().waitingFor).toBe(
+      'the ring store to become readable: a newer release wrote it',
+    );
     const told = cluster.notes.filter(({ message }) => message === 'failed to read the ring');
     expect(told.map(({ fields }) => fields)).toEqual([{ reason: 'a newer release wrote it' }]);
     expect(cluster.swaps).toBe(0);

@@ -10,7 +10,11 @@ const failovers: [string, (scene: Scene) => void, string][] = [
   ['is not planned in a healthy cluster', () => undefined, ''],
   ['is planned for a dead primary', (s) => s.dead('a', 0), 'its primary a is unreachable'],
   ['is planned for a restarted primary', (s) => (s.facts('a').bootCount = 2), 'its primary a restarted'],
-  ['is planned for a primary with a new disk', (s) => s.wiped('a'), 'its primary a has a different local store'],
+  [
+    'is planned for a primary with a new disk',
+    (s) => s.wiped('a'),
+    'its primary a has a different local store',
+  ],
   [
     'is planned for a pending reconfiguration of this controller',
     (s) => {

@@ -98,7 +98,9 @@ it('offers no confirmation code until the replacement delay has passed', () => {
   cluster.run(50_000);
   expect(loss(cluster)).toBeNull();
   cluster.run(20_000);
-  expect(loss(cluster)?.message).toContain('w1, w2 unreachable: if their disks still exist, recover them instead');
+  expect(loss(cluster)?.message).toContain(
+    'w1, w2 unreachable: if their disks still exist, recover them instead',
+  );
 });
 
 it.each([
@@ -158,7 +160,8 @@ describe('the surviving data of a partition', () => {
 
   it('never comes from a clone of the cluster', () => {
     expect(
-      allWiped({ distrustReason: 'it belongs to a clone of this cluster', isOfAnotherCluster: true })?.isEmpty,
+      allWiped({ distrustReason: 'it belongs to a clone of this cluster', isOfAnotherCluster: true })
+        ?.isEmpty,
     ).toBe(true);
   });
 });

@@ -15,7 +15,8 @@ function asked() {
   rpc.register('change', () => undefined);
   const ask = (id: number, kind: string, body: Uint8Array) =>
     rpc.peerMessage('b', { type: 'rpcRequest', id, kind, body, deadlineMs: 1_000 });
-  const results = () => sent.map((message) => (message.type === 'rpcResponse' ? message.result : message.type));
+  const results = () =>
+    sent.map((message) => (message.type === 'rpcResponse' ? message.result : message.type));
   return { ask, results };
 }
 

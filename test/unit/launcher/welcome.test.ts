@@ -19,7 +19,12 @@ describe('the welcome message', () => {
   });
 
   it.each([
-    [1, 'only 1 replica of each partition', null, /only 1 replica of each partition\. Three copies take three/],
+    [
+      1,
+      'only 1 replica of each partition',
+      null,
+      /only 1 replica of each partition\. Three copies take three/,
+    ],
     [4, 'only 2 replicas of each partition', null, /Start it with --replication-factor 0 to have three\./],
     [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
   ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {

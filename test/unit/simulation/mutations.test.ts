@@ -7,15 +7,15 @@ import { findMutations, nameOf } from '../../simulation/mutations.js';
 import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
 
 const text = `
-/** Asks holds("ack-after-durable"), but only in words. */
+/** Asks isRuleEnabled("ack-after-durable"), but only in words. */
 export function first(a) {
-  if (a && holds("ack-after-durable"))
-    return !holds("voters-only") || holds("ack-after-durable");
-  // Nor does holds("ack-after-durable") here.
+  if (a && isRuleEnabled("ack-after-durable"))
+    return !isRuleEnabled("voters-only") || isRuleEnabled("ack-after-durable");
+  // Nor does isRuleEnabled("ack-after-durable") here.
 }
 class Any {
   second(a, b) {
-    while (holds("voters-only")) {
+    while (isRuleEnabled("voters-only")) {
     }
   }
 }`;

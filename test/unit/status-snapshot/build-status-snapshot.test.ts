@@ -119,7 +119,11 @@ describe('the snapshot of a partition', () => {
     });
     expect(stateOf(snapshot)).toBe('few');
     expect(snapshot.head).toMatchObject({
-      ...{ condition: 'lowReplicationFactor', message: 'only 2 replicas of each partition', waitingFor: null },
+      ...{
+        condition: 'lowReplicationFactor',
+        message: 'only 2 replicas of each partition',
+        waitingFor: null,
+      },
     });
   });
 
