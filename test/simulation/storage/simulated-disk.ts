@@ -139,20 +139,20 @@ export class SimulatedDisk {
         if (!this.detached) run();
       });
     };
+    // The synchronous reads check `alive`, because the process may have been killed while it hung in an earlier one.
     return {
       get: (partition, key) => {
-        const row = engine.get(partition, key);
+        const row = process.alive ? engine.get(partition, key) : null;
         this.maybeHang(process);
         return row;
       },
       has: (partition, key) => {
-        const found = engine.has(partition, key);
+        const found = process.alive && engine.has(partition, key);
         this.maybeHang(process);
         return found;
       },
-      valueBytes: (partition, key) => engine.valueBytes(partition, key),
+      valueBytes: (partition, key) => (process.alive ? engine.valueBytes(partition, key) : 0),
       readRange: (partition, read) => engine.readRange(partition, read),
-      // The process may have been killed while it hung in the previous call.
       getIdempotencyRecord: (partition, idempotencyKey) =>
         process.alive ? engine.getIdempotencyRecord(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>
