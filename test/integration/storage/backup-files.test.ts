@@ -228,7 +228,7 @@ describe('backup failure handling', () => {
       return inspect();
     };
     source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 0 }] });
-    for (let turn = 0; turn < 300; turn += 1) {
+    while (source.reports.at(-1)?.type === 'archived') {
       source.run.feed();
       await nextTurn();
     }

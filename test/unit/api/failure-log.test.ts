@@ -6,13 +6,19 @@ it('logs at most ten failed requests per second, and counts the suppressed ones'
   const clock = { time: 5_000, now: () => clock.time };
   const log = new FailureLog({ warn: (message, fields) => told.push([message, fields]) }, clock);
   const failed = { requestId: 'order-4711', method: 'PUT', status: 503, code: 'no-quorum' };
+  const logged = { ...failed, event: 'request_failed' };
   for (let count = 0; count < 25; count += 1) log.record(failed);
-  expect(told).toEqual(Array.from({ length: 10 }, () => ['request failed', failed]));
+  expect(told).toEqual(Array.from({ length: 10 }, () => ['request failed', logged]));
   clock.time += 1_000;
   log.record(failed);
   log.record(failed);
   expect(told.slice(10)).toEqual([
+<<<<<<< HEAD
     ['request failed', { ...failed, suppressed: 15 }],
     ['request failed', failed],
+=======
+    ['request failed', { ...logged, untold: 15 }],
+    ['request failed', logged],
+>>>>>>> 0124443b (test: update stale expectations and wait for the backup report)
   ]);
 });

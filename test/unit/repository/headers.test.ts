@@ -6,13 +6,13 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { loadScript } from '../../support/scripts.js';
 
 interface Headers {
-  withSoundHeaders: <T>(
+  withCompatibleHeaders: <T>(
     prefix: string | undefined,
     compile: (prefix: string | undefined) => T | Promise<T>,
   ) => Promise<T>;
 }
 
-const { withSoundHeaders } = loadScript('bootstrap/headers.mjs') as Headers;
+const { withCompatibleHeaders } = loadScript('bootstrap/headers.mjs') as Headers;
 const wrapFile = path.join('include', 'node', 'node_object_wrap.h');
 const before = 'class ObjectWrap {\n  ObjectWrap() {\n    refs_ = 0;\n  }\n  void Wrap() {}\n};\n';
 const since = before.replace('    refs_ = 0;\n', '    refs_ = 0;\n    AddCleanupHook();\n');
@@ -27,13 +27,13 @@ describe('the Node.js headers for compiling the binding', () => {
 
   it('are used unchanged if they are unaffected or absent', async () => {
     writeFileSync(path.join(prefix, wrapFile), before);
-    expect(await withSoundHeaders(prefix, (used) => used)).toBe(prefix);
-    expect(await withSoundHeaders(undefined, (used) => used)).toBeUndefined();
+    expect(await withCompatibleHeaders(prefix, (used) => used)).toBe(prefix);
+    expect(await withCompatibleHeaders(undefined, (used) => used)).toBeUndefined();
   });
 
   it('are patched in a temporary copy to remove the calls that abort the process', async () => {
     writeFileSync(path.join(prefix, wrapFile), since);
-    const used = await withSoundHeaders(prefix, (copy) => {
+    const used = await withCompatibleHeaders(prefix, (copy) => {
       expect(readFileSync(path.join(copy ?? '', wrapFile), 'utf8')).toBe(before);
       return copy ?? '';
     });

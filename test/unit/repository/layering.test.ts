@@ -42,11 +42,13 @@ describe('the configured linter', () => {
 });
 
 describe('the layering rule', () => {
-  let layeringFault: (filePath: string, specifier: string) => string | undefined;
+  let findLayeringViolation: (filePath: string, specifier: string) => string | undefined;
 
   beforeAll(async () => {
     const url = pathToFileURL(path.join(root, 'tools/scripts/lint/layering.mjs')).href;
-    ({ layeringFault } = (await import(url)) as { layeringFault: typeof layeringFault });
+    ({ findLayeringViolation } = (await import(url)) as {
+      findLayeringViolation: typeof findLayeringViolation;
+    });
   });
 
   it.each([
@@ -69,7 +71,7 @@ describe('the layering rule', () => {
     ['operator/control-loop.ts', './kubernetes/ring-store.js'],
     ['node/main.ts', 'fs'],
   ])('rejects %s importing %s', (importer, specifier) => {
-    expect(layeringFault(importer, specifier)).toEqual(expect.any(String));
+    expect(findLayeringViolation(importer, specifier)).toEqual(expect.any(String));
   });
 
   it.each([
@@ -86,16 +88,16 @@ describe('the layering rule', () => {
     ['operator/kubernetes/ring-store.ts', './client.js'],
     ['test/unit/node/storage.test.ts', '../../../node/storage/sqlite-storage.js'],
   ])('allows %s importing %s', (importer, specifier) => {
-    expect(layeringFault(importer, specifier)).toBeUndefined();
+    expect(findLayeringViolation(importer, specifier)).toBeUndefined();
   });
 });
 
 describe('the style check', () => {
-  let faultsOf: (file: string, text: string) => string[];
+  let checkFileStyle: (file: string, text: string) => string[];
 
   beforeAll(async () => {
     const url = pathToFileURL(path.join(root, 'tools/scripts/lint/style.mjs')).href;
-    ({ faultsOf } = (await import(url)) as { faultsOf: typeof faultsOf });
+    ({ checkFileStyle } = (await import(url)) as { checkFileStyle: typeof checkFileStyle });
   });
 
   it.each([
@@ -106,10 +108,10 @@ describe('the style check', () => {
     ['core/ring.ts', `// Role.\n// ${['TO', 'DO'].join('')}: later\n`],
     ['test/ring.test.ts', `// Role.\nit.${['sk', 'ip'].join('')}('x', () => undefined);\n`],
   ])('rejects %s containing %j', (file, text) => {
-    expect(faultsOf(file, text)).toHaveLength(1);
+    expect(checkFileStyle(file, text)).toHaveLength(1);
   });
 
   it('allows an ordinary file', () => {
-    expect(faultsOf('core/hash-ring.ts', '/** Role. */\nexport const ring = 1;\n')).toEqual([]);
+    expect(checkFileStyle('core/hash-ring.ts', '/** Role. */\nexport const ring = 1;\n')).toEqual([]);
   });
 });
