@@ -1,6 +1,6 @@
 /** Fault profiles for the safety rules of consistent cuts, the log archive and restores. */
 import type { SafetyRuleName } from '../../core/safety-rules.js';
-import { faults, type FaultProfile } from './fault-profile-helpers.js';
+import { faults, type FaultProfile } from './fault-profile-builders.js';
 import { fromBackup, inUse, type Profile } from './profile.js';
 
 function marks(profile: Profile): void {

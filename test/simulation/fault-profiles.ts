@@ -7,7 +7,7 @@ import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
 import { callFaultProfiles } from './workload-fault-profiles.js';
 import { markFaultProfiles } from './backup-fault-profiles.js';
-import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-helpers.js';
+import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-builders.js';
 import { inUse, type FaultKind, type PlotKind, type Profile } from './profile.js';
 
 /** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runBatch, type SeedJob } from './batch.js';
-import type { MutationName } from './fault-profile-helpers.js';
+import type { MutationName } from './fault-profile-builders.js';
 import { findMutations, type Mutation } from './mutations.js';
 import type { SeedResult } from './run.js';
 

@@ -6,7 +6,7 @@ import { disableRule, safetyRules, type SafetyRuleName } from '../../core/safety
 import { clientMutations, isClientMutation, mutateClient } from './applications/client-mutations.js';
 import { asksAt, findPlaces, type Place } from './mutation-sites.js';
 import { faultProfileFor } from './fault-profiles.js';
-import type { FaultProfile, MutationName } from './fault-profile-helpers.js';
+import type { FaultProfile, MutationName } from './fault-profile-builders.js';
 
 export interface Mutation {
   rule: MutationName;

@@ -3,7 +3,7 @@ import { prefixes } from '../support/workloads/keys.js';
 import type { Processes } from '../support/workloads/workloads.js';
 import type { ApplicationProfile } from './applications/application-profile.js';
 import type { Profile } from './profile.js';
-import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-helpers.js';
+import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-builders.js';
 
 /** Runs listings while many entries are in memory and not yet applied to the table. */
 function listings(profile: Profile): void {

@@ -4,7 +4,12 @@ import { isHere, type Need } from './optional-dependencies.js';
 
 /** Returns `it`, or a variant that reports the test as skipped if a required program is not installed. */
 export function itWith(...needs: Need[]): typeof it.skip {
-  return needs.every(isHere) ? it : it.skip;
+  return itIf(needs.every(isHere));
+}
+
+/** Returns `it`, or a variant that reports the test as skipped if its dependency is unavailable. */
+export function itIf(isAvailable: boolean): typeof it.skip {
+  return isAvailable ? it : it.skip;
 }
 
 /** Returns `describe`, or a variant that reports its tests as skipped if a required program is not installed. */

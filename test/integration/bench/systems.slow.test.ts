@@ -13,7 +13,7 @@ import { kvorum, kvorumTls } from '../../../tools/bench/systems/kvorum.js';
 import { redis } from '../../../tools/bench/systems/redis.js';
 import { installedVersion, type RunningSystem } from '../../../tools/bench/systems/system.js';
 import { freePorts } from '../../system/process/free-ports.js';
-import { itWith } from '../../support/conditional-tests.js';
+import { itIf, itWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(600_000);
 
@@ -21,7 +21,7 @@ const installed = [etcd, redis].filter((system) => installedVersion(system) !== 
 const createHarness = async () => new Harness(await freePorts(40), () => undefined);
 
 describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
-  const test = system.requires === null || installed.includes(system) ? it : it.skip;
+  const test = itIf(system.requires === null || installed.includes(system));
   let harness: Harness;
   let running: RunningSystem;
 

@@ -4,7 +4,7 @@
  */
 import { expect, it } from '@jest/globals';
 import { runJob } from '../../simulation/batch.js';
-import type { MutationName } from '../../simulation/fault-profile-helpers.js';
+import type { MutationName } from '../../simulation/fault-profile-builders.js';
 
 const seedsMax = 20;
 

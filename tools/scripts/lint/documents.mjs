@@ -6,7 +6,7 @@ import { checkPasteSafety, shellBlocks } from './shell-commands.mjs';
 
 const link = /\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)/g;
 const folders =
-  'backup|bench|charts|cli|client|core|docs|examples|launcher|manifests|monitoring|node|operator|page|platform|scripts|test';
+  'backup|bench|charts|cli|client|core|docs|examples|launcher|manifests|monitoring|node|operator|page|platform|scripts|test|tools|ui';
 /** Matches a repository path in backticks, such as `core/ring`. */
 const namedPath = new RegExp(`\`((?:${folders})/[\\w./-]+)\``, 'g');
 /** Matches a shell command in inline code. */
