@@ -13,12 +13,7 @@ it('logs at most ten failed requests per second, and counts the suppressed ones'
   log.record(failed);
   log.record(failed);
   expect(told.slice(10)).toEqual([
-<<<<<<< HEAD
-    ['request failed', { ...failed, suppressed: 15 }],
-    ['request failed', failed],
-=======
-    ['request failed', { ...logged, untold: 15 }],
+    ['request failed', { ...logged, suppressed: 15 }],
     ['request failed', logged],
->>>>>>> 0124443b (test: update stale expectations and wait for the backup report)
   ]);
 });
